@@ -4,7 +4,7 @@
  */
 import { startKafka } from './support/kafka.mjs';
 
-// It may also be benchmarked, so full JIT compilation is enabled.
+// This broker may also be benchmarked, so full JIT compilation is enabled.
 const broker = await startKafka({ port: Number(process.argv[2] ?? 19092), java: ['-Xmx1g'], log: 'inherit' });
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => broker.stop());
 process.exitCode = (await broker.exited) ?? 1;

@@ -14,12 +14,12 @@ import { coordinatorReady, countingTopology, joining, StreamsMember, settle } fr
 
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
 const DURATION_MS = Number(values.minutes) * 60_000;
-/** The number of concurrent rounds. Each waits 10 s for the HTTP consumer to leave its group. */
+/** The number of concurrent rounds. Each round waits 10 s for the HTTP consumer to leave its group. */
 const LANES = 12;
 const WINDOWS = 12;
 /**
- * Allowed growth between the second and the last third of the run. Compiled code on the heap varies by megabytes. Over
- * an hour, a leak of 3 KB per round exceeds the heap limit.
+ * Allowed growth between the middle and the last third of the run. Compiled code alone makes heap usage vary by
+ * megabytes. In a one-hour run, a leak of 3 KB per round exceeds the heap limit.
  */
 const MAX_GROWTH_MB = { heap: 4, rss: 15 };
 const TIMEOUT_MS = 120_000;
@@ -148,7 +148,7 @@ async function commit(request, groupId, memberId, generationIdOrMemberEpoch, nam
   succeeded(...response.topics[0].partitions);
 }
 
-/** Uses a new connection per request. Resolves with the body. */
+/** Sends an HTTP request on a new connection. Resolves with the response body. */
 async function http(method, path, body) {
   const headers = { connection: 'close', ...(body === undefined ? {} : { 'content-type': 'application/json' }) };
   const response = await fetch(broker.url + path, { method, headers, body: JSON.stringify(body) });
@@ -157,7 +157,7 @@ async function http(method, path, body) {
   return text;
 }
 
-/** Returns the first result. */
+/** Asserts that no result has an error, and returns the first. */
 function succeeded(...results) {
   for (const { errorCode, errorMessage } of results) assert.equal(errorCode, 0, `error ${errorCode}: ${errorMessage}`);
   return results[0];

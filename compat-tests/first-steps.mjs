@@ -39,7 +39,7 @@ try {
   rmSync(home, { recursive: true, force: true });
 }
 
-/** Omits the build output, which the first `npm start` creates. */
+/** Copies the repository without its build output, which the first `npm start` creates. */
 function cloneInto(folder) {
   const clone = join(folder, 'samsa');
   for (const file of run('git', ['ls-files', '-co', '--exclude-standard', '-z']).split('\0').filter(Boolean)) {
@@ -78,7 +78,7 @@ async function follow(page, clone, printed) {
   }
 }
 
-/** Saves a program to the file named in its first line. Shell commands are executed. */
+/** Converts a code block to shell commands. A JavaScript block is saved to the file named in its first line. */
 function pasted(language, block) {
   if (language === 'sh')
     return `echo ${JSON.stringify(`--- ${block.split('\n')[0].replaceAll(/[^\w -]/g, ' ')}`)}\n${block}`;

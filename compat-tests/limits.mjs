@@ -1,8 +1,8 @@
 /**
  * `npm run test:compat -- limits`: checks the built broker against the README's startup, memory and throughput claims.
  *
- * - from starting the process on an empty directory to the first ApiVersions response: 0.40 s (median of 9) where an
- *   empty Node program takes 0.15 s; on a slower or busier machine the bound grows with what the empty program takes
+ * - time from process start on an empty directory to the first ApiVersions response: 0.40 s (median of 9). This assumes
+ *   that an empty Node program takes 0.15 s, and is raised on slower machines
  * - resident memory when idle: 90 MB
  * - 100,000 records of 100 bytes per second on one partition, with Apache Kafka's own tool: p95 below 10 ms once the
  *   client's JVM is warm (`--warmup-records`), and the same number of records read back
@@ -29,7 +29,7 @@ const idleLimitMb = 90;
 const settleMs = 2_000;
 const rate = 100_000;
 const p95LimitMs = 10;
-// The tool excludes the first third as warm-up: 15 s of 45.
+// 45 s of load, of which the tool excludes the first 15 s as warm-up.
 const records = 4_500_000;
 
 ensureInstalled();
@@ -60,7 +60,7 @@ const summary = produced.trim().split('\n').at(-1);
 const [, perSecond] = /([\d.]+) records\/sec/.exec(summary) ?? [];
 const [, p95] = /(\d+) ms 95th/.exec(summary) ?? [];
 console.log(`# ${summary}`);
-check(`produced ${perSecond} records/s, at least 99 % of ${rate}`, Number(perSecond) >= 0.99 * rate);
+check(`produced ${perSecond} records/s, at least 99% of ${rate}`, Number(perSecond) >= 0.99 * rate);
 check(`p95 ${p95} ms, below ${p95LimitMs}`, Number(p95) < p95LimitMs);
 const [header, figures] = consumed
   .trim()

@@ -1,11 +1,12 @@
 /**
  * `npm run test:compat -- partitions`: metadata changes on a broker with thousands of partitions.
  *
- * - while 100 topics are deleted on a broker with 3,000 partitions, another client's CreateTopics takes at most 0.3 s,
+ * - while 100 topics are deleted on a broker with 3,000 partitions, another client's CreateTopics must take at most 0.3
+ *   s,
  *   excluding time spent waiting for a core
- * - the elapsed and CPU time of each kind of change with 10,000 partitions, for comparison between versions
+ * - reports the elapsed and CPU time of each kind of change with 10,000 partitions (override with PARTITIONS=…)
  *
- * PARTITIONS=… changes the second number. Needs an idle machine. Requires Linux, for /proc.
+ * Needs an idle machine. Requires Linux, for /proc.
  */
 import { readFileSync } from 'node:fs';
 import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
@@ -20,7 +21,7 @@ const ticksPerSecond = 100;
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 

@@ -27,7 +27,7 @@ const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 let [passed, failed] = [0, 0];

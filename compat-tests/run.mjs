@@ -18,7 +18,7 @@ import { lockedByOneAtATime } from './support/directory-lock.mjs';
 import { startAndStopByNpm } from './support/npm-start.mjs';
 import { folder, newestLtsNode } from './support/tools.mjs';
 
-/** The last client reuses the Go standard library that the first one compiled. */
+/** The Go clients are listed first and last, so that sarama reuses the standard library compiled for franz-go. */
 const clients = ['franz-go', 'java', 'kafkajs', 'librdkafka', 'kafka-python', 'aiokafka', 'platformatic', 'sarama'];
 /** Suites that need a specially started broker. */
 const special = {
@@ -56,7 +56,8 @@ if (unknown !== undefined) {
 if (passedOn.length > 0 && named.length === 0) throw new Error('name the suite that gets the arguments after --');
 const isWanted = (name) => named.length === 0 || named.includes(name);
 
-// Apache Kafka responds to CreateTopics before its broker has the partitions; Samsa must have them.
+// Apache Kafka responds to CreateTopics before the partitions are ready, so clients may retry with it, but not with
+// Samsa.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.against === undefined ? '' : '1' };
 let passed = 0;
 /** Each entry is `SUITE: SCENARIO: why`. */
@@ -94,7 +95,7 @@ console.log(`# done after ${seconds()} s`);
 console.log(`${passed} passed, ${failures.length} failed`);
 process.exitCode = failures.length === 0 && passed > 0 ? 0 : 1;
 
-/** Installers block, so each runs in its own process and their waits overlap. */
+/** Installers are synchronous, so each runs in its own process to install clients in parallel. */
 async function install(name) {
   const { default: suite } = await import(`./${name}/suite.mjs`);
   const { stdout } = await promisify(execFile)(process.execPath, [folder('support', 'install.mjs'), name]);
@@ -146,7 +147,7 @@ async function smokeOnNewestLts() {
   });
 }
 
-/** Every codec of every client, read by every client. */
+/** Each client writes with every codec it supports, and every client reads all of the results. */
 async function runMatrix(address) {
   const topics = [];
   await inParallel(
@@ -188,9 +189,9 @@ async function withBroker(name, work, how = {}) {
 }
 
 /**
- * Runs a client program, and counts each `ok …` or `not ok …` line. A failed exit without such a line counts as a
- * failure, and a clean one as a pass if `mayBeSilent` is set. Other output is printed on failure, or immediately with
- * `isVerbose`.
+ * Runs a client program, and counts each `ok …` or `not ok …` line. If it prints no such line, a nonzero exit counts as
+ * a failure, and a clean exit as a pass if `mayBeSilent` is set. Other output is printed on failure, or immediately
+ * with `isVerbose`.
  */
 function runClient(name, [command, ...first], args, how = {}) {
   const { env = clientEnvironment, limitMs = shortLimitMs, isVerbose = false, mayBeSilent = false } = how;

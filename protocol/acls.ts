@@ -40,7 +40,7 @@ export function aclCodeName(codes: Readonly<Record<string, number>>, code: numbe
   return Object.keys(codes).find((name) => codes[name] === code);
 }
 
-/** The only name of a resource of type CLUSTER. */
+/** The fixed name of the CLUSTER resource. */
 export const CLUSTER_NAME = 'kafka-cluster';
 /** Matches every name, host or user. */
 export const WILDCARD = '*';
@@ -49,7 +49,7 @@ export interface Acl {
   readonly resourceType: number;
   readonly resourceName: string;
   readonly patternType: number;
-  /** `User:alice`, `User:*`. */
+  /** For example, `User:alice` or `User:*`. */
   readonly principal: string;
   /** An IP address, a CIDR range such as `10.0.0.0/8` (KIP-1276), or `*`. */
   readonly host: string;

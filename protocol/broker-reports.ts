@@ -1,9 +1,9 @@
 /**
- * What a Samsa broker reports about itself beyond Kafka's protocol (ADR 0054). A report is JSON of at most 32,767 bytes.
- * DescribeConfigs of a broker returns it only if the request names its key. Brokers register reports with
+ * Status reports that a Samsa broker provides in addition to Kafka's protocol (ADR 0054). Each report is JSON of at
+ * most 32,767 bytes, which DescribeConfigs returns only if the request names its key. Brokers register reports with
  * `ConfigView.report`, and clients read them with `readReport`. Keys and shapes must stay compatible between versions.
  *
- * The locks of a share partition are not here: they are tagged fields in `schema/90-describe-share-group-offsets.ts`.
+ * Share partition locks are reported separately, as tagged fields in `schema/90-describe-share-group-offsets.ts`.
  */
 
 export interface BrokerReports {
@@ -47,7 +47,7 @@ export function decodeReport<Name extends ReportName>(
   return JSON.parse(configs.find((config) => config.name === REPORT_KEYS[name])?.value ?? 'null');
 }
 
-/** A health check result, worded identically in `samsa doctor`, `samsa cluster` and the console. */
+/** A health check result, shown with the same wording by `samsa doctor`, `samsa cluster` and the console. */
 export interface Finding {
   readonly status: 'ok' | 'warning' | 'problem';
   readonly text: string;

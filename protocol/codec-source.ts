@@ -16,7 +16,7 @@ import {
 import { DecodeError, EncodeError } from './wire/decode-error.ts';
 import { ZERO_UUID } from './wire/uuid-text.ts';
 
-/** Compiles one direction of a codec. With `inSteps`, the result is a generator function. */
+/** Compiles an encoder or a decoder. With `inSteps`, the result is a generator function. */
 export function compileSource(
   direction: 'decoder' | 'encoder',
   message: Message,
@@ -50,7 +50,7 @@ const MINIMUM_BYTES: Record<ScalarKind, number> = {
   records: 1,
 };
 
-/** The number of array elements after which an incremental codec yields, as a bit mask. */
+/** An incremental codec yields every `STEP_MASK + 1` array elements. */
 const STEP_MASK = 63;
 
 class SourceGenerator {
@@ -88,7 +88,9 @@ class SourceGenerator {
     return name;
   }
 
-  /** Whether a struct's functions are generators, which is the case in an incremental codec if it contains arrays. */
+  /**
+   * Whether a struct's functions are generators. They are if the codec is incremental and the struct contains arrays.
+   */
   #hasSteps(fields: Fields): boolean {
     return (
       this.#inSteps &&

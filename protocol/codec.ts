@@ -99,7 +99,7 @@ export function encodeWhole<M extends Message>(message: M, version: number, valu
   return writer.toBuffer();
 }
 
-/** The encoder and decoder are compiled lazily, because broker startup needs only one of them for most records. */
+/** Compiles the encoder and decoder lazily, because for most record types broker startup needs only one of them. */
 function compile(message: Message, version: number, exact: boolean): Codec {
   if (!inVersions(message.versions, version)) {
     const { low, high } = versionRange(message.versions);

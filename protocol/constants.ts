@@ -29,7 +29,7 @@ export const ElectionType = { PREFERRED: 0, UNCLEAN: 1 } as const;
 /** A partition is `RECOVERING` after an unclean leader election (KIP-704). */
 export const LeaderRecoveryState = { RECOVERED: 0, RECOVERING: 1 } as const;
 
-/** The kind of nodes that DescribeCluster lists. */
+/** The type of node that DescribeCluster lists. */
 export const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
 /** `FeatureUpdate.UpgradeType`. */
@@ -38,7 +38,7 @@ export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 
 /** How a DescribeClientQuotas filter matches entity names. */
 export const QuotaMatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 
-/** A gap is an acquired offset at which the client found no record. */
+/** GAP acknowledges an acquired offset at which the client found no record. */
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 
 export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const;

@@ -1,7 +1,7 @@
 import { PRODUCE, type produceRequest, type produceResponse } from './schema/00-produce.ts';
 import type { Decoded, Encodable } from './schema/table.ts';
 
-/** The last version that identifies topics by name. Later versions need `topicId`. */
+/** The last Produce version that identifies topics by name. Later versions require `topicId`. */
 export const PRODUCE_BY_NAME_VERSION = 12;
 
 type Request = Encodable<typeof produceRequest>;

@@ -3,7 +3,7 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
-/** Unlike a name, a topic ID distinguishes a topic from a deleted one of the same name. */
+/** Identifies a partition by topic ID, which distinguishes a topic from a deleted topic of the same name. */
 export interface PartitionId {
   readonly topicId: string;
   readonly partition: number;
@@ -14,7 +14,9 @@ export type TopicIdPartition = TopicPartition & PartitionId;
 /** The KRaft metadata log. It has one partition, and is not a regular topic. */
 export const METADATA_TOPIC = '__cluster_metadata';
 
-/** `orders-0`, as Kafka's `TopicPartition.toString()`. Also the name of the partition's directory on disk. */
+/**
+ * Formats a partition as `orders-0`, like Kafka's `TopicPartition.toString()`. This is also its directory name on disk.
+ */
 export function partitionName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`;
 }

@@ -43,7 +43,7 @@ export function npm(given, cwd) {
   const stdio = ['ignore', 2, 2];
   const done = spawnSync(command, viaNpm ? [cli, ...args] : args, {
     cwd,
-    // `npm pack --dry-run` and `npm install --global .` pass their options on to scripts.
+    // Reset these options, because `npm pack --dry-run` and `npm install --global .` pass them on to scripts.
     env: { ...process.env, npm_config_dry_run: 'false', npm_config_global: 'false' },
     stdio,
     shell: !viaNpm && command !== 'npm',

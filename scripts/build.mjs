@@ -1,8 +1,8 @@
 /**
- * Builds `dist/`. The broker startup code is built as ES modules with shared chunks. Modules needed by the same entry
- * points form one chunk, and each file costs half a millisecond to load, so the other commands and the worker threads,
- * which would split those chunks, are built separately. Each importable entry point is also built as a single CommonJS
- * file. `--types` adds declarations for both formats.
+ * Builds `dist/`. The broker startup code is built as ES modules with shared chunks. Each chunk costs half a
+ * millisecond to load, so the other commands and the worker threads are built separately, to avoid splitting those
+ * chunks further. Each importable entry point is also built as a single CommonJS file. `--types` adds declarations for
+ * both formats.
  *
  * Packages in `dependencies` are loaded from node_modules. Those in `devDependencies` are copied to `dist/libraries/`
  * if the code imports them (ADR 0049).
@@ -22,7 +22,7 @@ const entries = {
   'queue/index': 'src/client/queue/index.ts',
 };
 
-/** Bundles crc-32, which every start needs. Resolving an extra file would cost 2 ms. */
+/** Inlines crc-32, which is always needed at startup. Resolving an extra file would cost 2 ms. */
 const neededAtOnce = {
   name: 'needed-at-once',
   setup(build) {
@@ -39,8 +39,9 @@ const startApart = {
 };
 
 /**
- * Lazily loaded code shares a few modules with the broker, which would split them out of its chunks. So each such
- * `import()` goes through a wrapper module that imports the whole broker, which is already loaded and costs nothing.
+ * Prevents esbuild from splitting modules out of the broker's chunks when lazily loaded code also uses them. Each such
+ * `import()` goes through a wrapper that imports the whole broker. This costs nothing, since the broker is already
+ * loaded.
  */
 const intoBroker = {
   name: 'into-broker',
@@ -88,7 +89,8 @@ const commonJs = {
 };
 
 /**
- * esbuild escapes strings, but not comments. A single `µs` makes V8 store the whole file with two bytes per character.
+ * Escapes non-ASCII characters, which esbuild leaves in comments. A single `µ` makes V8 store the whole file with two
+ * bytes per character.
  */
 const inAscii = (text) =>
   text.replace(/[\u0080-\uffff]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);

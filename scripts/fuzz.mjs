@@ -20,7 +20,7 @@ function fuzzTests() {
     .status;
 }
 
-/** The broker and the fuzzers run from a copy, so the clone may change in the meantime. */
+/** Runs the broker and the fuzzers from a copy, so that edits to the working tree do not affect them. */
 async function campaign() {
   await ensureBuilt();
   const copy = mkdtempSync(join(tmpdir(), 'samsa-campaign-'));

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** The folders, and the files that belong to each list. */
+/** The folders to index, each with the pattern of files to include. */
 const folders = {
   'src/broker/handlers': /^\d.*\.ts$/,
   'protocol/schema': /^\d.*\.ts$/,

@@ -23,7 +23,7 @@ const simulations = {
   raft: 'quorums of 3 and 5 voters, Raft layer only',
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
-/** The range for new seeds: above those of the tests, and below those that prepare simulated disks (2^30). */
+/** The range for random seeds. The tests use lower seeds, and simulated disks use seeds from 2^30. */
 const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({
   options: {

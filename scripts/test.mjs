@@ -36,7 +36,7 @@ process.exitCode = failed === 0 && counts.passed > 0 ? 0 : 1;
 console.log(`${counts.passed} passed, ${failed} failed`);
 
 /**
- * An in-memory folder, if there is enough space. Tests start hundreds of brokers, and each flushes its files several
+ * Returns `/dev/shm` if it has enough free space. Tests start hundreds of brokers, and each flushes its files several
  * times.
  */
 function inMemory() {

@@ -14,7 +14,7 @@ const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((
   ...readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => `/${join(folder, path)}`),
 ]);
 
-/** The document often gives a path relative to the folder under discussion, so match by suffix. */
+/** The docs often give a path relative to the folder being described, so match by suffix. */
 const found = (name: string): string[] => paths.filter((path) => path.endsWith(`/${name.replace(/\/$/, '')}`));
 
 test('each file and folder that the architecture docs name exists', () => {

@@ -16,7 +16,7 @@ test('a ratio guard fails on a regression, but not on one outlier or a slow mach
   expect(verdicts('produce-small-16', rates(8000), rates(1000))).toEqual([true]);
 });
 
-test('100,000 messages per second must have a p95 below 10 ms', () => {
+test('the guard for 100,000 messages per second requires that rate and a p95 latency below 10 ms', () => {
   expect(verdicts('pace-100k', [{ messagesPerSecond: 100_000, p95Ms: 9 }])).toEqual([true, true]);
   expect(verdicts('pace-100k', [{ messagesPerSecond: 100_000, p95Ms: 10 }])).toEqual([true, false]);
   expect(verdicts('pace-100k', [{ messagesPerSecond: 80_000, p95Ms: 1 }])).toEqual([false, true]);

@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, '..');
 const release = packageJson.kafkaRelease;
 const minor = release.replace(/\.\d+$/, '');
 
-test('new clusters use the highest metadata.version of the release, and no higher one is supported', () => {
+test('new clusters use the highest metadata.version of the tracked Kafka release, which is also the highest supported', () => {
   expect(NEW_CLUSTER_VERSION).toBe(metadataVersionLevel(minor));
   const supported = supportedFeatures.find(({ name }) => name === METADATA_VERSION);
   expect(supported?.maxSupportedVersion).toBe(NEW_CLUSTER_VERSION);

@@ -12,7 +12,7 @@ const root = join(import.meta.dirname, '..');
 
 /**
  * What each folder may import, besides itself. Paths are relative to `src/`, except `protocol`, and include their
- * subfolders. A file follows the longest key that contains it.
+ * subfolders. The rule for the most specific folder applies to a file.
  */
 type ImportRules = Readonly<Record<string, readonly string[]>>;
 
@@ -39,7 +39,7 @@ const topLevelRules: ImportRules = {
   'sandbox-worker.ts': [...configured, 'services'],
 };
 
-/** Import rules within top-level folders. An import must satisfy both tables. */
+/** Import rules within top-level folders. An import must satisfy both these and `topLevelRules`. */
 const folderRules: ImportRules = {
   protocol: [],
   'protocol/wire': [],
@@ -123,7 +123,7 @@ const restrictedGlobals: Readonly<Record<string, readonly string[]>> = {
   'process.nextTick': ['common/platform'],
   'process.hrtime': ['common/platform'],
   'AbortSignal.timeout': ['common/platform'],
-  // From node:crypto. The HTTP server generates request IDs.
+  // These come from node:crypto. The HTTP server needs `randomUUID` for request IDs.
   randomBytes: ['common/platform', 'cli'],
   randomUUID: ['common/platform', 'services/http'],
   randomInt: ['common/platform'],
@@ -194,7 +194,7 @@ describe('layering', () => {
     expect(forbiddenImports(new Map([[`src/${from}`, [`src/${to}`]]]))).toEqual([`src/${from} imports src/${to}`]);
   });
 
-  test('a new folder inside broker/ needs a rule', () => {
+  test('a new folder inside broker/ needs an import rule', () => {
     expect(forbiddenImports(graphOf({ 'src/broker/logs/a.ts': '' }))).toEqual([
       'src/broker/logs/a.ts has no import rule',
     ]);
@@ -291,7 +291,7 @@ function isIn(path: string, folders: readonly string[]): boolean {
   return folders.some((folder) => `${path.replace(/^src\//, '')}/`.startsWith(`${folder}/`));
 }
 
-/** The longest key of `rules` that contains the file. */
+/** The most specific folder in `rules` that contains the file. */
 function ruleFor(path: string, rules: ImportRules): string | undefined {
   return Object.keys(rules)
     .filter((folder) => isIn(path, [folder]))
@@ -326,7 +326,7 @@ function restrictedModuleUses(graph: Graph): string[] {
   );
 }
 
-/** The `guardedGlobals` that a file uses, deduplicated, in source order. */
+/** The `restrictedGlobals` that a file uses, deduplicated, in source order. */
 function restrictedGlobalUses(path: string, source: string): string[] {
   // Skip files that cannot match, since parsing takes 10 ms per file.
   if (!Object.keys(restrictedGlobals).some((name) => source.includes(name))) return [];
@@ -335,7 +335,7 @@ function restrictedGlobalUses(path: string, source: string): string[] {
   const declared = new Set<string>();
   for (const { entries, moduleRequest } of module.staticImports) {
     for (const { localName } of entries) {
-      // Exports of node:crypto are checked like globals; other modules are checked against `guarded`.
+      // Imports from node:crypto are checked like globals; other modules are checked against `restrictedModules`.
       (moduleRequest.value === 'node:crypto' ? used : declared).add(localName.value);
     }
   }
@@ -368,7 +368,7 @@ function isSyntaxNode(value: unknown): value is SyntaxNode {
   return typeof value === 'object' && value !== null && 'type' in value;
 }
 
-/** The `guardedGlobals` key for an expression, if it could be a global. */
+/** The `restrictedGlobals` key for an expression, if it could be a global. */
 function globalIn(node: SyntaxNode): string | undefined {
   const nameOf = (part: unknown): string => (isSyntaxNode(part) && typeof part.name === 'string' ? part.name : '');
   if (node.type === 'Identifier') return nameOf(node);

@@ -1,6 +1,6 @@
 /**
- * Checks that a broker without HTTP or tracing never loads those modules, since every static import adds to startup
- * time.
+ * Checks that a broker loads the HTTP and tracing modules only if it uses them, since every static import adds to
+ * startup time.
  */
 import { readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';

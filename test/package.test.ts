@@ -33,7 +33,7 @@ test('the koffi binaries match the version that tests use', () => {
   expect(locked['node_modules/koffi']?.optionalDependencies).toMatchObject(packageJson.optionalDependencies);
 });
 
-test('bundled libraries require no optional package, which Node would search for in parent directories', () => {
+test('bundled libraries do not require optional packages, which Node.js would look for in parent directories', () => {
   const files = readdirSync(join(root, 'dist', 'libraries')).filter((file) => file.endsWith('.cjs'));
   // Ajv mentions its own files in strings, for the standalone code that it can generate.
   const required = files.flatMap((file) =>
@@ -43,7 +43,7 @@ test('bundled libraries require no optional package, which Node would search for
   expect(required.filter((name) => !isBuiltin(name) && !name.startsWith('samsa/libraries/'))).toEqual([]);
 });
 
-test('the build imports only modules that users have installed', () => {
+test('the built code imports only modules that are installed with the package', () => {
   const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
   const ours = files.filter((file) => /\.c?js$/.test(file) && !file.startsWith('libraries'));
   const imported = ours.flatMap((file) =>
@@ -68,6 +68,6 @@ test('each bundled package has a permissive license, and its notice is included'
     expect(notices).toContain(`${name} ${version}\n`);
   }
   expect(notices).toContain(read('node_modules/pino/LICENSE').trim());
-  // The full text of each of these licenses has a warranty disclaimer.
+  // A warranty disclaimer shows that the notice contains the full license text.
   expect(notices.split(/^-{80}$/m).filter((notice) => !/warrant/i.test(notice))).toEqual([]);
 });

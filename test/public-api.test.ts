@@ -1,4 +1,4 @@
-/** The declarations that the package publishes (ADR 0081). */
+/** Checks the type declarations that the package publishes (ADR 0081). */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -7,7 +7,7 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 const MAX_BYTES = 80_000;
-/** The first build of the declarations installs its tools. */
+/** Long, because the first build of the declarations installs the build tools. */
 const BUILD_TIMEOUT_MS = 300_000;
 
 /** Semantic versioning covers every name here. Document a name before you add it. */
@@ -72,7 +72,7 @@ function withImports(file: string): Set<string> {
 
 beforeAll(() => node('scripts/build.mjs', '--types').then(() => {}), BUILD_TIMEOUT_MS);
 
-test('the package has no other entry points', () => {
+test('the package has only the documented entry points', () => {
   const files = readdirSync(join(root, 'dist'), { recursive: true, encoding: 'utf8' });
   const built = files.filter((file) => file.endsWith('index.d.ts')).map((file) => join(root, 'dist', file));
   expect(built.sort()).toEqual(Object.keys(EXPORTS).map(fileOf));

@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
 const megabytes = Number(positionals[0] ?? 300);
 const RECORDS_A_BATCH = 150;
 const VALUE_BYTES = 90;
-/** Each key occurs about four times. */
+/** With this many keys per MB, each key occurs about four times. */
 const KEYS_A_MB = 2100;
 
 setFlagsFromString('--expose-gc');
@@ -66,7 +66,7 @@ for (const [name, executor] of [...Object.entries(executors), ...Object.entries(
 }
 await executors.worker.close();
 
-/** Creates a log of the configured size, in 64 MiB segments. */
+/** Creates a log of the configured size, split into 64 MiB segments. */
 async function filled(directory) {
   const log = await samsa.Log.open({
     directory,

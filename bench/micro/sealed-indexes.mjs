@@ -1,7 +1,8 @@
 /**
- * `node bench/micro/sealed-indexes.mjs [SEGMENTS]`: offset lookups in the indexes of sealed segments, memory-mapped
- * versus read (docs/adr/0005). Cold: the first access to an index. Warm: repeated random access across all segments, so
- * a cache that cannot hold them all misses. Uncached: cold, with an empty page cache.
+ * `node bench/micro/sealed-indexes.mjs [SEGMENTS]`: compares offset lookups in the indexes of sealed segments when the
+ * files are memory-mapped and when they are read (docs/adr/0005). "Cold" is the first access to an index. "Warm" is
+ * repeated random access across all segments, which misses in a cache too small for them all. "Uncached" is "cold" with
+ * an empty page cache.
  */
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -16,7 +17,7 @@ const warmLookups = 2000;
 const entries = 262_144;
 
 const folder = mkdtempSync(join(tmpdir(), 'samsa-indexes-'));
-// Inside the repository, so that koffi can be resolved.
+// The bundle is written inside the repository, so that its import of koffi resolves.
 const bundle = join(root, 'dist', 'sealed-indexes.mjs');
 const source = [
   'broker/log/segments/segment',

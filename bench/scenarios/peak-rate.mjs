@@ -1,4 +1,7 @@
-/** The highest message rate, produced and consumed concurrently. A broker's cost is mostly per batch, so batches are as large as allowed. */
+/**
+ * Measures the peak message rate while producing and consuming concurrently. Batches are as large as allowed, since a
+ * broker's cost is mostly per batch.
+ */
 import { tailScenario } from '../support/produce.mjs';
 
 export default tailScenario({

@@ -5,7 +5,7 @@ import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
 import { Topics } from './topics.mjs';
 
-/** Deleted data must be released from memory before the next run. */
+/** These settings free the memory of deleted data before the next run. */
 export const settings = [
   'log.segment.delete.delay.ms=0',
   'log.retention.check.interval.ms=1000',
@@ -50,7 +50,7 @@ export async function startBroker(name, { folder, profile }) {
   }
 }
 
-/** A broker that was just killed may still create a file during the removal. */
+/** Retries, because a broker that was just killed may still create a file during the removal. */
 function remove(folder) {
   const pause = new Int32Array(new SharedArrayBuffer(4));
   for (let tries = 0; existsSync(folder) && tries < 50; tries++) {

@@ -74,7 +74,7 @@ export class FetchConnection {
     for (const partition of this.#partitions.values()) partition.next = offset;
   }
 
-  /** The smallest next offset of its partitions. */
+  /** The lowest fetch offset among the connection's partitions. */
   get position() {
     return Math.min(...[...this.#partitions.values()].map(({ next }) => next));
   }

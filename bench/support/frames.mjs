@@ -1,4 +1,4 @@
-/** Produce requests are encoded once and replayed, so the load generator pays only for system calls. */
+/** Produce requests are encoded once and replayed, so sending them costs only system calls. */
 import { buildBatch, codec, messageNamed, Writer } from '../../dist/protocol/index.js';
 
 /** The version that the Kafka 4.3 Java client sends. It identifies topics by ID. */
@@ -27,7 +27,7 @@ export function batchOf({ recordBytes, records, batchBytes, compression = 'none'
   while (records === undefined && count > 1) {
     const excess = build(count, 'none').length - batchBytes;
     if (excess <= 0) break;
-    // No record is twice its estimated size, so this never removes too many.
+    // Every record is less than twice its estimated size, so this never removes too many records.
     count -= Math.ceil(excess / (2 * (recordBytes + RECORD_OVERHEAD_BYTES)));
   }
   return { batch: build(count, compression), records: count };
@@ -53,7 +53,7 @@ function similarValue(size, number) {
   return Buffer.concat([randomValue(OWN_BYTES, number), Buffer.alloc(size - OWN_BYTES, '-')]);
 }
 
-/** One size-prefixed frame for each of `partitions`. A frame's index is its correlation ID. */
+/** Returns one size-prefixed frame per partition. A frame's index is its correlation ID. */
 export function produceFrames({ topicId, partitions, batch }) {
   return partitions.map((index, place) => {
     const writer = new Writer(1024);

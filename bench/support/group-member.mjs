@@ -121,7 +121,7 @@ export class GroupMember {
   }
 }
 
-/** ConsumerProtocolSubscription 0: the topics, no user data. */
+/** Encodes ConsumerProtocolSubscription v0, without user data. */
 function subscriptionTo(topic) {
   const writer = new Writer();
   writer.int16(0);
@@ -131,7 +131,7 @@ function subscriptionTo(topic) {
   return writer.toBuffer();
 }
 
-/** ConsumerProtocolAssignment 0: partitions of one topic, no user data. */
+/** Encodes ConsumerProtocolAssignment v0 for one topic, without user data. */
 function assignmentOf(topic, partitions) {
   const writer = new Writer();
   writer.int16(0);

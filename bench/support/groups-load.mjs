@@ -36,7 +36,7 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
     return Math.max(...groups.map(({ settledMs }) => settledMs)) / 1000;
   }
 
-  /** One member of each group leaves; returns how long the last group, and half of the groups, took to rebalance. */
+  /** Removes one member from each group. Returns the maximum and the median rebalance time. */
   async function rebalance() {
     const startedAt = performance.now();
     await Promise.all(

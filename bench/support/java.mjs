@@ -10,8 +10,8 @@ import { cpuSeconds, residentMb } from './proc.mjs';
 const LATENCY_WARMUP_SECONDS = 2;
 const LATENCY_SECONDS = 5;
 /**
- * The JVM compiles by invocation count, in both broker and client. At 1,000 requests per second, Apache Kafka's p50
- * fell from 6 ms to 1.1 ms in the first 36 s, and to 0.4-0.6 ms after that.
+ * The JVM compiles a method only after many calls, in both broker and client. At 1,000 requests per second, Apache
+ * Kafka's p50 fell from 6 ms to 1.1 ms in the first 36 s, and to 0.4-0.6 ms after that.
  */
 const LATENCY_BROKER_WARMUP_SECONDS = 45;
 
@@ -35,7 +35,7 @@ export function javaLatencyScenario({ title, rate }) {
   };
 }
 
-/** Transactions run back to back, so the JVM compiles their code path sooner. */
+/** Shorter than the latency warm-up: transactions run back to back, so the JVM compiles their code sooner. */
 const TRANSACTIONS_BROKER_WARMUP_SECONDS = 30;
 
 /** Sequential transactions of `records` records each, run by bench/java/Transactions.java. */
@@ -181,7 +181,7 @@ function consumerRate(output, records) {
   return read['fetch.nMsg.sec'];
 }
 
-/** Runs `work`; returns its result and the broker's resource usage meanwhile. */
+/** Runs `work`, and returns its result and the broker's resource usage during the run. */
 async function watch(broker, work) {
   const before = cpuSeconds(broker.pid);
   const result = await work();

@@ -1,6 +1,6 @@
 /**
- * The child side of a load: the parent signals when to start, measure, report and stop.
- * `make(options)` prepares everything and returns `{ go, reset, report, stop }`.
+ * Runs a load generator in a child process. The parent signals when to start, measure, report and stop. `make(options)`
+ * prepares the load and returns `{ go, reset, report, stop }`.
  */
 export function serveLoad(make) {
   let load;

@@ -1,5 +1,5 @@
 /**
- * The parent side of load generators: child processes that start, measure and report in sync while a broker is
+ * Controls load generators from the parent process. They start, measure and report in lockstep while the broker is
  * monitored.
  */
 import { fork } from 'node:child_process';
@@ -49,7 +49,7 @@ export class Load {
 
 /**
  * Runs loads (`[kind, options]`) against a broker and returns the measurements taken after the warm-up.
- * @param broker its `pid` is watched
+ * @param broker the broker whose process is monitored
  */
 export async function runLoads(broker, kinds, { warmupSeconds, seconds }) {
   const loads = kinds.map(([kind, options]) => new Load(kind, options));

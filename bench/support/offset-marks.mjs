@@ -1,13 +1,13 @@
 /**
  * Placeholders for offsets in messages that are encoded once and then patched. Each has a unique value, so it can be
- * located.
+ * found in the encoded bytes.
  */
 const FIRST_MARK = 0x1acdef12340000;
 
 /** The placeholder for the offset at index `place`. */
 export const offsetMark = (place) => FIRST_MARK + place;
 
-/** The position of that placeholder in `bytes`. */
+/** The position in `bytes` of the placeholder with index `place`. */
 export function positionOfMark(bytes, place) {
   const mark = Buffer.alloc(8);
   mark.writeBigInt64BE(BigInt(offsetMark(place)));

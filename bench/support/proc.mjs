@@ -7,12 +7,18 @@ const TICKS_PER_SECOND = 100;
 const USER_TIME = 11;
 const SYSTEM_TIME = 12;
 
-/** CPU seconds of all threads so far, user and system. @param pids one process, or several */
+/**
+ * The user and system CPU seconds used so far by all threads.
+ * @param pids one or more process IDs
+ */
 export function cpuSeconds(pids) {
   return sum(pids, cpuSecondsOf);
 }
 
-/** Resident memory in MB (10^6 bytes), pages of mapped files included. @param pids one process, or several */
+/**
+ * Resident memory in MB (10^6 bytes), including mapped files.
+ * @param pids one or more process IDs
+ */
 export function residentMb(pids) {
   return sum(pids, residentMbOf);
 }

@@ -12,7 +12,7 @@ import { produceFrames } from './frames.mjs';
 const CORRELATION_ID = 4;
 const ERROR_CODE = 4 + 4 + 1 + 1 + 16 + 1 + 4;
 const READ_BYTES = 256 * 1024;
-/** Minimum ring size. It keeps wraparounds, which cost a second write, rare. */
+/** The minimum ring size. A large ring rarely wraps around, and each wraparound costs an extra write. */
 const RING_BYTES = 1024 * 1024;
 /** The number of send times retained for lagging consumers. */
 const TIMES = 65_536;
@@ -80,7 +80,7 @@ export class ProduceConnection {
     if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#acknowledged));
   }
 
-  /** Stops sending; resolves with the total acknowledged since the start. */
+  /** Stops sending. Resolves with the total number of acknowledged requests. */
   async stop() {
     this.#stopping = true;
     if (this.#acknowledged < this.#sent) {

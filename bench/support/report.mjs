@@ -5,7 +5,7 @@ import { columns, number } from './table.mjs';
 const BEGIN = '<!-- made by npm run bench -- --report: begin -->';
 const END = '<!-- made by npm run bench -- --report: end -->';
 
-/** The figures shown for each scenario, in the order of the table. */
+/** The metrics shown for each scenario, in table order. */
 const HEADLINES = {
   'pace-100k': ['messagesPerSecond', 'p95Ms', 'p99Ms'],
   'consumers-1000': ['joinSeconds', 'deliverSeconds', 'rebalanceSeconds'],

@@ -1,8 +1,7 @@
-/** The scenarios, one file each in bench/scenarios/. */
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Returns the named scenarios by name, or all of them if no name is given. */
+/** Loads the given scenarios, or all if none is given. Returns a map keyed by name. */
 export async function loadScenarios(names) {
   const all = readdirSync(join(import.meta.dirname, '..', 'scenarios')).map((file) => file.replace(/\.mjs$/, ''));
   const scenarios = new Map();

@@ -1,4 +1,3 @@
-/** Median and spread across runs. */
 export function median(values) {
   const sorted = values.filter((value) => value !== null && value !== undefined).sort((a, b) => a - b);
   const middle = sorted.length >> 1;
@@ -7,8 +6,8 @@ export function median(values) {
 }
 
 /**
- * Ratios of our runs to theirs, paired by round so that machine drift affects both sides. Empty if no pair has the
- * metric.
+ * Ratios of Samsa's results to the other broker's, paired by round so that drift in machine speed affects both. Empty
+ * if no pair has the metric.
  */
 export function ratiosOf(ours, theirs, figure) {
   const pairs = ours.map((run, at) => [run[figure], theirs[at]?.[figure]]);

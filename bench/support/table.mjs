@@ -46,7 +46,7 @@ export function tableOf({ title, brokers }) {
   return `${title}\n${aligned([header, ...rows])}`;
 }
 
-/** The metrics present in any of these medians, in column order. */
+/** The metrics that at least one broker reported, in column order. */
 function shownFigures(all) {
   const figures = Object.keys(all[0]).filter((key) => all.some((median) => median[key] !== null));
   return figures.sort((a, b) => rank(a) - rank(b));

@@ -27,7 +27,7 @@ export class Topics {
     const name = `bench-${process.pid}-${made++}`;
     await until(`topic ${name} to be created`, () => this.#tryToCreate(name, partitions, configs, replicas));
     const topicId = await until(`${partitions} partitions to have leaders`, () => this.#idOnceLed(name, partitions));
-    // Apache Kafka names a leader in its metadata shortly before that broker is ready to lead.
+    // Apache Kafka's metadata lists a partition leader shortly before it can serve requests.
     await until(`${partitions} partitions to be served`, async () => {
       const found = await this.#listEnds(name, partitions);
       return found.every(({ errorCode }) => errorCode === 0);

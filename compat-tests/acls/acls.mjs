@@ -84,7 +84,10 @@ function fitted(value, fields, version) {
   );
 }
 
-/** What a response allows, denies and reveals: errors, names, topic IDs and authorized operations. Lists are sorted. */
+/**
+ * Summarizes what a response allows, denies and reveals: errors, names, topic IDs and authorized operations. Lists are
+ * sorted.
+ */
 function summary(response, { isList, isErrorOnly, isCreation }, user, namesById) {
   const isOfOthers = (entry) =>
     Object.values(entry).some((each) => typeof each === 'string' && (OF_ONE_USER.test(each) || each.startsWith('__')));
@@ -119,7 +122,10 @@ function summary(response, { isList, isErrorOnly, isCreation }, user, namesById)
   return struct(response).replaceAll(new RegExp(`\\b${user.id}\\b`, 'g'), 'own');
 }
 
-/** Each case, then a line for each response with its users. The most common response is listed as `others`. */
+/**
+ * Formats each case, followed by one line per distinct response with the users who received it. The largest set of
+ * users is shown as `others`.
+ */
 function asText(responses) {
   const lines = [...responses].flatMap(([name, byUser]) => {
     const groups = [...grouped(byUser)].sort(([, a], [, b]) => a.length - b.length);

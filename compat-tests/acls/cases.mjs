@@ -1,7 +1,7 @@
 /**
- * The requests that each user sends. A request has the fields of all its versions; each version sends only its own.
- * Most name a resource covered by the ACLs, a nonexistent one, and `secret`. Requests modify only resources with the
- * user's ID in their name, or fail after the authorization check.
+ * The requests that each user sends. A request body has the fields of all versions, and those that a version lacks are
+ * dropped. Most requests name a resource covered by the ACLs, a nonexistent one, and `secret`. Requests either modify
+ * only resources with the user's ID in their name, or fail after the authorization check.
  */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { joining } from '../support/streams-member.mjs';
@@ -301,7 +301,7 @@ function adminCases({ hmac }) {
     permissionType: 3,
   };
   const owners = [{ principalType: 'User', principalName: 'owner' }];
-  // Apache Kafka lists these APIs only if it has a plugin for them.
+  // Apache Kafka advertises the telemetry APIs only if a telemetry plugin is configured.
   const telemetry = { only: 'broker', versions: [0] };
   const entity = [{ entityType: 'client-id', entityName: 'unused' }];
   return [

@@ -18,7 +18,7 @@ const LONG_MS = 900_000;
 
 export const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('v') }]);
 
-/** `ports` has the listeners on which users authenticate: `broker` and `controller`. */
+/** Starts a broker with an authorizer. Users authenticate on `ports.broker` and `ports.controller`. */
 export async function startGuarded(kind) {
   const ports = { broker: await freePort(), controller: await freePort() };
   const listeners = [

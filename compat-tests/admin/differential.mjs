@@ -1,7 +1,7 @@
 /**
  * Sends the same generated Java Admin client calls to Samsa and to Apache Kafka, each with its authorizer, and compares
- * results and errors: `npm run test:compat -- admin --full`. SEED and CALLS select the calls and their number. With
- * several comma-separated seeds, each starts with new brokers. Intentional differences are in known-differences.mjs.
+ * results and errors: `npm run test:compat -- admin --full`. SEED selects the calls and CALLS sets their number. SEED
+ * may be a comma-separated list; each seed gets new brokers. Intentional differences are in known-differences.mjs.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';

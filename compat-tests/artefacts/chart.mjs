@@ -14,7 +14,7 @@ import { output, scenario } from './support.mjs';
 
 const NAMESPACE = 'shop';
 const DOMAIN = `orders-samsa-nodes.${NAMESPACE}.svc.cluster.local`;
-/** Addresses of a bridge inside the test's own namespace. */
+/** The subnet of a bridge in the test's own network namespace. */
 const NETWORK = '10.89.7';
 const ZONE = 'topology.kubernetes.io/zone';
 
@@ -111,7 +111,7 @@ export async function chartScenarios(out, isFull) {
 
 const zoneOf = (node) => `zone-${node.at(-1) % 3}`;
 
-/** Resolves node names, as Kubernetes does. */
+/** A stub of the Kubernetes API server that serves node objects. */
 async function kubernetesApi(secret) {
   const server = createServer({ key: secret['tls.key'], cert: secret['tls.crt'] }, ({ url, headers }, response) => {
     const isAllowed = headers.authorization === 'Bearer token' && url.startsWith('/api/v1/nodes/node-');

@@ -106,7 +106,10 @@ async function upgrade(out) {
   return oldest;
 }
 
-/** Avoids a registry pull: the host's shell stands in for the Debian image. */
+/**
+ * Builds the image variant that has a shell. The host's shell stands in for the Debian base image, to avoid a registry
+ * pull.
+ */
 async function withShell(out) {
   const [base, scripts] = ['debian', 'scripts'].map((name) => join(out, '..', name));
   const programs = ['/bin/bash', '/usr/bin/env'];

@@ -132,7 +132,7 @@ async function serves(broker) {
   await kafkajs('produce', 'localhost:9092', CODEC_TOPICS);
   await kafkajs('consume', 'localhost:9092', CODEC_TOPICS);
   await checkConsole('http://localhost:8082/');
-  // Without some native libraries the broker still works, but more slowly.
+  // The broker falls back to slower code if a native library is missing, so check that all are loaded.
   const maps = readFileSync(`/proc/${broker.pid}/maps`, 'utf8');
   for (const name of ['koffi', 'crc32', 'snappy', 'lz4']) assert.ok(new RegExp(`${name}[^/]*\\.node`).test(maps), name);
   assert.doesNotMatch(broker.log(), /"level":"error"|is missing|Warning/);

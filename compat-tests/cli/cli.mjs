@@ -177,7 +177,6 @@ async function modernGroup(address) {
     until: () => described !== undefined,
   });
   const producing = (async () => {
-    // Each new line makes the consumer recheck its exit condition.
     while (described === undefined) {
       const { out, code } = await samsaCommand(address, ['group', 'describe', 'modern', '--json'], {
         expected: null,
@@ -281,7 +280,7 @@ function samsaCommand(address, args, { input = '', expected = 0 } = {}) {
   });
 }
 
-/** Apache Kafka acknowledges changes before its broker applies them. */
+/** Waits for a condition, since Apache Kafka acknowledges changes before its broker applies them. */
 async function eventually(isSo) {
   const endMs = Date.now() + limitMs;
   while (!(await isSo())) assert.ok(Date.now() < endMs, 'the condition was never met');

@@ -97,7 +97,7 @@ try {
     const plan = planFile('cancelled.json', [1, 2, 4]);
     await reassign('--execute', '--reassignment-json-file', plan);
     assert.match(await reassign('--list'), /foo-0: replicas: 1,2,4\. adding: 4\./);
-    // Otherwise the tool would query the broker for its throttles.
+    // Without `--preserve-throttles`, the tool would query the broker for its throttles.
     assert.match(
       await reassign('--cancel', '--preserve-throttles', '--reassignment-json-file', plan),
       /Successfully cancelled.*foo-0/,
@@ -133,7 +133,7 @@ function planFile(name, replicas) {
   return path;
 }
 
-/** Repeats `read` until its result is accepted. */
+/** Calls `read` until `accept` returns true for its result. */
 async function eventually(read, accept) {
   const startedAt = performance.now();
   for (;;) {

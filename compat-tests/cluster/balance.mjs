@@ -134,7 +134,7 @@ async function expectOnly(on, { brokers, voters }) {
   );
 }
 
-/** The replicas of all partitions. */
+/** The replica IDs of each partition. */
 async function replicas(on) {
   const found = [...(await tool(on, 'kafka-topics --describe')).matchAll(/Replicas: ([\d,]+)/g)];
   assert.ok(found.length >= partitions);

@@ -33,7 +33,7 @@ async function viewOf({ id, address }) {
   return lines;
 }
 
-/** One connection per partition, since a pending request blocks later ones. */
+/** Uses one connection per partition, since a pending request blocks later ones. */
 async function stateOf(address, name, topicId, index) {
   const raw = await Raw.connect(address, { responseTimeoutMs });
   const ask = (...request) => raw.request(...request).catch(({ message }) => message);

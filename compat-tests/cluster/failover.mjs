@@ -126,7 +126,7 @@ async function restore() {
   await writer.ask(`settle ${size}`);
 }
 
-/** A newly started client has pauses unrelated to failover. */
+/** Warms up the client, whose startup pauses are unrelated to failover. */
 async function settle() {
   await writer.ask(`settle ${size}`);
   await writer.ask(`resume ${size}`);

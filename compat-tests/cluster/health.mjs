@@ -1,11 +1,12 @@
 /**
- * Compares `samsa cluster` with Apache Kafka's tools on clusters that are broken in various ways. It must never report
- * a healthy cluster when they find a problem. `npm run test:compat -- cluster-health`.
+ * Compares `samsa cluster` with Apache Kafka's tools on clusters that are broken in various ways. The command must
+ * never report a healthy cluster when the tools find a problem. `npm run test:compat -- cluster-health`.
  *
- * Nodes 1 and 2 are brokers and controllers, node 3 is a controller, node 4 a broker. Some cases have a single node.
+ * Nodes 1 and 2 are combined brokers and controllers, node 3 is a controller, and node 4 is a broker. Some cases have a
+ * single node.
  *
  *   --only NAME,…   selects cases
- *   --kind kafka    the nodes are Apache Kafka, and `samsa cluster` is a client
+ *   --kind kafka    runs `samsa cluster` against Apache Kafka nodes
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -55,7 +56,7 @@ const cases = {
     samsa: /broker 4 is lagging on 1 replica/,
     async breaks(cluster) {
       cluster.node(4).silence();
-      // A follower that has all records stays in sync, however long it is silent.
+      // A caught-up follower stays in the ISR even if it stops fetching, so write one more record.
       await tools.run('kafka-console-producer --topic orders --request-required-acks 1', {
         input: 'one more\n',
         isPrivate: true,
@@ -148,7 +149,7 @@ writeFileSync(adminProperties, 'request.timeout.ms=4000\ndefault.api.timeout.ms=
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because it needs the build.
+// Imported dynamically, after the build that it depends on.
 const { Raw } = await import('../support/raw.mjs');
 const tools = startToolbox({ home: files });
 const rows = [];
@@ -180,7 +181,7 @@ async function examine(name, { roles = fourNodes, settings = [], replicas = '1:2
       assert.equal(code, 0, `${out}${err}`);
     };
     await topics(`--create --topic orders --replica-assignment ${replicas}`);
-    // Otherwise a command that always reports problems would pass.
+    // Check the healthy cluster first, or a command that always reports problems would pass.
     await said(cluster, (found) => found.kafka.length === 0 && found.samsa.length === 0);
     await breaks(cluster, topics);
     const isSaid = (wanted, said) =>

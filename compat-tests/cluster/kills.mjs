@@ -57,8 +57,8 @@ try {
 async function killsUnderLoad(topic) {
   await writer.ask(`create ${topic} ${partitions} ${size} min.insync.replicas=2`);
   await writer.ask(`write ${topic} ${everyMs}`);
-  // Kafka accepts any sequence number from a producer that is new to the log. If the first batch is rejected for too
-  // few replicas and the second is accepted, the first stays out of order forever.
+  // Kafka accepts any sequence number from a producer that is new to the log. If its first batch fails with
+  // NOT_ENOUGH_REPLICAS and the second is accepted, every retry of the first is rejected as out of order.
   await writer.ask(`resume ${size}`);
   const last = Math.min(counts.kills + Number(options.round), Number(options.kills));
   while (counts.kills < last) {

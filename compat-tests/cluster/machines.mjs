@@ -74,11 +74,11 @@ class Machine {
     return this;
   }
 
-  /** Kills all its processes immediately. */
+  /** Kills all processes of this machine immediately. */
   async kill() {
     if (!this.isRunning) return;
     const { pid } = this.process;
-    // Otherwise the supervisor would restart its nodes.
+    // Pause the supervisor first, or it would restart its nodes.
     this.process.kill('SIGSTOP');
     const nodes = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean);
     for (const each of [...nodes.map(Number), pid]) process.kill(each, 'SIGKILL');
@@ -94,7 +94,7 @@ class Machine {
     }
   }
 
-  /** Resolves with the output of a command for this machine's first broker, whatever its exit code. */
+  /** Runs a `samsa` command against this machine's first broker. Resolves with its output, even if it fails. */
   async samsa(...args) {
     const run = promisify(execFile)(process.execPath, [main, ...args, '-b', this.address], { maxBuffer: 2 ** 26 });
     const { stdout, stderr, code = 0 } = await run.catch((failure) => failure);

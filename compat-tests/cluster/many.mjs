@@ -1,6 +1,7 @@
 /**
  * Runs twelve brokers and 1,000 partitions with three replicas on one machine: `npm run test:compat -- many-brokers`.
- * Brokers fail one at a time while every partition is written to, and each must regain its leaderships automatically.
+ * Brokers fail one at a time while every partition is written to, and each must automatically regain leadership of its
+ * partitions.
  *
  *   --brokers N  --partitions N
  */

@@ -33,7 +33,7 @@ class Nodes {
   lines = [];
   #onLine = new Set();
 
-  /** @param brokers undefined for a single broker */
+  /** @param brokers the broker count, or undefined for a single broker */
   constructor(brokers) {
     const settings = {
       listeners: `PLAINTEXT://${host}:9092,CONTROLLER://${host}:9093`,

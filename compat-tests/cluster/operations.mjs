@@ -21,7 +21,7 @@ import { startToolbox } from '../tools/toolbox.mjs';
 const { values: options } = parseArgs({ options: { brokers: { type: 'string', default: 'samsa,kafka' } } });
 const limitMs = 90_000;
 const settings = [
-  // With one batch per fetch, a throttled reassignment of a few batches stays in progress.
+  // Limits each fetch to one batch, so that even a small throttled reassignment stays in progress.
   'replica.fetch.max.bytes=1024',
   'auto.leader.rebalance.enable=false',
   'offsets.topic.num.partitions=1',
@@ -40,7 +40,7 @@ try {
   for (const kind of options.brokers.split(',')) {
     cluster = new Cluster({ tools, settings, release: '4.3' });
     try {
-      // Node 1 is initially the only voter, so that the other two can stop.
+      // Node 1 is initially the only voter, so that stopping the other two does not break the quorum.
       await cluster.start(kind);
       for (const _ of [2, 3]) await cluster.add(kind);
       tools.connect({ address: cluster.node(1).address, settles() {} });
@@ -200,7 +200,7 @@ async function tool(line, how = {}) {
   return out;
 }
 
-/** Repeats a tool until its output matches: brokers learn of a change a moment after the controller. */
+/** Reruns a tool until its output matches, since brokers apply a change shortly after the controller does. */
 async function waitForOutput(line, pattern) {
   let last;
   const matches = async () => {

@@ -7,8 +7,8 @@ import { join } from 'node:path';
 import { batches } from '../../dist/protocol/index.js';
 
 /**
- * Compares every partition hosted on several nodes, and returns the batch count. Only the metadata log may be written
- * to meanwhile; its common prefix is compared.
+ * Compares the replicas of every replicated partition, and returns the batch count. The metadata log may still be
+ * growing, so only its common prefix is compared. All other logs must be idle.
  */
 export function compareReplicas(nodes) {
   const replicas = new Map();

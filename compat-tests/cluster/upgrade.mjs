@@ -8,7 +8,7 @@ import { until } from '../support/scenarios.mjs';
 import { featureRelease } from '../support/tools.mjs';
 
 export const fromLevel = '4.3';
-/** The cluster has ACLs, which do not apply to its nodes and clients. */
+/** Enables the authorizer. Nodes and clients are super users, so ACLs do not restrict them. */
 export const settings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:ANONYMOUS',

@@ -53,8 +53,8 @@ process.exitCode = failed === 0 ? 0 : 1;
 
 async function runSeed(seed) {
   const isCompressed = seed % 3 === 0;
-  // When low memory makes Kafka start in the middle of a segment, it treats transactions aborted earlier in that
-  // segment as open (FINDINGS.md), so these runs have no aborts.
+  // With little cleaner memory, Kafka may start a pass in the middle of a segment. It then treats transactions aborted
+  // earlier in that segment as open (FINDINGS.md), so low-memory runs have no aborts.
   const hasLittleMemory = seed % 4 === 1;
   const history = new samsa.RandomBatches(seed, {
     keys: 10 + (seed % 7) * 40,
@@ -74,9 +74,9 @@ async function runSeed(seed) {
     nowMs += 30_000;
     const appended = Array.from({ length: 20 + history.below(80) }, () => history.next(nowMs)).flat();
     const mapBytes = 24 * (hasLittleMemory ? 20 + history.below(30) : 2000);
-    // A crash loses no work here, but forces both sides to recover the log.
+    // A simulated crash loses no data, but forces both implementations to recover the log.
     const wasCleanlyClosed = history.chance(0.7);
-    // Samsa alternates between a worker thread, as in a broker, and time slices on the event loop.
+    // Samsa alternates between compacting in a worker thread, as a broker does, and on the event loop.
     const isInWorker = (seed + round) % 2 === 0;
     const work = { settings, nowMs, wasCleanlyClosed, appended, from, mapBytes, isInWorker };
     const before = join(home, 'log-0');

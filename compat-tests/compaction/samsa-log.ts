@@ -79,7 +79,7 @@ export async function runSamsa({
     .map(([id, { lastDataOffset, producerEpoch }]) => `${Number(id)}:${lastDataOffset}:${producerEpoch}`);
   const response = `${endOffset} ${log.logEndOffset} ${producers.join(',') || '-'}`;
   await log.close();
-  // Both sides release replaced segments; Kafka's scheduler does it immediately here.
+  // Release replaced segments now, as Kafka's scheduler does in this test.
   await clock.advance(0);
   return response;
 }
@@ -101,7 +101,7 @@ function describeBatch(batch: BatchView): string {
   return JSON.stringify({ ...header, producerId, producerEpoch, baseSequence, count, isValid, rows });
 }
 
-/** The number of compressed batches in a file: only these may differ in bytes. */
+/** Counts the compressed batches in a file. Only their bytes may differ from Kafka's. */
 export function compressedCount(file: string): number {
   return [...batches(readFileSync(file))].filter(({ compression }) => compression !== 'none').length;
 }
@@ -121,7 +121,7 @@ interface HistoryOptions {
   readonly hasAborts: boolean;
 }
 
-/** A random history of keys, tombstones, transactions, headers, times and old formats. */
+/** Generates random batches with keys, tombstones, transactions, headers, timestamps and legacy formats. */
 export class RandomBatches {
   readonly #random: Random;
   readonly #keys: number;

@@ -5,8 +5,8 @@ import { until } from '../support/scenarios.mjs';
 const limitMs = 120_000;
 
 /**
- * @param address the broker's address
- * @param observer a kafkajs observer. Both are evaluated on every use.
+ * @param address returns the broker's current address
+ * @param observer returns the current kafkajs observer
  */
 export function createConnectCluster({ groupId, address, observer, settings }) {
   const workers = new Map();
@@ -72,9 +72,7 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
         limitMs,
       ),
 
-    /**
-     * Waits until all requested connectors are running with `count` tasks in total, and each of these workers has some.
-     */
+    /** Waits until all connectors are running with `count` tasks in total, and every worker in `on` has a task. */
     tasksRun: (count, on) =>
       untilStatuses(`${count} tasks to run on the workers ${on}`, (all) => {
         const tasks = all.flatMap(({ tasks }) => tasks);

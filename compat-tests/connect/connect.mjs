@@ -232,7 +232,7 @@ async function endsOfSources() {
   return ends;
 }
 
-/** The offsets committed by a sink's group, in the same format. */
+/** The offsets committed by a sink's group, in the format of `endsOfSources`. */
 async function committed(path) {
   const { offsets } = await cluster.rest(1, 'GET', path);
   const read = offsets.filter(({ offset }) => offset.kafka_offset > 0);

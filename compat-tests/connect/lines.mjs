@@ -73,7 +73,7 @@ export function createLines(folder, sources, observer) {
       }
     },
 
-    /** Waits until the topic has that many records. */
+    /** Waits until the topic has at least `count` records. */
     async topicHas(name, count) {
       const total = async () => [...(await observer().ends(name)).values()].reduce((sum, end) => sum + end, 0);
       await until(`${count} records in ${name}`, async () => (await total()) >= count, limitMs);

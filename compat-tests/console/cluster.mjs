@@ -108,7 +108,7 @@ await runScenarios({
   'an operation is previewed, continues after its page is closed, and is stopped': () =>
     onPage(`${url}/#/cluster/operations`, async (page) => {
       await post(`${url}/topics`, { name: 'bulk', partitions: 1, replicationFactor: 1 });
-      // Each record needs its own fetch, so a throttled reassignment stays in progress.
+      // Each record is large enough to need its own fetch, so the throttled reassignment stays in progress.
       for (let at = 0; at < 8; at++) await post(`${url}/produce`, { topic: 'bulk', value: 'x'.repeat(600_000) });
       const dialog = page.getByRole('dialog');
       await page.getByRole('button', { name: 'Change topics' }).click();

@@ -9,7 +9,7 @@ import { startSamsaWithHttp } from '../support/http-broker.mjs';
 import { runScenarios } from '../support/scenarios.mjs';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
-// Imported late because it needs the build, which `browser.mjs` creates.
+// Imported dynamically, after `browser.mjs` has built the broker.
 const { fill, largeTopic, post } = await import('./data.mjs');
 
 const largeMessageMs = 3000;
@@ -260,7 +260,7 @@ await runScenarios({
       const records = Array.from({ length: 2000 }, (_, index) => ({ partition: 0, value: `tick ${index}` }));
       await post(`${large.url}/produce`, { topic: 'pricing.alerts', records });
       await page.getByRole('cell', { name: 'tick 1999' }).waitFor();
-      // Messages that overflow the list can still be read.
+      // Messages that no longer fit in the live list can still be viewed.
       await page.getByRole('button', { name: 'Live' }).click();
       await page.getByRole('button', { name: 'Older messages' }).click();
       await page.getByRole('cell', { name: 'tick 1490' }).waitFor();

@@ -47,7 +47,7 @@ try {
   await broker.stop();
 }
 
-/** What `/cluster` returns while the third of three nodes catches up. */
+/** A mock `/cluster` response in which one of three nodes is catching up. */
 function ofThree({ clusterId, nodes: [node] }) {
   const shares = [{ leads: 278 }, { leads: 277 }, { leads: 0, behind: 12, behindBytes: 96_000_000 }];
   const nodes = shares.map((share, at) => {
@@ -62,7 +62,7 @@ function ofThree({ clusterId, nodes: [node] }) {
   return { clusterId, controllerId: 1, nodes, findings: [{ status: 'ok', text: '3 controllers in sync' }, behind] };
 }
 
-/** What `/broker/history` returns after an hour with two waves of traffic. */
+/** A mock `/broker/history` response: one hour with two traffic peaks. */
 function hour(nowMs, id) {
   const seconds = Array.from({ length: 360 }, (_, index) => Math.round(nowMs / 1000) - (359 - index) * 10);
   const noise = (index) => Math.sin(index * 12.9898) * Math.cos(index * 4.1414);

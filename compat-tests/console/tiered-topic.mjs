@@ -6,7 +6,7 @@ import { pathToFileURL } from 'node:url';
 import { onPage, seriousOn } from './browser.mjs';
 import { post } from './data.mjs';
 
-/** @param withBroker runs work on a broker with these settings */
+/** @param withBroker runs a callback against a broker started with the given settings */
 export function showsWhatIsWhere(withBroker) {
   const store = mkdtempSync(join(tmpdir(), 'console-tier-'));
   const settings = [

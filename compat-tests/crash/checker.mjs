@@ -7,7 +7,7 @@ import { recordAt, retentionBytes, retentionMs } from './partitions.mjs';
 const OFFSET_OUT_OF_RANGE = 1;
 const [CRC_AT, CRC_FROM] = [17, 21];
 
-/** Reads a whole partition, all of which was acknowledged. Returns the record numbers found. */
+/** Reads a partition whose records have all been acknowledged. Returns the record numbers found. */
 export async function checkPartition(raw, partition) {
   const start = await offsetOf(raw, partition, -2);
   const end = await offsetOf(raw, partition, -1);
@@ -15,7 +15,7 @@ export async function checkPartition(raw, partition) {
   const found = [];
   for (let at = start; at < end; ) {
     const read = await readFrom(raw, partition, at);
-    // Retention and compaction are still running.
+    // Retention or compaction has advanced the log start offset, so start over.
     if (read === undefined) {
       at = await offsetOf(raw, partition, -2);
       found.length = 0;

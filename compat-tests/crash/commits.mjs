@@ -41,7 +41,7 @@ export class Commits {
       }),
     );
     const { committedOffset } = response.topics[0].partitions[0];
-    // A group without commits returns −1.
+    // The committed offset is −1 if the group has never committed.
     const found = Math.max(committedOffset, 0);
     assert.ok(found >= this.acknowledged, `commit ${this.acknowledged} was acknowledged, ${found} is stored`);
     assert.ok(found <= this.sent, `commit ${found} is stored, ${this.sent} were sent`);

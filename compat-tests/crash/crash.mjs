@@ -1,13 +1,13 @@
 /**
- * `npm run test:compat -- crash --full`: kill −9 under load, during segment rolls, retention and compaction. After each
- * restart, every acknowledged record must exist once and in order (for a compacted topic, the last of each key), every
- * batch checksum must be valid, and no acknowledged offset commit may be lost. Unacknowledged batches are resent, as by
- * an idempotent producer.
+ * `npm run test:compat -- crash --full`: kills the broker with SIGKILL under load, during segment rolls, retention and
+ * compaction. After each restart, every acknowledged record must exist once and in order (for a compacted topic, the
+ * last of each key), every batch checksum must be valid, and no acknowledged offset commit may be lost. Unacknowledged
+ * batches are resent, as an idempotent producer would.
  *
- * RUNS=300 (total kills), SEED=1 (for the first directory; ten kills each). A seed determines when and how the broker
- * is killed and what is written; the progress by then depends on the machine. The same checks then run for power loss
- * on the simulated disk, at every step of HISTORIES=8 (test/broker/log/power-loss.test.ts), which replay
- * deterministically.
+ * RUNS sets the total number of kills (300), ten per data directory. SEED sets the first directory's seed (1). A seed
+ * determines what is written and when and how the broker is killed, but not how far it gets. The same checks then run
+ * with a simulated power loss at every step of HISTORIES (8) deterministic histories
+ * (test/broker/log/power-loss.test.ts).
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
@@ -31,7 +31,7 @@ const settings = [
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { Raw } = await import('../support/raw.mjs');
 const { Partition, topics } = await import('./partitions.mjs');
 const { checkPartition, checkSomewhere } = await import('./checker.mjs');
@@ -88,7 +88,7 @@ function losesNoPower() {
   return vitest.status === 0;
 }
 
-/** Loads and kills a broker on one directory `kills` times, with a check after every restart. */
+/** Kills a broker under load `kills` times, reusing one data directory, and checks the data after every restart. */
 async function directory(seed, data, kills) {
   const random = randomFrom(seed);
   const commits = new Commits();
@@ -181,7 +181,7 @@ async function loadAndKill(broker, partitions, commits, random) {
   }
 }
 
-/** Kills a broker during startup: before it loads its logs, recovers them, or serves requests. */
+/** Kills a broker at a random point during startup. */
 async function killInStart(home, random) {
   totals.inStart += 1;
   const limit = random() * 700;

@@ -31,7 +31,8 @@ export const topics = {
       ...smallSegments,
       'cleanup.policy': 'compact',
       'min.cleanable.dirty.ratio': '0.01',
-      // Must exceed one read pass: a reader that saw a key's older values must also see its tombstone.
+      // Must be longer than one read of the partition, so that a reader that saw a key's older values also sees its
+      // tombstone.
       'delete.retention.ms': '3000',
     },
   },
@@ -134,7 +135,7 @@ export class Partition {
     return batch;
   }
 
-  /** The error code, 0 for a duplicate batch; `undefined` without a response. */
+  /** Returns the error code (0 for a duplicate batch), or `undefined` if there was no response. */
   async #send(raw, batch) {
     const response = await raw.request('Produce', 9, {
       transactionalId: null,

@@ -28,8 +28,8 @@ export function compare(wanted, found, { wantedOnly = false } = {}) {
 
 /**
  * Filters out known differences. Returns the remaining differences, and the known ones that were expected but not
- * found. `known` is a list of `{ path: RegExp, reason, mayBeAbsent, value }`, where `value` is one side's value at that
- * path.
+ * found. `known` is a list of `{ path: RegExp, reason, mayBeAbsent, value }`, where `value` must match either side's
+ * value at that path.
  */
 export function settle(differences, known) {
   const unused = new Set(known.filter(({ mayBeAbsent }) => mayBeAbsent !== true));

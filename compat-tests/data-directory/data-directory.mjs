@@ -48,7 +48,7 @@ for (const [maker, heir] of [
     'unfinished',
     `transactions that ${maker} leaves open, prepared or finished when it is killed: ${heir} completes them correctly`,
     async (home) => {
-      // Imported late because it needs the build.
+      // Imported dynamically, after the build that it depends on.
       const { unfinished } = await import('./unfinished.mjs');
       return unfinished(home, maker, heir);
     },

@@ -28,14 +28,14 @@ const earlyRegistration =
 const recovery = [
   /recover/i,
   /no clean shutdown|clean shutdown file/i,
-  // Zeros after the last batch of a preallocated file, which only a clean shutdown trims. Kafka also logs this for its
-  // own files.
+  // A preallocated file has zeros after its last batch until a clean shutdown trims them. Kafka also logs this warning
+  // for its own files.
   /Found invalid messages in log segment \S*\/preallocated-0\//,
 ];
 
 /**
- * Fills Samsa during compaction, and stops it cleanly or with SIGKILL. Returns dumps from Samsa, Kafka, and Samsa
- * again.
+ * Writes data to Samsa while compaction runs, then stops it cleanly or with SIGKILL. Returns dumps from Samsa, Kafka,
+ * and Samsa again.
  */
 export async function thereAndBack(home, { seed, end }) {
   const data = join(home, 'data');

@@ -1,7 +1,7 @@
 /**
- * One broker stops while groups of all types have members, and one group is rebalancing. The other broker must report
- * the same members, epochs and offsets from that directory, and the members must continue. Then the first broker runs
- * on it again.
+ * Stops one broker while groups of all types have members and one group is rebalancing. The other broker, started on
+ * the same directory, must report the same members, epochs and offsets, and the members must be able to continue. Then
+ * the first broker takes the directory back.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { startBrokerOn } from '../support/broker-on.mjs';
 import { Raw } from '../support/raw.mjs';
 import { coordinatorReady } from '../support/streams-member.mjs';
 
-/** The request that describes each type, and its version. */
+/** The describe API and version for each group type. */
 const DESCRIBE = {
   classic: ['DescribeGroups', 6],
   consumer: ['ConsumerGroupDescribe', 1],
@@ -72,7 +72,7 @@ async function describeAll(request) {
   return all;
 }
 
-/** Apache Kafka responds in hash order. */
+/** Sorts all arrays recursively, because Apache Kafka returns them in hash order. */
 function inOrder(value) {
   if (Array.isArray(value)) return value.map(inOrder).sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
   if (value === null || typeof value !== 'object' || Buffer.isBuffer(value)) return value;

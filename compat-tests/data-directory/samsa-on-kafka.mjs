@@ -7,7 +7,10 @@ import { run } from '../support/tools.mjs';
 import { compare } from './compare.mjs';
 import { dump } from './programs.mjs';
 
-/** Where Apache Kafka's responses differ from Samsa's, whichever broker wrote the directory. */
+/**
+ * Known differences between Apache Kafka's responses and Samsa's that do not depend on which broker wrote the
+ * directory.
+ */
 export const kafkasOwn = [
   {
     path: /^topics\/compacted[^/]*\/partitions\/\d+\/(forTimestamp|searched\/\d+)$/,

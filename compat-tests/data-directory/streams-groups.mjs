@@ -26,7 +26,6 @@ const STATES = { stable: 'Stable', moving: 'Reconciling', away: 'Reconciling', u
 /** Record types. An assignment record ends with a timestamp. */
 const [FIRST_OF_STREAMS, ASSIGNMENT] = [17, 20];
 
-/** Returns what was compared. */
 export async function streamsGroupsThereAndBack(home) {
   const data = join(home, 'data');
   let raw;
@@ -97,7 +96,7 @@ async function makeGroups(request, maker) {
   return { maker, members, seen };
 }
 
-/** The other broker must report the same groups. Their members finish reconciling in the same epoch. */
+/** Asserts that the new broker reports the same groups, and that their members finish reconciling in the same epoch. */
 async function takeOver(request, { maker, members, seen }) {
   assert.deepEqual(await view(request, maker), seen, `the groups of ${maker}`);
   const back = new StreamsMember(request, {
@@ -135,8 +134,8 @@ async function view(request, maker) {
 }
 
 /**
- * The records of the groups created by `maker`, as hex and without that name. Sorted by key, because Kafka writes
- * target assignments in hash order.
+ * The records of the groups created by `maker`, as hex and with the maker's name removed. Sorted by key, because Kafka
+ * writes target assignments in hash order.
  */
 function recordsIn(data, maker) {
   const log = readFileSync(join(data, '__consumer_offsets-0', `${'0'.repeat(20)}.log`));

@@ -18,7 +18,7 @@ import { java } from './programs.mjs';
 const topic = 'ending';
 const partitions = 16;
 const producers = 40;
-/** A kill may come too early or too late to produce every state. */
+/** Several attempts are allowed, since a kill may come too early or too late to leave transactions in every state. */
 const mostTries = 8;
 const settings = ['transaction.state.log.num.partitions=3'];
 
@@ -46,7 +46,7 @@ export async function unfinished(home, maker, heir) {
   }
 }
 
-/** Returns the state in the log, by transactional ID. */
+/** Kills the broker while transactions are ending. Returns the persisted state of each, by transactional ID. */
 async function killedWhileEnding(maker, data) {
   const broker = await startBrokerOn(maker, data, { settings });
   const raw = await Raw.connect(broker.address);
@@ -55,12 +55,12 @@ async function killedWhileEnding(maker, data) {
   await request('CreateTopics', 7, { topics, timeoutMs: 10_000 });
   const all = [];
   for (let at = 0; at < producers; at++) {
-    // Every other transaction commits, as its name indicates.
+    // Transactions alternate between commit and abort. The transactional ID indicates which.
     const producer = await RawProducer.init(request, `${at % 2 === 0 ? 'commit' : 'abort'}-${at}`);
     for (let index = 0; index < partitions; index++) await producer.send(topic, index, [producer.transactionalId]);
     all.push(producer);
   }
-  // The last ones stay open; the others are ended concurrently, racing with the kill.
+  // The last four transactions stay open. The others are ended concurrently, racing with the kill.
   const ends = all
     .slice(0, -4)
     .map(({ identity }) =>

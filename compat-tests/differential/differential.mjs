@@ -39,7 +39,7 @@ const OWN = new Set([
   ],
 ]);
 
-/** The wording of these fields is broker-specific. Only their presence or nullness is compared. */
+/** The wording of these fields is broker-specific, so only whether they are set is compared. */
 const MESSAGES = new Set(['errorMessage', 'message', 'batchIndexErrorMessage', 'acknowledgeErrorMessage']);
 const SOMETHING = '…';
 
@@ -133,9 +133,9 @@ async function bothBrokers() {
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users=User:ANONYMOUS',
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=200',
-    // Samsa's default follows the number of registered brokers (ADR 0041), and the script registers some.
+    // Samsa's default depends on the number of registered brokers (ADR 0041), and the script registers extra ones.
     'default.replication.factor=1',
-    // New assignments are computed in time for the response that needs them.
+    // Makes both brokers compute a new assignment immediately, so that it appears in the next response.
     'group.consumer.assignment.interval.ms=0',
     'group.share.assignment.interval.ms=0',
     'group.streams.max.size=3',

@@ -68,7 +68,7 @@ async function voters({ ask, of = '' }, clusterId) {
   }
 }
 
-/** Requests from other controllers, excluding any that would make this controller resign. */
+/** Sends the requests that other controllers would send, except those that would make this controller resign. */
 async function peers(ask, clusterId) {
   const { leaderEpoch, directoryId } = await described(ask);
   const ofLog = (partition) => [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0, ...partition }] }];

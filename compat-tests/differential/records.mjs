@@ -66,7 +66,7 @@ async function lowerLimit(ask) {
   await search('limited: max timestamp, after lowering the limit', -3n);
 }
 
-/** Apache Kafka responds to CreateTopics before its broker has the partitions. */
+/** Waits for partition leaders, since Apache Kafka responds to CreateTopics before its broker has the partitions. */
 async function untilLed(ask, name, count) {
   const partitions = Array.from({ length: count }, (_, partitionIndex) => ({
     partitionIndex,

@@ -1,4 +1,4 @@
-/** The requests, in order. Each named `ask` is compared; the rest are setup. */
+/** The requests to send, in order. An `ask` with a name has its response compared; the others are setup. */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { admin } from './admin.mjs';
 import { consumerGroups } from './consumer-groups.mjs';

@@ -107,7 +107,9 @@ async function acls({ ask, of = '' }) {
   await describe('after deleting all', {});
 }
 
-/** The client is unauthenticated, so every request is rejected, each with its own response shape. */
+/**
+ * Delegation token requests. The client is unauthenticated, so all are rejected, and the error responses are compared.
+ */
 async function tokens({ ask, of = '' }) {
   const hmac = Buffer.from('none');
   for (const version of [1, 2, 3]) {

@@ -36,7 +36,9 @@ async function createTopic(ask, name, configs = []) {
   return (await ask(null, 'CreateTopics', 7, { topics, timeoutMs: 10_000 })).topics[0].topicId;
 }
 
-/** Creates a topic and a group of that name, batches of these sizes, and two members with separate connections. */
+/**
+ * Creates a topic and a group called `name`, one batch per entry of `sizes`, and two members with separate connections.
+ */
 async function scene({ address, ask, note, onOneConnection }, name, { sizes, configs, version = 2 }, play) {
   const topicId = await createTopic(ask, name);
   const produce = (size) => {

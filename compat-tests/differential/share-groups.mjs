@@ -20,7 +20,7 @@ export async function shareGroups({ ask, note }) {
   await until('the coordinators', async () => {
     await ask(null, 'FindCoordinator', 6, { keyType: 0, coordinatorKeys: ['workers'] });
     await ask(null, 'FindCoordinator', 6, { keyType: 2, coordinatorKeys: [`workers:${topicId}:0`] });
-    // Every partition of the coordinator topics must be loaded.
+    // Wait until all partitions of the coordinators' internal topics are loaded.
     const names = Array.from({ length: 300 }, (_, at) => `probe-${at}`);
     const { groups } = await ask(null, 'DescribeShareGroupOffsets', 1, {
       groups: names.map((groupId) => ({ groupId, topics: null })),
@@ -234,7 +234,7 @@ async function members({ ask, note }, topicId) {
   await describe('described after its deletion');
 }
 
-/** Admin APIs and the APIs of other group types, while the group has a member. */
+/** Calls admin APIs and the APIs of other group types on a share group that has a member. */
 async function otherApis(ask, groupId) {
   const of = (what, ...request) => ask(`share group: ${what}`, ...request);
   const topics = [{ name: 'queued', partitions: [{ partitionIndex: 0, committedOffset: 1 }], partitionIndexes: [0] }];

@@ -27,7 +27,7 @@ export async function transactions(broker) {
     ask,
     note: broker.note,
     request,
-    /** Starts at epoch 1, so that a stale epoch exists. */
+    /** Starts a producer at epoch 1, so that epoch 0 can serve as a stale epoch. */
     start: (id, how) => RawProducer.init(request, id, how).then(() => RawProducer.init(request, id, how)),
     settled: (id) => settled(request, id),
   };
@@ -42,7 +42,7 @@ export async function transactions(broker) {
   await ask(null, 'DeleteTopics', 6, { topics: [{ name: TOPIC, topicId: ZERO }], timeoutMs: 10_000 });
 }
 
-/** Apache Kafka loads the partitions of __transaction_state one at a time. */
+/** Waits until all partitions of __transaction_state are loaded. Apache Kafka loads them one at a time. */
 function allCoordinated(request) {
   const transactionalIds = Array.from({ length: 400 }, (_, i) => `any-${i}`);
   return until('all transactional ids to have a coordinator', async () => {

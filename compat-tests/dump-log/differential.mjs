@@ -138,7 +138,7 @@ async function compareDamaged() {
 
 async function compareOne(path, flags, what) {
   const [theirs, ours] = await both([path], flags);
-  // An index of zeros may belong to an open segment. This is reported, but is not an error.
+  // A zero-filled index may belong to an open segment. Samsa reports it, but not as an error.
   const found =
     wrongVerdicts(ours.err).length > 0 || ours.err.some((line) => /, followed by preallocated zeros/.test(line));
   if (theirs.end === 'done') {
@@ -268,7 +268,7 @@ function linesOf(base64) {
   return base64 === '-' ? [''] : Buffer.from(base64, 'base64').toString().split('\n');
 }
 
-/** The first differing line from both outputs. Text after "skipping." is tool-specific. */
+/** Returns the first line at which the outputs differ. Text after "skipping." is tool-specific and ignored. */
 function firstDifference(ours, theirs) {
   const form = (line) => line?.replace(/(Error at .*, skipping\.).*/, '$1');
   for (let at = 0; at < Math.max(ours.length, theirs.length); at++) {
@@ -277,7 +277,7 @@ function firstDifference(ours, theirs) {
   return undefined;
 }
 
-/** Sorted, because Kafka processes files in hash order. */
+/** Removes Samsa's verdict lines and sorts the rest, because Kafka processes files in hash order. */
 function withoutVerdicts(lines) {
   return sorted(lines.filter((line) => !line.startsWith('verdict: ')));
 }

@@ -1,3 +1,3 @@
-/** Samsa's side of the comparison, and the random logs that both print. */
+/** Exports Samsa's dump-log implementation and the random log generator for the comparison. */
 export { dumpLogFiles } from '../../src/cli/dump-log/dump-log.ts';
 export { RandomBatches, runSamsa } from '../compaction/samsa-log.ts';

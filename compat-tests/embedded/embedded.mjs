@@ -30,7 +30,7 @@ const { values: options } = parseArgs({ options: { limits: { type: 'boolean', de
 const tools = folder('embedded', 'node_modules');
 /** The repository's own tools. */
 const ownTools = join(root, 'node_modules');
-/** The project's other dependencies. */
+/** The test project's dependencies other than Samsa. */
 const beside = ['@types', 'jest', 'kafkajs', 'typescript', 'undici-types'];
 /** The documented limits, in milliseconds. */
 const limits = {
@@ -154,7 +154,7 @@ function install() {
   return `${names.length} packages`;
 }
 
-/** Adds the other dependencies and the tests to a project. */
+/** Adds the test files and the dependencies other than Samsa to a project. */
 function furnish(directory) {
   for (const name of beside) symlinkSync(join(tools, name), join(directory, 'node_modules', name));
   for (const name of ['vitest', '@opentelemetry'])
@@ -225,7 +225,7 @@ function compile(moduleResolution) {
     node16: ['node16', ['types.mts', 'types.cts']],
     // This mode does not support `import … = require`.
     bundler: ['esnext', ['types.mts']],
-    // Predates `exports`, but is still common in ts-jest projects.
+    // This module resolution mode predates `exports`, but is still common in ts-jest projects.
     node10: ['commonjs', ['types.cts']],
   }[moduleResolution];
   const compilerOptions = {

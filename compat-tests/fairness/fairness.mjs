@@ -1,8 +1,9 @@
 /**
- * `npm run test:compat -- fairness`: no client can stall the others. During each case, a healthy client produces and
- * fetches one record every 100 ms. Its latency must not exceed 100 ms, and the broker's memory must stay below 500 MB.
- * On a busy machine the limit is 300 ms, or more if the broker did not block its event loop for 100 ms of CPU time.
- * `npm run test:compat -- fairness -- apis describe` runs only the cases whose name contains one of the words.
+ * `npm run test:compat -- fairness`: verifies that no client can stall the others. During each case, a healthy client
+ * produces and fetches one record every 100 ms. Its latency must not exceed 100 ms, and the broker's memory must stay
+ * below 500 MB. On a busy machine the limit is 300 ms, and a higher latency passes if the broker never blocked its
+ * event loop for 100 ms of CPU time. `npm run test:compat -- fairness -- apis describe` runs only the cases whose name
+ * contains one of the words.
  *
  * A file in `cases/` default-exports one case or an array of cases:
  * - `name`
@@ -11,8 +12,7 @@
  * - `prepare(broker)`: setup before the healthy client starts
  * - `waitLimitMs`: the healthy client's latency limit. Default: 100 ms
  * - `memoryLimitMb`: the process memory limit. Default: 500 MB
- * - `run(broker)`: the load. Resolves when the broker has done the work, optionally with a note for the report. May
- *   also be an object of named loads, which are measured in sequence
+ * - `run(broker)`: the load, or an object of named loads to measure in sequence. May resolve with a note for the report
  *
  * Requires Linux, for /proc.
  */
@@ -110,7 +110,7 @@ async function measure(broker, load, { waitLimitMs = usualWaitLimitMs, memoryLim
   return { report, faults };
 }
 
-/** How long the broker blocked its event loop since the last call. */
+/** The longest time the broker blocked its event loop since the last call. */
 async function heldMsOf({ pid, log }) {
   const found = () => [...log().matchAll(/^held for (\d+) ms$/gm)].map(([, ms]) => Number(ms));
   const before = found().length;

@@ -1,4 +1,4 @@
-/** Sends large requests and only counts the response bytes, which costs little. */
+/** Sends large requests. Responses are counted instead of decoded, to save CPU time. */
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Writer } from '../../dist/protocol/index.js';
 

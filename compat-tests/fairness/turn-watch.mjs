@@ -1,11 +1,11 @@
 /**
- * Preloaded into the broker. On SIGUSR2 it prints the longest event loop block since the last signal, in milliseconds
- * of thread CPU time, which other processes do not affect.
+ * Preloaded into the broker. On SIGUSR2 it prints the longest event loop stall since the last signal. Stalls are
+ * measured in milliseconds of thread CPU time, so other processes do not affect them.
  */
 import { openSync, readSync } from 'node:fs';
 
 const intervalMs = 10;
-/** Stays open, because a case may use up all file descriptors. */
+/** The file is kept open, because a case may use up all file descriptors. */
 const schedule = openSync(`/proc/self/task/${process.pid}/schedstat`);
 const text = Buffer.alloc(100);
 let lastMs = usedMs();

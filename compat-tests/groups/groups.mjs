@@ -60,7 +60,7 @@ async function samsa(...args) {
 }
 const listed = async (name) => JSON.parse(await samsa('group', 'list')).find(({ group }) => group === name);
 
-/** Writes numbers to all partitions until `stop`, which resolves with their count. */
+/** Produces numbered records to all partitions until `stop` is called, which resolves with the record count. */
 function produce(topic) {
   const args = [main, 'produce', topic, '-K', ':', '-b', cluster.address];
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'ignore', 'inherit'] });
@@ -86,7 +86,8 @@ async function commitsOf(group) {
     .flatMap((line) => {
       const { key: keyText, value } = JSON.parse(line);
       const key = Buffer.from(keyText.base64, 'base64');
-      // OffsetCommitKey has the versions 0 and 1: group, topic, partition. The value begins with its version and the offset.
+      // OffsetCommitKey (versions 0 and 1) holds the group, topic and partition. The value starts with its version and
+      // the offset.
       if (key.readInt16BE(0) > 1 || key.toString('utf8', 4, 4 + key.readInt16BE(2)) !== group) return [];
       const offset = Number(Buffer.from(value.base64, 'base64').readBigInt64BE(2));
       return [{ partition: key.readInt32BE(key.length - 4), offset }];

@@ -16,7 +16,7 @@ const PROGRAMS = {
   'kafka-python': () => [pythonWith('kafka-python'), '-B', folder('groups', 'kafka_python_member.py')],
 };
 
-/** Installs the clients. Returns the command that starts a group member for each. */
+/** Installs the clients. Returns each client's command for starting a group member. */
 export function installMembers(...clients) {
   return Object.fromEntries([...new Set(clients)].map((client) => [client, PROGRAMS[client]()]));
 }

@@ -15,7 +15,8 @@ export class RawMember {
 
   /**
    * @param identity `groupId`, `memberId`, and optionally `instanceId`
-   * @param request takes an API name, a version and a body. Default: the connection opened by `connect`
+   * @param request sends a request, given an API name, a version and a body. By default it uses the connection opened
+   * by `connect`
    */
   constructor(identity, request = (...asked) => this.#raw.request(...asked)) {
     this.#identity = identity;

@@ -11,7 +11,9 @@ const SESSION_MS = 900_000;
 /** The timestamp of each partition's first record. Later records are one hour apart. */
 const FIRST_TIMESTAMP = Date.UTC(2024, 0, 1);
 
-/** Broker settings for these groups: sessions do not expire, and Apache Kafka assigns immediately. */
+/**
+ * Broker settings that keep these groups' sessions from expiring and make Apache Kafka assign partitions immediately.
+ */
 export const sampleSettings = [
   ...['consumer', 'streams', 'share'].flatMap((type) => [
     `group.${type}.session.timeout.ms=${SESSION_MS}`,
@@ -110,7 +112,7 @@ async function fill(request, partitionCounts) {
 }
 
 async function joinClassic(request, groupId) {
-  // ConsumerProtocol version 0: the topic `bills` without user data, and its partition 0.
+  // ConsumerProtocol v0: a subscription to `bills` and an assignment of its partition 0, without user data.
   const metadata = Buffer.from('0000' + '00000001000562696c6c73' + 'ffffffff', 'hex');
   const assignment = Buffer.from('0000' + '00000001000562696c6c73' + '0000000100000000' + 'ffffffff', 'hex');
   const { memberId, generationId } = await request('JoinGroup', 3, {

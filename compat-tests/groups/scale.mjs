@@ -16,7 +16,7 @@ const REBALANCE_MS = 3000;
  */
 const CROWD_MS = 1000;
 const MEMORY_MB = 300;
-/** The median time of one join in a group with 500 members and 1,000 topics. */
+/** The limit for the median join time in a group with 500 members and 1,000 topics. */
 const JOIN_MS = 15;
 
 ensureInstalled();

@@ -32,7 +32,9 @@ const { Raw } = await import('../support/raw.mjs');
 const { java } = installMembers('java');
 archiveClasses();
 
-/** @param isInTurn each member joins when the others have settled; otherwise all join concurrently */
+/**
+ * @param isInTurn whether each member waits for the group to settle before joining, instead of all joining concurrently
+ */
 async function timeToSettle(isInTurn) {
   const broker = await (options.kafka ? startKafka() : startSamsa());
   const watch = new Watch();

@@ -1,4 +1,3 @@
-/** Code that this suite shares with the fuzzers. */
 export { decodeResponse } from '../../protocol/frames.ts';
 export { JSON_SHAPES, longName, PATTERNS, SCHEMAS } from '../../test/fuzz/corpus/hostile.ts';
 export { CONVERSATIONS, SOCKETS } from '../../test/fuzz/corpus/http.ts';

@@ -1,10 +1,10 @@
 /**
- * `npm run test:compat -- hostile-input`: attacks every Kafka API and HTTP route on loopback with long, many and expanding values, as
- * a user without ACLs and as one with all rights. docs/hostile-input.md describes the attacks and the limits.
+ * `npm run test:compat -- hostile-input`: attacks every Kafka API and HTTP route on loopback with long values, huge
+ * arrays and inputs that expand when processed. Each attack runs as a user without ACLs and as one with all
+ * permissions. docs/hostile-input.md describes the attacks and the limits. Requires Linux, for /proc.
  *
- * Arguments: words that select rows by name; `--attack TEXT` selects attacks by name; `--table FILE`
- * writes the table as Markdown; `--verbose` prints each attack.
- * Linux, for /proc.
+ * Arguments: words that select rows by name; `--attack TEXT` selects attacks by name; `--table FILE` writes the table
+ * as Markdown; `--verbose` prints each attack.
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -14,9 +14,12 @@ import { importBundled } from '../support/bundle.mjs';
 const waitLimitMs = 250;
 /** The same memory limit as for the fuzzers; see docs/security.md. */
 const memoryLimitMib = 1024;
-/** The broker is restarted once it uses this much memory, which bounds how much earlier rows add to a row's peak. */
+/**
+ * The broker is restarted above this memory usage, so that earlier tests do not inflate the peak measured for later
+ * ones.
+ */
 const restartMib = 400;
-/** These rows can delete the ACLs of the second user or throttle it, so the next row gets a new broker. */
+/** These requests can delete the privileged user's ACLs or throttle it, so the broker is restarted after them. */
 const changesRights = /^(DeleteAcls|AlterClientQuotas|DELETE .*\/acls|PATCH \/quotas)$/;
 
 const { values: options, positionals: words } = parseArgs({
@@ -25,7 +28,7 @@ const { values: options, positionals: words } = parseArgs({
 });
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { startTarget, users } = await import('./target.mjs');
 const { kafkaRows } = await import('./kafka-rows.mjs');
 const { httpRows } = await import('./http-rows.mjs');
@@ -95,6 +98,6 @@ async function run(row) {
   } catch (error) {
     return { count, results, faults: [...faults, String(error)], isBroken: true };
   }
-  // An unfinished request would affect later rows.
+  // An unfinished request would affect later tests, so the broker must be restarted.
   return { count, results, faults, isBroken: results.some(({ codes }) => codes.has('waits')) };
 }

@@ -1,4 +1,7 @@
-/** One row for each HTTP route that a running broker has. Valid requests come from the fuzz corpus and the OpenAPI document. */
+/**
+ * The attacks on each HTTP route of a running broker. Valid requests come from the fuzz corpus and the OpenAPI
+ * document.
+ */
 import { request as httpRequest } from 'node:http';
 import { WebSocket } from 'ws';
 import { until } from '../support/scenarios.mjs';
@@ -11,7 +14,8 @@ const queryLength = 15_000;
 const parameterLength = 500;
 const responseTimeoutMs = 60_000;
 /**
- * A transaction can wait a minute for a missing topic, and commits offsets one by one, so stop waiting after this long.
+ * The client-side timeout for transactions, which can wait a minute for a missing topic and commit offsets one at a
+ * time.
  */
 const transactionWaitMs = 2000;
 const v2Type = 'application/vnd.kafka.json.v2+json';
@@ -122,7 +126,7 @@ function pathOf({ url }, values = {}) {
   return url.replace(/(?<!:):(\w+)/g, (_, name) => values[name] ?? parameters[name] ?? 'NAME').replace('::', ':');
 }
 
-/** Hostile paths and queries. `query` is valid, and `names` are all parameters that it may have. */
+/** Yields hostile paths and query strings. `query` is a valid query, and `names` lists all supported parameters. */
 function* hostilePaths(route, query, names, { longName, PATTERNS }) {
   const withQuery = (values, more) => `${pathOf(route, values)}?${new URLSearchParams({ ...query, ...more })}`;
   for (const [, name] of route.url.matchAll(/(?<!:):(\w+)/g)) {
@@ -206,7 +210,7 @@ async function* attacksOf(route, operation, corpus, call) {
     const json = { 'content-type': 'application/json' };
     const register = () => call(users[1], 'POST', `/subjects/${subject}/versions`, JSON.stringify(schema), json);
     if (hasSchema) {
-      // Lookups and compatibility checks need a first version.
+      // Lookups and compatibility checks need an existing schema version.
       if (url !== '/subjects/:subject/versions') await register();
       yield attack(name, [[`${pathOf(route, { subject })}?normalize=true`, JSON.stringify(schema)]]);
     } else if ((await register()) === 200) {
@@ -265,7 +269,7 @@ function* socketAttacks(route, { path, json }, corpus, base, named) {
   );
 }
 
-/** A value with all properties of a JSON Schema. */
+/** Builds a value that has every property declared in a JSON Schema. */
 function instanceOf(schema) {
   const [first = schema] = schema.anyOf ?? schema.oneOf ?? [];
   if (first !== schema) return instanceOf(first);

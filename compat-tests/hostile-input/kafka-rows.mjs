@@ -1,4 +1,4 @@
-/** One row for each Kafka API. The attacks are derived from its request schema. */
+/** The attacks on each Kafka API, derived from its request schema. */
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { apis, buildBatch, EncodeError, encodeWhole, errorName, messageNamed } from '../../dist/protocol/index.js';
@@ -66,7 +66,7 @@ const special = {
     const topics = times(sizes.longNames, longName);
     const subscription = encodeWhole(messageNamed('ConsumerProtocolSubscription'), 0, { topics, userData: null });
     const protocols = [{ name: 'range', metadata: Buffer.concat([Buffer.alloc(2), subscription]) }];
-    // A static member joins with its first request.
+    // A static member joins in a single request, without the MEMBER_ID_REQUIRED round trip.
     const body = { ...valid, groupId: `${valid.groupId}-static`, groupInstanceId: 'static', protocols };
     return [{ name: 'colliding names in the subscription', bodies: () => [body] }];
   },
@@ -78,7 +78,7 @@ const special = {
     }),
   StreamsGroupHeartbeat: (valid) => {
     const taskOffsets = times(45_000, (i) => ({ subtopologyId: i.toString(36), partition: 0, offset: 1 }));
-    // A group stores offsets only once it exists.
+    // Join first, because task offsets are stored only for existing groups.
     const joins = times(45, (i) => ({ ...valid, groupId: `offsets-${i}` }));
     const reports = joins.map((join) => ({ ...join, taskOffsets, taskEndOffsets: taskOffsets }));
     return [{ name: '70 MB of task offsets', bodies: () => [...joins, ...reports] }];

@@ -86,7 +86,7 @@ async function throughKills(topic, open) {
   await page.close();
 }
 
-/** The page has received only its start position when the broker is killed and the first record is written. */
+/** Kills the broker and writes the first record while the page has received only its start position. */
 async function fromLatest(topic) {
   await post('/topics', { name: topic, partitions: 2 });
   for (const partition of [0, 0, 1]) await post('/produce', { topic, partition, value: 'before' });
@@ -213,7 +213,7 @@ async function slowPage(topic, open) {
   await post('/topics', { name: topic, partitions: 1, configs: { 'max.message.bytes': 10_000_000 } });
   const records = Array.from({ length: 100 }, () => ({ value: 'x'.repeat(slowRecordBytes) }));
   for (let written = 0; written < slowRecords; written += records.length) await post('/produce', { topic, records });
-  // Memory allocated for the writes would mask any growth now.
+  // Restart first, or memory allocated for the writes would mask any growth.
   await restart();
   const before = residentBytes();
   const page = await newPage();
@@ -267,7 +267,7 @@ function prepare() {
   };
 }
 
-/** Resolves once it has read its own write over all three transports. */
+/** Writes a record and reads it back over all three transports. */
 async function useBroker(url, topic) {
   const body = JSON.stringify({ topic, value: 'from a page' });
   const written = await fetch(`${url}/produce`, {
@@ -354,7 +354,7 @@ function openBinarySocket(path) {
   connect();
 }
 
-/** Acknowledges each message after processing it, which takes a while. */
+/** Opens a group member that takes a while to process each message and then acknowledges it. */
 function openMember(path) {
   window.events = [];
   window.told = '';

@@ -58,7 +58,7 @@ try {
     one.p99 <= 5,
   );
 
-  // Measures Kafka protocol requests alternately with and without the single-record HTTP load, and takes the medians.
+  // Measures Kafka protocol latency alternately with and without the single-record HTTP load, and takes the medians.
   const rounds = [];
   for (let round = 0; round < latencyRounds; round++) {
     const alone = await binaryLatency();

@@ -17,7 +17,7 @@ const half = Math.floor(records / 2);
 const partitions = 12;
 const valueBytes = 100;
 const permitsAtOnce = 100;
-/** Far below the total backlog of all consumers. Most of this memory is each consumer's pending read in the broker. */
+/** Far below the total backlog of all consumers. Most of the allowance covers one pending read per consumer. */
 const memoryLimitBytes = 64e6 + consumers * 400_000;
 const limitMs = 300_000;
 /** Linux clock ticks, the time unit of /proc. */
@@ -79,7 +79,7 @@ try {
 }
 
 /**
- * Opens a consumer. Once it has all records, `done` resolves with the latencies in ms of those written after it
+ * Opens a consumer. Once it has all records, `done` resolves with the latencies in ms of the records written after it
  * started.
  */
 async function consumer() {
@@ -147,7 +147,7 @@ function residentBytes() {
   return Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${broker.pid}/status`, 'utf8'))[1]) * 1024;
 }
 
-/** User and system time. The preceding command name may contain spaces. */
+/** The broker's user and system CPU time. Parsing starts after the command name, which may contain spaces. */
 function processorSeconds() {
   const stat = readFileSync(`/proc/${broker.pid}/stat`, 'utf8');
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');

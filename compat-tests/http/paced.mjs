@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 
-/** Returns the latencies in milliseconds of the 200 responses, and the number of other responses. */
+/** Returns the latencies in milliseconds of responses with status 200, and the number of other responses. */
 export async function paced({ port, path, body, perSecond, seconds, connections = 10 }) {
   const request = Buffer.from(
     `POST ${path} HTTP/1.1\r\nhost: 127.0.0.1:${port}\r\ncontent-type: application/json\r\n` +

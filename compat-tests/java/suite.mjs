@@ -114,7 +114,7 @@ async function groupTools(address) {
   ];
   await runTool(tool.consoleConsumer, [...server, ...consume]);
   const described = await runTool(tool.groups, [...server, '--describe', '--group', group]);
-  // GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG …
+  // Output columns: GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG …
   assert.match(described, new RegExp(`${group}\\s+${topic}\\s+0\\s.*\\b20\\s+20\\s+0\\s`));
   await runTool(tool.groups, [...server, '--delete', '--group', group]);
   assert.ok(!(await runTool(tool.groups, [...server, '--list'])).includes(group));
@@ -127,6 +127,6 @@ async function performanceTools(address) {
   console.log(`# ${produced.trim().split('\n').at(-1)}`);
   assert.match(produced, /200000 records sent/);
   const figures = consumed.trim().split('\n').at(-1).split(',');
-  // start, end, MB, MB/s, records, …
+  // Output columns: start, end, MB, MB/s, records, …
   assert.equal(Number(figures[4]), 200_000);
 }

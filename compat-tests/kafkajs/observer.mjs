@@ -6,20 +6,20 @@ import { registerCodecs } from './codecs.mjs';
 export { kafkajs };
 
 const { ConfigResourceTypes, Kafka, logLevel } = kafkajs;
-/** The observers' groups, which group suites ignore. */
+/** The prefix of the observers' group IDs. Suites that inspect groups ignore these. */
 export const observers = 'observer';
 let readers = 0;
 
 export async function observe(address) {
   process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
   await registerCodecs();
-  // A deliberately killed broker restarts quickly.
+  // Retry frequently, since a broker that a test kills restarts quickly.
   const retry = { initialRetryTime: 100, maxRetryTime: 500, retries: 60 };
   const kafka = new Kafka({ clientId: observers, brokers: [address], logLevel: logLevel.NOTHING, retry });
   const admin = kafka.admin();
   await admin.connect();
 
-  /** End offsets by partition. Apache Kafka reports a partition before its broker has become the leader. */
+  /** End offsets by partition. Retries, because Apache Kafka lists a partition before its leader is ready. */
   const ends = async (topic) => {
     const offsets = await until(`the end offsets of ${topic}`, () =>
       admin.fetchTopicOffsets(topic).catch((error) => {

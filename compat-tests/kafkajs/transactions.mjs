@@ -73,7 +73,7 @@ function sendTo(transaction, topic, values) {
   return transaction.send({ topic, messages: values.map((value, i) => ({ value, partition: i % 2 })) });
 }
 
-/** Passes a topic's batches to `work` until it returns true; its errors fail the consumer. */
+/** Passes a topic's batches to `work` until it returns true. Rejects if `work` throws. */
 async function consume(how, topic, work) {
   const consumer = kafka.consumer({ maxWaitTimeInMs: 50, ...how });
   await consumer.connect();

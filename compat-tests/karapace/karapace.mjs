@@ -52,7 +52,8 @@ leave();
 async function run() {
   let master;
   await step('two instances elect one master in a group of protocol type sr', async () => {
-    // An instance that looks for the topic while another one creates it may not find it for minutes.
+    // Start the instances one at a time: if one looks up the topic while another creates it, it may not find the topic
+    // for minutes.
     await startRegistry(1);
     await oneMaster([1]);
     await startRegistry(2);

@@ -88,7 +88,6 @@ export async function createCluster(name, address) {
       return acls.map(({ principal, operation }) => `${principal} ${nameOf(AclOperationTypes, operation)}`).sort();
     },
 
-    /** @param offsets offsets by partition */
     async commit(groupId, topic, offsets) {
       const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100 });
       const joined = new Promise((resolve) => consumer.on(consumer.events.GROUP_JOIN, resolve));

@@ -130,7 +130,7 @@ async function run() {
 async function goesOver({ from, to, replication }) {
   await step(`${from} to ${to}: ACLs are replicated as read permissions`, () => replication.aclsAre(rightsOf(from)));
   await step(`${from} to ${to}: a caught-up group stays caught up, and a lagging group skips nothing`, async () => {
-    // MirrorMaker loses its latest offset syncs when its tasks restart, until new records arrive.
+    // MirrorMaker loses its latest offset syncs when its tasks restart, so produce new records to trigger more.
     await clusters[from].produce(topic, partitions, 30);
     await clusters[from].commit(`team-${from}-done`, topic, await clusters[from].ends(topic));
     await replication.groupIsAtTheEnd(`team-${from}-done`);

@@ -63,8 +63,8 @@ export function createReplication(from, source, target, topic) {
     },
 
     /**
-     * Waits until a fully caught-up group is also at the end on the target. Offsets match on both sides before any
-     * kill.
+     * Waits until a group that has consumed the whole source topic is also at the log end on the target. Source and
+     * target offsets are equal until a process is killed.
      */
     async groupIsAtTheEnd(groupId) {
       const ends = await source.ends(topic);
@@ -79,8 +79,8 @@ export function createReplication(from, source, target, topic) {
     },
 
     /**
-     * Resumes a group that was at `offsets` on the target, and asserts that it misses nothing. It may reread records,
-     * because an offset is translated to an offset sync at or before it.
+     * Resumes on the target a group that was at `offsets` on the source, and asserts that it misses no record. It may
+     * reread some, because offset translation rounds down to the nearest offset sync.
      */
     async groupGoesOn(groupId, offsets) {
       await until(`${groupId}`, async () => (await target.committed(groupId, remote)).size > 0, limitMs);

@@ -37,5 +37,5 @@ worker.on('completed', (message) => report('confirmed', message));
 worker.on('lost', (message) => report('lost', message));
 worker.on('failed', () => {});
 worker.on('warning', () => {});
-// Exit when the suite does.
+// Exit when the parent process does.
 process.stdin.on('end', () => process.exit()).resume();

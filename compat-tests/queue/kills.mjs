@@ -42,7 +42,7 @@ const cluster = new Cluster({
     ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],
     ...['offsets.topic.num.partitions=3', 'share.coordinator.state.topic.num.partitions=3'],
     `group.share.min.record.lock.duration.ms=${LOCK_MS}`,
-    // A leader change releases all locks, but a worker notices immediately only if the leader dies.
+    // A leader change releases all locks, but workers notice it immediately only if the old leader has died.
     'auto.leader.rebalance.enable=false',
   ],
 });
@@ -129,7 +129,7 @@ async function killBrokers() {
   await Promise.all(victims.map((node) => node.start()));
 }
 
-/** Each hold has the timestamps of its events, by event name. */
+/** Groups deliveries (holds) by record. Each has the timestamps of its events, keyed by event name. */
 function holdsByRecord() {
   const holds = new Map();
   // The last line may be incomplete.
@@ -148,10 +148,10 @@ function unaccepted(byRecord) {
   return [...produced].filter((each) => !isAccepted(each)).map(([record]) => record);
 }
 
-/** A hold ends when its handler returns, its worker dies, or its signal reports that the lock is lost. */
+/** A worker holds a record until its handler returns, the worker dies, or its abort signal reports a lost lock. */
 function endOf({ pid, began, accepted, released, aborted, lost }) {
   const ends = [accepted, released, aborted, workerKills.get(pid)];
-  // A busy worker may notice late that its leader has died.
+  // A busy worker may be slow to notice that the partition leader has died.
   if (aborted ?? lost) ends.push(brokerKills.find((atMs) => atMs > began - 1000));
   return Math.min(...ends.filter((atMs) => atMs !== undefined));
 }

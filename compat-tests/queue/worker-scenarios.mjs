@@ -13,7 +13,7 @@ const range = (count) => Array.from({ length: count }, (_, index) => index);
 const sorted = (numbers) => numbers.toSorted((a, b) => a - b);
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** A promise with its `open` function. */
+/** A promise that resolves when `open` is called. */
 function gate() {
   let open;
   const opened = new Promise((resolve) => {
@@ -164,7 +164,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
     async 'the lock is renewed while a handler outlasts the lock duration'() {
       const jobs = open({ lockMs: SHORT_LOCK_MS });
       await jobs.send({ value: 'slow' });
-      // The second slot would get the message if the lock expired.
+      // If the lock expired, the worker would receive the message again, since its concurrency is 2.
       const seen = watch(jobs.process(() => pause(2.2 * SHORT_LOCK_MS), { concurrency: 2 }));
       await seen.has('completed', 1);
       assert.deepEqual([seen.values('completed'), seen.lost, seen.worker.running], [[['slow', 1]], [], 0]);
@@ -236,8 +236,8 @@ export function workerScenarios(kind, brokers, admin, queues) {
       const frozenAtMs = performance.now();
       const seen = watch(jobs.process(() => {}));
       await seen.has('completed', 1);
-      // The worker times the lock from the message's arrival, so it expires later than on the broker. Until then the
-      // worker would renew it, and Apache Kafka confirms renewals even for finished messages.
+      // The worker's lock timer starts when the message arrives, so it expires later than the broker's. Wait for it, or
+      // the worker would renew the lock, which Apache Kafka confirms even for finished messages.
       await until('the worker to lose its lock', () => performance.now() - frozenAtMs > SHORT_LOCK_MS);
       child.kill('SIGCONT');
       assert.deepEqual(await exited, [0, null]);

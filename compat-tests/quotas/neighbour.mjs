@@ -1,9 +1,10 @@
 /**
- * An unthrottled client is not slowed down by a throttled one that ignores its throttle times and floods the broker.
+ * Verifies that a throttled client that ignores its throttle times and floods the broker does not slow down another
+ * client.
  *
- * Each round measures the client three times, in rotating order: alone, with the throttled neighbour, and with the same
- * neighbour unthrottled. Single rounds are noisy, so only a large majority of rounds counts. The unthrottled neighbour
- * is the control that shows a slowdown is detectable.
+ * Each round measures that client three times, in rotating order: alone, with the throttled neighbour, and with the
+ * same neighbour unthrottled. Single rounds are noisy, so a slowdown counts only if it appears in a large majority of
+ * rounds. The unthrottled neighbour is a control, which shows that a slowdown is detectable.
  */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
@@ -26,7 +27,10 @@ function produceOf(bytes) {
   return { acks: 1, timeoutMs: 30_000, topicData: [{ name: 'out', partitionData: [{ index: 0, records }] }] };
 }
 
-/** Sends requests as fast as the broker reads them. The returned function stops it, and returns the response bytes. */
+/**
+ * Sends requests as fast as the broker reads them. Returns a function that stops the flood and returns the number of
+ * bytes received.
+ */
 function flood(address, clientId) {
   const requests = Buffer.concat(Array(100).fill(framed('Produce', 9, produceOf(500), clientId)));
   const [host, port] = address.split(':');

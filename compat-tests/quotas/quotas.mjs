@@ -13,7 +13,7 @@ import { step, until } from '../support/scenarios.mjs';
 import { quotasClassPath } from '../support/tools.mjs';
 import { checkNeighbour, neighbourQuota } from './neighbour.mjs';
 
-/** Clients may start with a burst of ten quota windows, and then cycle every eleven. */
+/** Skips the initial burst, which can last ten quota windows. After that, client rates repeat every eleven windows. */
 const warmupSeconds = 16;
 const seconds = Number(process.env.SECONDS ?? 110);
 const limits = { producer_byte_rate: 1_000_000, consumer_byte_rate: 1_000_000, controller_mutation_rate: 1 };

@@ -1,4 +1,6 @@
-/** Runs recipes, with Podman behind Docker's API. Arguments: the directory of the installed recipes, and their names. */
+/**
+ * Runs recipes, with Podman serving the Docker API. Arguments: the directory of the installed recipes, and their names.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -18,7 +20,7 @@ await podman('tag', IMAGE, 'docker.io/library/samsa:latest');
 spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();
 await until("Docker's API", () => existsSync(socket));
 
-/** Takes the command from `docs/recipes.md`, and its expected output when one test passes. */
+/** Builds a check from a command in `docs/recipes.md` and the output expected when its single test passes. */
 const passes = (command, printed) => async (name) =>
   assert.match(await output(['sh', '-c', command], { cwd: join(directory, name) }), printed);
 const maven = passes('mvn --batch-mode --offline test', /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/);
@@ -59,7 +61,7 @@ async function compose() {
   await output([...cluster, 'down']);
 }
 
-/** Podman relies on systemd timers to run health checks. */
+/** Runs health checks manually during `work`, because Podman would need systemd timers to run them. */
 async function withHealthChecks(work) {
   let isDone = false;
   const ended = work.finally(() => {

@@ -362,7 +362,10 @@ export const exchanges = {
   },
 };
 
-/** Returns the records of each exchange. They run concurrently, since rejections are delayed. */
+/**
+ * Runs all exchanges and returns their transcripts. They run concurrently, since the broker delays authentication
+ * failures.
+ */
 export async function hold({ addresses, settles }) {
   const noted = await Promise.all(
     Object.entries(exchanges).map(async ([name, exchange]) => {

@@ -1,4 +1,4 @@
-/** Intentional differences from Apache Kafka, by exchange: each transforms the expected lines. */
+/** Intentional differences from Apache Kafka, keyed by exchange name. Each function rewrites the expected lines. */
 export const knownDifferences = {
   // Apache Kafka closes the connection on a failed reauthentication handshake before sending the response.
   'session reauthentication': (lines) =>

@@ -1,6 +1,6 @@
 /**
- * OAUTHBEARER on Samsa and on Apache Kafka with one identity provider: both reject the same tokens, and clients
- * authenticate.
+ * Tests OAUTHBEARER on Samsa and Apache Kafka with the same identity provider. Both must reject the same tokens and
+ * authenticate real clients.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

@@ -10,7 +10,7 @@ export function avroPairs(count) {
   });
 }
 
-/** Generates a schema for the writer or reader side. The two sides differ in about one choice in twelve. */
+/** Generates the writer or the reader schema for a seed. About one in twelve random choices differs between the two. */
 function schemaOf(seed, side) {
   const hash = (text) => [...text].reduce((sum, char) => Math.imul(sum ^ char.charCodeAt(0), 0x9e3779b1) >>> 3, seed);
   const choose = (place, choices) => {

@@ -22,7 +22,7 @@ const { values: options } = parseArgs({
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { quickSettings } = await import('./queue.mjs');
 const { notFor, runScenarios } = await import('./scenarios.mjs');
 

@@ -18,11 +18,11 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { numbered, Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 
-/** Snapshots and the deletion of old records happen during the run. */
+/** These settings trigger snapshots and the pruning of old records during the run. */
 const settings = [
   ...quickSettings,
   'share.coordinator.snapshot.update.records.per.snapshot=7',

@@ -10,7 +10,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because these modules need the build.
+// Imported dynamically, after the build that they depend on.
 const { Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 const { runScenarios } = await import('./scenarios.mjs');
@@ -19,7 +19,8 @@ const oneReplica = ['offsets.topic', 'share.coordinator.state.topic', 'transacti
   (prefix) => `${prefix}.replication.factor=1`,
 );
 
-// With two partitions in both internal topics, the group coordinator would determine the share coordinator.
+// If both internal topics had two partitions, a group's coordinator would determine its share coordinator, so use
+// different counts.
 const cluster = new Cluster({ settings: [...quickSettings, ...oneReplica, 'offsets.topic.num.partitions=3'] });
 let client;
 try {

@@ -1,4 +1,4 @@
-/** A topic with a share group, as an administrator and a producer see it. Sends raw requests to any broker or cluster. */
+/** Administers and produces to a topic and its share group, using raw requests that work with any broker or cluster. */
 import assert from 'node:assert/strict';
 import { batches, buildBatch, records } from '../../dist/protocol/index.js';
 import { Raw } from '../support/raw.mjs';
@@ -180,7 +180,9 @@ export class Queue {
     return (await this.#ofGroup('ShareGroupDescribe', 1, { groupIds: [this.group] })).groups[0];
   }
 
-  /** What the share coordinator has stored. Reading it with the leader's epoch changes nothing. */
+  /**
+   * Reads a partition's state from the share coordinator. With the current leader epoch, the read has no side effects.
+   */
   async state(partition, leaderEpoch) {
     const request = {
       groupId: this.group,

@@ -134,7 +134,7 @@ const scenarios = {
     const q = await queue({ 'share.auto.offset.reset': 'latest' });
     await q.send(['old']);
     const worker = await open(q);
-    // The start offset is the log end offset at the first fetch, which the broker does not expose.
+    // The group starts at the log end offset as of its first fetch. That moment is not observable, so keep producing.
     const records = await until('a new record', async () => {
       await q.send(['new']);
       const polled = await worker.poll();

@@ -34,7 +34,7 @@ const { values: options, positionals } = parseArgs({
   options: { groups: { type: 'string', default: '20' }, kafka: { type: 'boolean', default: false } },
   allowPositionals: true,
 });
-// Apache Kafka responds to CreateTopics before its broker has the partitions.
+// Waits for partition leaders, since Apache Kafka responds to CreateTopics before its broker has the partitions.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.kafka ? '1' : '' };
 
 ensureInstalled();
@@ -75,7 +75,9 @@ async function produce(raw, name) {
   }
 }
 
-/** Members join concurrently, then one more. When they have settled, a record in each partition must be read. */
+/**
+ * Starts members concurrently, then adds one more. Once the group is stable, it must read a record from each partition.
+ */
 async function runGroup({ address, raw }, name, { command, protocol, size }) {
   await createTopic(raw, name);
   const watch = new Watch();
@@ -128,7 +130,8 @@ const cases = {
   async 'librdkafka reads every partition although responses with assignments are lost'() {
     const lostBy = new Set();
     const epochs = new Map();
-    // Drop only responses that keep the epoch. A member that misses a new epoch is fenced and rejoins.
+    // Drop only responses that leave the member epoch unchanged. A member that misses a new epoch is fenced and
+    // rejoins.
     const loses = ({ memberId, memberEpoch, assignment }) => {
       const isSameEpoch = epochs.get(memberId) === memberEpoch;
       epochs.set(memberId, memberEpoch);
@@ -140,7 +143,7 @@ const cases = {
     assert.equal(lostBy.size, 2);
   },
 
-  // Without a delay, requests arrive while the broker creates __consumer_offsets.
+  // Runs without a link delay, so that requests arrive while the broker is creating __consumer_offsets.
   async 'the first librdkafka consumers of a broker read with assign() and a group ID'() {
     const command = commandOf('librdkafka');
     const run = async ({ address, raw }) => {
@@ -202,7 +205,8 @@ for (const [client, ...protocols] of [
   };
 }
 
-// A share consumer gets a heartbeat interval below the round trip until its partitions are initialized.
+// Until its partitions are initialized, a share consumer is given a heartbeat interval shorter than the round-trip
+// time.
 for (const client of shareClients) {
   cases[`${client}: a share consumer reads every partition`] = () =>
     behindProxy(async ({ address, raw }) => {

@@ -1,10 +1,9 @@
-/** Bundles Samsa internals that the package does not export, for tests that call them. */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { root } from '../../scripts/bootstrap.mjs';
 import { cache } from './tools.mjs';
 
-/** Bundles a TypeScript module with its local imports, and imports it. */
+/** Bundles and imports a TypeScript module, so that tests can call internals that the package does not export. */
 export async function importBundled(entry, name) {
   const { build } = await import('esbuild');
   const outfile = join(cache, `${name}.mjs`);

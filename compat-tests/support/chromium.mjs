@@ -13,7 +13,7 @@ export async function launchChromium({ chromium }) {
   return chromium.launch({ executablePath, args: [...args, '--no-sandbox'] });
 }
 
-/** Suites run concurrently, and apt fails while another install is in progress. */
+/** Takes a lock, because suites run concurrently and apt fails while another install is in progress. */
 export function aptInstall(...packages) {
   const script = 'apt-get update && apt-get install --yes --no-install-recommends "$@"';
   run('flock', [join(tmpdir(), 'samsa-apt.lock'), 'sh', '-c', script, 'sh', ...packages]);

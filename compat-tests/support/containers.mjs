@@ -13,7 +13,10 @@ import { run } from './tools.mjs';
 
 export const IMAGE = 'localhost/samsa:latest';
 
-/** Debian packages, each with a file that it installs. crun does not run where both cgroup v1 and v2 are mounted. */
+/**
+ * Debian packages, each with a file that it installs. runc is used because crun fails if both cgroup v1 and v2 are
+ * mounted.
+ */
 const PACKAGES = {
   podman: '/usr/bin/podman',
   buildah: '/usr/bin/buildah',
@@ -60,7 +63,7 @@ tmp_dir = "${home}/engine"
     process.env[variable] = join(home, `${variable}.toml`);
     writeFileSync(process.env[variable], text);
   }
-  // Tests run health checks themselves.
+  // The tests run health checks manually, without systemd timers.
   process.env.DISABLE_HC_SYSTEMD = 'true';
 }
 
@@ -110,7 +113,7 @@ export async function stopCleanly(container) {
   await podman('rm', container);
 }
 
-/** Builds artefacts as a release does. The image is `IMAGE`. */
+/** Builds the release artefacts, and tags the image as `IMAGE`. */
 export function release(out, ...parts) {
   return run(process.execPath, [join('scripts', 'release.mjs'), ...parts, '--out', out, '--tag', IMAGE]);
 }

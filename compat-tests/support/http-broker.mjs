@@ -10,7 +10,7 @@ export const loginSettings = [
 
 /**
  * Like `startSamsa`, but also waits for the HTTP listener.
- * @param url the URL of an earlier broker. Default: a free port
+ * @param url the HTTP listener's URL, to reuse that of an earlier broker. By default a free port is used
  */
 export async function startSamsaWithHttp({ url, settings = [], ...how } = {}) {
   url ??= `http://127.0.0.1:${await freePort()}`;

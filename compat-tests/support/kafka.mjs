@@ -72,7 +72,7 @@ export async function startKafka({
   const classPath = kafka3 === undefined ? javaClassPath() : kafka3ClassPath(kafka3);
   for (const directory of dirs) mkdirSync(directory, { recursive: true });
   if (!existsSync(join(dirs[0], 'meta.properties'))) {
-    // A cluster ID may start with '-'.
+    // The `--cluster-id=…` form is needed because an ID may start with '-'.
     const format = [
       'format',
       ...(hasStaticVoters ? [] : ['--standalone']),

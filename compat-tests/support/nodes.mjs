@@ -40,11 +40,11 @@ export class Cluster {
   folder;
 
   /**
-   * @param tools a toolbox for formatting Apache Kafka directories. Default: the cluster starts its own
+   * @param tools a toolbox for formatting Apache Kafka directories. By default the cluster starts its own
    * @param settings `key=value` settings for every node
    * @param hasStaticVoters uses a static quorum (`controller.quorum.voters`)
-   * @param release the Apache Kafka release whose feature levels the cluster uses. Default: those of a new cluster
-   * @param knownAhead how many future nodes' addresses clients and nodes know in advance, as before a migration
+   * @param release the Apache Kafka release whose feature levels the cluster uses. Default: the latest
+   * @param knownAhead the number of future nodes to include in the bootstrap addresses, as before a migration
    * @param java JVM options for Apache Kafka
    * @param under parent of the cluster's temporary folder
    * @param network assigns node addresses and isolates nodes; see support/namespaces.mjs for an alternative
@@ -94,7 +94,8 @@ export class Cluster {
   }
 
   /**
-   * Starts a killed node with an empty disk. Samsa formats it automatically; Apache Kafka needs an operator to do so.
+   * Restarts a killed node with an empty disk. Samsa formats the disk automatically; Apache Kafka must be formatted
+   * first.
    */
   async replaceDisk(node) {
     rmSync(node.data, { recursive: true });

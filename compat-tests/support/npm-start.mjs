@@ -8,7 +8,7 @@ import { respondsToApiVersions } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
-/** The broker responds, and stops when only npm is signalled. */
+/** Verifies that the broker responds, and that it stops when SIGTERM is sent to npm alone. */
 export async function startAndStopByNpm() {
   const data = mkdtempSync(join(tmpdir(), 'samsa-start-'));
   const port = await freePort();

@@ -14,8 +14,8 @@ const range = { from: 20_000, below: 32_000 };
 const host = '127.0.0.1';
 
 /**
- * Returns an unused loopback TCP port. It stays reserved across all processes until this one exits, because the UDP
- * port with the same number is held as a lock.
+ * Returns an unused loopback TCP port. The UDP port with the same number is held as a lock, so no other suite picks the
+ * port until this process exits.
  */
 export async function freePort({ from, below } = range) {
   const count = below - from;

@@ -33,7 +33,7 @@ export class RawProducer {
     this.transactionalId = transactionalId;
   }
 
-  /** @param request (api, version, body) → response */
+  /** @param request sends a request, given an API name, a version and a body */
   static async init(request, transactionalId, { timeoutMs = 60_000 } = {}) {
     await transactionCoordinator(request, transactionalId);
     const producer = new RawProducer(request, transactionalId);
@@ -68,7 +68,7 @@ export class RawProducer {
     return buildBatch(records, { isTransactional: true, producerId, producerEpoch, baseSequence, ...options });
   }
 
-  /** Writes to a partition, which the broker adds to the transaction from version 12 on. */
+  /** Produces to a partition. From Produce v12, the broker adds the partition to the transaction implicitly. */
   async send(topic, partition, values, { version = 12, ...options } = {}) {
     const records = this.batch(topic, partition, values, options);
     await until(`${topic}-${partition} to accept a batch`, async () => {

@@ -30,7 +30,7 @@ export async function prepareShareGroup(address, groupId, { topicId, partitions 
   raw.close();
 }
 
-/** The requests of a member's session for partition 0. An acknowledgement is `[first, last, ...types]`. */
+/** Builds the requests of a member's share session for partition 0. An acknowledgement is `[first, last, ...types]`. */
 export function shareRequests(groupId, memberId, topicId) {
   let epoch = 0;
   const common = (acks, fields) => {

@@ -3,7 +3,10 @@ import { batches, records } from '../../dist/protocol/index.js';
 
 const ABORT = 0;
 
-/** The values up to the first open transaction. @param request (api, version, body) → response */
+/**
+ * Returns the committed values before the first open transaction.
+ * @param request sends a request, given an API name, a version and a body
+ */
 export async function committedValues(request, topic, partition) {
   const values = [];
   for (let fetchOffset = 0; ; ) {

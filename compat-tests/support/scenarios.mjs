@@ -34,8 +34,8 @@ export async function step(what, work) {
 }
 
 /**
- * Exits with `process.exitCode` after cleanup. Apache Kafka's group coordinator may be unavailable at first, which
- * crashes a kafkajs consumer. If it is disconnected before it has restarted, it keeps reconnecting forever.
+ * Forces an exit with `process.exitCode`. A kafkajs consumer crashes if Apache Kafka's group coordinator is not
+ * available yet, and reconnects forever if it is disconnected before it has restarted.
  */
 export function leave() {
   process.exit();

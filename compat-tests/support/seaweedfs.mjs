@@ -71,7 +71,7 @@ export async function startSeaweedFs() {
       child.kill('SIGKILL');
       await exited;
       rmSync(data, { recursive: true, force: true });
-      // SeaweedFS has no flag for the location of these files.
+      // Remove the socket files from /tmp, since SeaweedFS has no flag to put them elsewhere.
       for (const name of SERVICES)
         rmSync(`/tmp/seaweedfs-${name}-grpc-${flags[`${name}.port.grpc`]}.sock`, { force: true });
     },

@@ -24,7 +24,7 @@ export function joining(groupId, memberId, topology) {
   return { groupId, memberId, memberEpoch: 0, rebalanceTimeoutMs: 60_000, processId: memberId, topology, ...NO_TASKS };
 }
 
-/** Resolves when the group's coordinator has loaded it. `request` takes an API's name, a version and a body. */
+/** Resolves when the group's coordinator has finished loading. `request` takes an API name, a version and a body. */
 export async function coordinatorReady(request, groupId) {
   await until(`the coordinator of ${groupId}`, async () => {
     await request('FindCoordinator', 4, { keyType: 0, coordinatorKeys: [groupId] });
@@ -39,7 +39,7 @@ export class StreamsMember {
   /** The member's next heartbeat request. */
   next;
 
-  /** @param request takes an API's name, a version and a body */
+  /** @param request sends a request, given an API name, a version and a body */
   constructor(request, first) {
     this.#request = request;
     this.next = first;

@@ -62,7 +62,7 @@ export function newestLtsNode() {
   return nodeOfPackage('node-lts');
 }
 
-/** Installs the Node version that a compat-tests/ folder gets from npm. Returns the path of the binary. */
+/** Installs the Node version that the given compat-tests/ folder depends on. Returns the path of the binary. */
 export function nodeOfPackage(name) {
   npmInstall(name);
   return folder(name, 'node_modules', 'node', 'bin', process.platform === 'win32' ? 'node.exe' : 'node');
@@ -90,7 +90,7 @@ export function goBuild(name) {
   return binary;
 }
 
-/** Apache Kafka's jars as published, and our client compiled against them; returns the class path. */
+/** Returns the class path of Kafka's jars, plus the Java test client. */
 export function javaClassPath() {
   return compiledJava(
     'java-classes',
@@ -180,7 +180,7 @@ export function clusterClassPath() {
   return compiledJava('java-cluster', [folder('java', 'Commands.java'), ...sources]);
 }
 
-/** Kafka Streams as published, and the application that it runs. */
+/** The Kafka Streams jars, plus the test application. */
 export function streamsClassPath() {
   const sources = ['WordCount.java', 'Words.java'].map((file) => folder('transactions', file));
   return compiledJava('java-streams', sources, { libsOf: folder('transactions', 'streams.pom.xml') });
@@ -193,8 +193,8 @@ export function flinkClassPath() {
 }
 
 /**
- * Confluent's Schema Registry client, available on Maven Central only inside Flink's jar, plus the program that uses
- * it.
+ * Confluent's Schema Registry client, plus the test program. On Maven Central the client is available only inside a
+ * Flink jar.
  */
 export function confluentClassPath() {
   return compiledJava('java-confluent', [folder('schemas', 'Confluent.java')], {
@@ -213,12 +213,12 @@ export function earlierClassPath(release) {
   return jarsOf('java', folder('java', 'pom.xml'), release);
 }
 
-/** The server of a 3.x release of Apache Kafka, as published. */
+/** The server jars of an Apache Kafka 3.x release. */
 export function kafka3ClassPath(release) {
   return jarsOf('java-kafka-3', folder('data-directory', 'kafka-3.pom.xml'), release);
 }
 
-/** Kafka Connect and MirrorMaker as published. */
+/** The Kafka Connect and MirrorMaker jars. */
 export function connectClassPath() {
   return jarsOf('java-connect', folder('connect', 'pom.xml'));
 }

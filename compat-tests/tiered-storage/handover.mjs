@@ -1,10 +1,9 @@
 /**
- * Samsa and Apache Kafka take turns on one data directory and one remote store. Each must serve what the other tiered,
- * and then tiers more. Transactions are committed, aborted, or left open for the next broker.
+ * Samsa and Apache Kafka take turns on one data directory and one remote store. Each must serve the segments that the
+ * other uploaded, and then uploads more. Transactions are committed, aborted, or left open for the next broker.
  *
  *   --turns A,B,…    each `samsa` or `kafka` (kafka,samsa,kafka,samsa)
- *   --plugin PATH    the class path of Aiven's plugin, used with compression instead of LocalTieredStorage. No layout
- *   conversion is needed then.
+ *   --plugin PATH    the class path of Aiven's plugin, to use with compression instead of LocalTieredStorage
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
@@ -36,7 +35,7 @@ const BATCHES = 20;
 const limitMs = 120_000;
 const NAMES = { samsa: 'Samsa', kafka: 'Apache Kafka' };
 const ON = { 'remote.storage.enable': true };
-/** Kafka rejects each of these, for a new topic or as a change to the tiered topic. */
+/** Configs that Kafka rejects, either when creating a topic or when altering the tiered one. */
 const WRONG_CONFIGS = [
   { ...ON, 'cleanup.policy': 'compact' },
   { ...ON, 'cleanup.policy': 'compact,delete' },
@@ -188,7 +187,7 @@ async function write(raw, turn, kind) {
 }
 
 async function checkValues(raw) {
-  // Apache Kafka responds without records if the store takes more than half a second.
+  // Retries, because Apache Kafka returns no records if the remote store takes more than half a second.
   const hasAll = async (partition) => {
     const values = await committedValues((...asked) => raw.request(...asked), TOPIC, partition);
     const wrong = values.findIndex((value, at) => value !== committed[at]);
@@ -203,7 +202,10 @@ async function checkValues(raw) {
     await until(`all values of partition ${partition}`, () => hasAll(partition), limitMs);
 }
 
-/** Apache Kafka sometimes fails a remote offset lookup immediately with REQUEST_TIMED_OUT, and clients retry. Samsa must not need that. */
+/**
+ * Looks up an offset. Retries only for Apache Kafka, whose remote lookups sometimes fail immediately with
+ * REQUEST_TIMED_OUT.
+ */
 async function offsetAt(raw, kind, partition, mark) {
   let response;
   const hasResponded = async () => {
@@ -220,7 +222,7 @@ async function responsesOf(raw, kind) {
   for (const partition of PARTITIONS) {
     for (const [name, mark] of [...Object.entries(MARKS), ...times.map((time) => [time, time])]) {
       const { errorCode, offset, timestamp, leaderEpoch } = await offsetAt(raw, kind, partition, mark);
-      // The log end offset has the current leader epoch.
+      // The latest offset carries the current leader epoch, which changes between runs and is not compared.
       offsets[`${partition} ${name}`] = {
         errorCode,
         offset,

@@ -132,7 +132,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   clearInterval(watch);
 
   await step('samsa topic describe shows local and remote storage', async () => {
-    // A busy broker's report can be late.
+    // A busy broker may take a while to report the sizes.
     const { partitions, remoteBytes } = await until(
       'the sizes',
       async () => {
@@ -188,7 +188,7 @@ async function measure(s3, java, pinger, localStart) {
     return { eager, usual };
   };
   const quietMs = options.short ? 100 : 15_000;
-  // JIT warm-up.
+  // Wait for the JIT to warm up.
   await sleep(quietMs);
   const speed = { alone: await p99After(() => sleep(quietMs)) };
   speed.besideStore = await p99After(async () => {
@@ -209,7 +209,7 @@ function schedule({ pid }, policy, priority) {
   execFileSync('chrt', ['--all-tasks', policy, '--pid', String(priority), String(pid)]);
 }
 
-/** Packets from other ports match no class, and pass unthrottled. */
+/** Limits the bandwidth of packets sent from `port`. Other traffic is not throttled. */
 function limitPort(port, megabits) {
   for (const command of [
     'qdisc add dev lo root handle 1: htb',

@@ -12,7 +12,7 @@ const settings = [
   'transaction.state.log.num.partitions=2',
   'metadata.log.max.record.bytes.between.snapshots=2000',
 ];
-/** Apache Kafka acknowledges a change before its broker applies it, so tools wait this long after each. */
+/** Apache Kafka acknowledges a change before its broker applies it, so the suite waits this long after each change. */
 const kafkaSettlesMs = 350;
 const looksOnly = /describe|--list|get-offsets|api-versions|cluster-id|console-consumer/;
 

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { startJavaService } from '../support/java-service.mjs';
 import { folder, toolsClassPath } from '../support/tools.mjs';
 
-/** The main class of each script, and where the server address goes on its command line, if it takes one. */
+/** For each script, its main class and the position of the server address argument, if any. */
 const scripts = {
   'kafka-acls': ['org.apache.kafka.tools.AclCommand', 'first'],
   'kafka-broker-api-versions': ['org.apache.kafka.tools.BrokerApiVersionsCommand', 'first'],

@@ -66,7 +66,7 @@ try {
   );
   await broker.stop();
   broker = undefined;
-  // The metadata files depend on all other scenarios having run.
+  // Skipped with `--only`, because these checks need the metadata written by all other scenarios.
   if (options.only === undefined) await runAll(metadataFiles, { broker: { logDirs } });
   broker = await startAskingBrokerOf(kind, [join(home, 'c')]);
   tools.connect({ ...broker, address: broker.saslAddress });
@@ -153,7 +153,7 @@ function blocks(lines) {
   return all;
 }
 
-/** Rewrites expected output for Samsa's intentional differences from Kafka. */
+/** Adjusts the expected output for Samsa's intentional differences from Kafka. */
 function asKnown(block) {
   const known = knownDifferences.find(({ command }) => command.test(block[0]));
   return known === undefined ? block : known.samsa(block);

@@ -3,9 +3,9 @@
  * repeatedly killed. Each word must end up with the counts 1, 2, 3, … up to its total, without gaps or duplicates. `npm
  * run test:compat -- streams --full`
  *
- * SEEDS=10 with `group.protocol=streams` and a standby for each task, then CLASSIC_SEEDS=2; SEED=1 (the first), KILLS=6
- * per seed. Even seeds use a three-node cluster. WAITS=0 kills without waiting for a stable group. AGAINST=kafka
- * validates the suite against Apache Kafka.
+ * Runs SEEDS (10) seeds with `group.protocol=streams` and a standby for each task, then CLASSIC_SEEDS (2) with the
+ * classic protocol. SEED (1) is the first seed, and KILLS (6) the kills per seed. Even seeds use a three-node cluster.
+ * WAITS=0 kills without waiting for a stable group. AGAINST=kafka validates the suite against Apache Kafka.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,9 @@ const classicSeeds = Number(process.env.CLASSIC_SEEDS ?? 2);
 const waits = process.env.WAITS !== '0';
 const firstSeed = Number(process.env.SEED ?? 1);
 const kills = Number(process.env.KILLS ?? 6);
-/** How long lines are written around each kill. Some kills happen while the previous victim is still starting. */
+/**
+ * How long input is produced for each kill. Some kills happen while the previously killed process is still starting.
+ */
 const roundMs = 2000;
 const GROUP = 'word-count';
 const linesASecond = 150;
@@ -47,7 +49,7 @@ const clusterSettings = [
 
 ensureInstalled();
 await ensureBuilt();
-// Imported late because it needs the build.
+// Imported dynamically, after the build that it depends on.
 const { Raw } = await import('../support/raw.mjs');
 const classPath = streamsClassPath();
 let failed = 0;
@@ -137,7 +139,7 @@ async function startCluster() {
   };
 }
 
-/** The group's listing, and the index of its coordinator. Undefined while no broker lists it. */
+/** The group's ListGroups entry and the index of its coordinator, or undefined if no broker lists the group. */
 async function findGroup(addresses) {
   for (const [at, address] of addresses.entries()) {
     const listed = (await ask(address, 'ListGroups', 5, {})).groups.find(({ groupId }) => groupId === GROUP);

@@ -134,7 +134,7 @@ function ownerText(quota: Quota): string {
 }
 
 interface EditQuotaProps {
-  /** A new quota has no values. */
+  /** The quota to edit. Its `values` are empty when creating one. */
   readonly quota: Quota;
   readonly onClose: () => void;
 }

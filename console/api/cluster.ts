@@ -11,7 +11,7 @@ export type LogDir = ClusterNode['logDirs'][number];
 /** The broker that serves this page. */
 export type Broker = FromSchema<typeof broker>;
 export type Listener = Broker['listeners'][number];
-/** Columns of equal length, with one entry per interval. */
+/** Metric history as arrays of equal length, with one entry per interval. */
 export type History = FromSchema<typeof history>;
 export type Histories = FromSchema<typeof clusterHistory>['brokers'];
 

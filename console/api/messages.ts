@@ -4,7 +4,7 @@ import type { record, schemaChoice, writtenOffsets } from '../../src/services/ht
 import { ApiError, get, post } from './request.ts';
 import { describeTopic } from './topics.ts';
 
-/** The console reads and writes text and bytes, never the form `{"json": …}`. */
+/** Removes the `{"json": …}` variant from a type, since the console reads and writes only text and bytes. */
 type WithoutJson<T> = T extends { readonly json: unknown }
   ? never
   : T extends object
@@ -17,7 +17,7 @@ export type Message = Page['messages'][number];
 /** Text, bytes that are not valid UTF-8, or null. */
 export type Data = Message['value'];
 
-/** `partition:offset` */
+/** Formats a message ID as `partition:offset`. */
 export function idOf({ partition, offset }: Pick<Message, 'partition' | 'offset'>): string {
   return `${partition}:${offset}`;
 }

@@ -40,13 +40,13 @@ export function setPartitionCount(name: string, partitions: number): Promise<voi
   return patch(pathOf(name), { partitions });
 }
 
-/** Starts a background operation on the broker. */
+/** Starts changing the replication factor in the background. */
 export function setReplicationFactor(name: string, replicationFactor: number): Promise<void> {
   return patch('topics', { topics: [name], replicationFactor });
 }
 
 /**
- * Starts a background operation on the broker.
+ * Starts a partition reassignment in the background.
  * @param replicas broker IDs, leader first
  */
 export function setReplicas(topic: string, partition: number, replicas: readonly number[]): Promise<void> {

@@ -23,7 +23,7 @@ export function parse(hash: string): Place {
 /** Placeholder for an empty segment. `encodeURIComponent` never returns this. */
 const EMPTY = '=';
 
-/** Encodes a path segment, which may be empty because a group name can be. */
+/** Encodes a path segment. Empty segments are supported, because a group name can be empty. */
 function encoded(segment: string): string {
   return segment === '' ? EMPTY : encodeURIComponent(segment);
 }

@@ -32,7 +32,7 @@ function goToRow(focused: Element, step: 1 | -1): boolean {
   const row = focused.closest('tbody tr') ?? selected;
   const next = links[links.findIndex((link) => link.closest('tr') === row) + step];
   next?.focus();
-  // If a message is open, open the newly focused one instead.
+  // If the details panel is open, show the newly focused message in it.
   if (selected !== null) next?.click();
   return next !== undefined;
 }

@@ -21,8 +21,8 @@ export function enter(query: Query): void {
 }
 
 /**
- * Goes back if the previous history entry has this query. Otherwise (a deep link, or other changes since) updates the
- * query in place.
+ * Navigates back if the previous history entry has this query. Otherwise, such as after following a deep link, updates
+ * the query in place.
  */
 export function leave(query: Query): void {
   if (history.state === adjusted(query)) history.back();

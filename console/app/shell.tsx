@@ -34,7 +34,7 @@ function OldPage() {
 export function Shell() {
   const { path } = usePlace();
   const [first = 'topics', name] = path;
-  // Old bookmarks may use the page's previous name.
+  // Old bookmarks may use `broker`, the former name of the Cluster page.
   const section = first === 'broker' ? 'cluster' : first;
   const health = useLoadedHealth(section === 'cluster');
   const main = useRef<HTMLElement>(null);

@@ -30,7 +30,7 @@ export interface Action {
   readonly title: string;
   readonly verb: string;
   readonly fields: readonly Field[];
-  /** Warning about an irreversible effect. The user must type yes to confirm. */
+  /** A warning about an irreversible effect. If set, the user must type "yes" to confirm. */
   readonly danger?: string;
   readonly preview: (values: Values) => Promise<Preview>;
   readonly confirm: (values: Values) => Promise<unknown>;

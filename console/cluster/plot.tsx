@@ -130,7 +130,7 @@ function optionsFor(
       {},
       ...brokers.map((id) => ({
         stroke: colour(`--${colourOf(id)}`),
-        // Fill only a single series; several filled areas would hide each other.
+        // Fill the area only if there is a single series, since several filled areas would hide each other.
         ...(brokers.length === 1 ? { fill: colour('--series-area') } : {}),
         width: 1.5,
         points: { show: ({ data: [seconds] }: UPlot) => seconds.length === 1 },

@@ -1,4 +1,4 @@
-/** Topic, broker and cluster-wide default configs. */
+/** Views and edits topic, broker and cluster-wide default configs. */
 import { Switch } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import { type Config, listConfigs } from '../api/configs.ts';

@@ -27,7 +27,7 @@ interface EditConfigProps {
 /** A value can be saved only after the broker has validated it and the preview is shown. */
 export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigProps) {
   const first = withUnit(config.value ?? '', config.unit);
-  /** Null removes the override. */
+  /** The new value, or null to remove the override. */
   const [value, setValue] = useState<string | null>(first);
   const [settled] = useDebouncedValue(value, TYPING_MS);
   // Previews are cached under this key, so it must not contain a password.

@@ -10,7 +10,7 @@ export function count(value: number): string {
   return whole.format(value);
 }
 
-/** `1.23M`, for axes and other tight spaces. */
+/** Formats a count compactly, for axes and other tight spaces: `1.23M`. */
 export function shortCount(value: number): string {
   return short.format(value);
 }
@@ -22,14 +22,14 @@ export function counted(value: number, noun: string): string {
 
 const UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB'];
 
-/** `1.2 MB`, in powers of 1,024. */
+/** Formats a size in powers of 1,024: `1.2 MB`. */
 export function bytes(value: number): string {
   const step = value < 1024 ? 0 : Math.min(Math.floor(Math.log2(value) / 10), UNITS.length - 1);
   const scaled = value / 1024 ** step;
   return `${step === 0 || scaled >= 100 ? Math.round(scaled) : scaled.toFixed(1)} ${UNITS[step]}`;
 }
 
-/** Per second: `0`, `0.4`, `12`, `1,234`. */
+/** Formats a per-second rate: `0`, `0.4`, `12`, `1,234`. */
 export function rate(value: number): string {
   return value === 0 || value >= 10 ? count(value) : value.toFixed(1);
 }

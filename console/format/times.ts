@@ -7,7 +7,9 @@ function two(value: number): string {
   return String(value).padStart(2, '0');
 }
 
-/** Clients can write any timestamp, such as one in microseconds, but JavaScript dates end in the year 275760. */
+/**
+ * Whether a timestamp is within JavaScript's date range. Clients can write any value, such as a time in microseconds.
+ */
 function hasDate(ms: number): boolean {
   return !Number.isNaN(new Date(ms).getTime());
 }
@@ -20,7 +22,7 @@ export function clockTime(ms: number): string {
   return `${seconds}.${String(time.getMilliseconds()).padStart(3, '0')}`;
 }
 
-/** `Dec 24`, plus the year unless it is the current year. */
+/** Formats a day as `Dec 24`, adding the year unless it is the current one. */
 export function dayOf(ms: number): string {
   if (!hasDate(ms)) return '';
   const time = new Date(ms);

@@ -6,7 +6,6 @@ interface ChecksProps<Value> {
   readonly onChange: (checked: readonly Value[]) => void;
 }
 
-/** A checkbox group. */
 export function Checks<Value>({ legend, options, checked, onChange }: ChecksProps<Value>) {
   return (
     <fieldset className="checks">

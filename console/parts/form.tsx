@@ -36,8 +36,7 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
         event.preventDefault();
         void submit();
       }}
-      // The error refers to the submitted values, so clear it on the next edit or click, even if the browser then
-      // blocks the submit.
+      // Clear the error on the next edit or click, since it refers to the previously submitted values.
       onInput={() => setFailure(undefined)}
       onClick={({ target }: MouseEvent) => (target as Element).closest('button') !== null && setFailure(undefined)}
       onKeyDown={(event: KeyboardEvent<HTMLFormElement>) => {

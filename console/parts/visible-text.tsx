@@ -1,6 +1,9 @@
 import { escaped, splitHidden } from '../format/hidden.ts';
 
-/** DOM elements are slow, so text with more hidden runs than this is rendered with plain-text escapes. */
+/**
+ * Text with more runs of hidden characters than this uses plain-text escapes, since rendering an element for each is
+ * slow.
+ */
 const MAX_ELEMENTS = 1000;
 
 interface VisibleTextProps {

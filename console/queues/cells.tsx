@@ -1,4 +1,3 @@
-/** Cells shared by the queue tables. */
 import { idOf } from '../api/messages.ts';
 import { href } from '../app/navigation.ts';
 import { count } from '../format/numbers.ts';

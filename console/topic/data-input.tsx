@@ -5,7 +5,7 @@ import { readSchema } from '../api/schemas.ts';
 import { useLoaded } from '../app/use-loaded.ts';
 import { Schema } from './schema.tsx';
 
-/** With a schema, the data is JSON that the broker encodes. */
+/** If `schema` is set, `data` is JSON, which the broker serializes using that schema. */
 export interface Content {
   readonly data: Data;
   readonly schema?: (SchemaChoice & { readonly subject: string }) | undefined;

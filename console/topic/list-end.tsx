@@ -11,7 +11,7 @@ interface ListEndProps {
   readonly onPause: () => void;
 }
 
-/** The list footer: search progress, a button to load more, or the reason the list is empty. */
+/** The list footer, which shows search progress, a button to load more, or the reason the list is empty. */
 export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   const { messages, isLoading, isLive, more, searched, failure } = state;
   if (failure !== undefined) return null;
@@ -51,7 +51,7 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   );
 }
 
-/** Returns undefined for a time range, where the message count is unknown. */
+/** The number of messages to search, or undefined for a time range, where it is unknown. */
 function messagesToSearch(
   { partition, offset, since, until }: View,
   topic: TopicDetails | undefined,

@@ -138,7 +138,7 @@ export class MessageList {
   }
 
   /**
-   * A search continues until it has a full page, and shows matches as they are found.
+   * Reads the next page. A search continues until the page is full, and shows matches as they are found.
    * @param start replaces the displayed state when the first response arrives
    */
   async #read(signal: AbortSignal, start?: ListState): Promise<void> {

@@ -9,7 +9,6 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   '-level:debug': 'exclude matches',
 };
 
-/** Examples of the search syntax. */
 export function SearchHelp() {
   return (
     <dl className="search-help">

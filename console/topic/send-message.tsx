@@ -26,7 +26,7 @@ function contentOf(data: Data, used: Message['valueSchema']): Content {
   return { data, schema: used && { subject: used.subject, version: used.version, message: used.message ?? '' } };
 }
 
-/** Excludes the schema ID headers, because the broker prefixes the data with the schema ID. */
+/** The headers to resend. Schema ID headers are excluded, because the broker adds the schema ID to the data itself. */
 function ownHeaders(message: Message): Header[] {
   const { keySchema, valueSchema } = message;
   const ofSchemas = [keySchema && '__key_schema_id', valueSchema && '__value_schema_id'];

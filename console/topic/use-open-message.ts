@@ -15,7 +15,7 @@ export function closeMessage(): void {
   leave({ message: null });
 }
 
-/** @param listed searched first, before requesting the message from the broker */
+/** @param listed the loaded messages, which are checked before requesting the message from the broker */
 export function useOpenMessage(topic: string, listed: readonly Message[]): Message | undefined {
   const id = usePlace().query.get('message');
   const [read, setRead] = useState<Message>();

@@ -6,7 +6,6 @@ interface TopicNameProps {
   readonly onChange: (name: string) => void;
 }
 
-/** A field for the name of a new topic. */
 export function TopicName({ label, name, onChange }: TopicNameProps) {
   return (
     <TextInput

@@ -324,7 +324,8 @@ export function recordBytes(
 }
 
 /**
- * Like `records`, for a magic 2 batch. `open` returns its `recordBytes`, and is called when the first record is read.
+ * Like `records`, for a magic 2 batch. `open` must return the batch's `recordBytes`; it is called when the first record
+ * is read.
  */
 export function recordsIn(batch: BatchView, open: () => Buffer): Generator<Record> {
   const { buffer, start } = batch;

@@ -45,8 +45,8 @@ export interface DecompressOptions {
 }
 
 /**
- * A 1 MiB batch (the default `message.max.bytes`) can decompress to a gigabyte. Real batches stay far below this limit,
- * because clients cap the batch size before compression.
+ * The default limit on a batch's decompressed size. A 1 MiB batch (the default `message.max.bytes`) can expand to a
+ * gigabyte, but real batches stay far below this limit, because clients cap the batch size before compression.
  */
 export const DEFAULT_MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 

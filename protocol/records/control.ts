@@ -1,4 +1,4 @@
-/** Control records, which the broker itself writes to a log. The key holds a version and a type. */
+/** Control records, which the broker itself writes to a log. Their key holds a version and a type. */
 import { codec, encodeWhole } from '../codec.ts';
 import { KafkaError } from '../errors.ts';
 import {

@@ -9,7 +9,10 @@ export const LENGTH = 8;
 export const PARTITION_LEADER_EPOCH = 12;
 export const MAGIC = 16;
 export const CRC = 17;
-/** The CRC covers the batch from here on. It excludes the base offset and leader epoch, which the broker overwrites. */
+/**
+ * The position at which the CRC's coverage starts. It excludes the base offset and leader epoch, which the broker
+ * overwrites.
+ */
 export const ATTRIBUTES = 21;
 export const LAST_OFFSET_DELTA = 23;
 export const BASE_TIMESTAMP = 27;

@@ -205,7 +205,7 @@ function longVarlong(bytes: Buffer, start: number): number {
   throw malformed('a varint is longer than 10 bytes');
 }
 
-/** The position just after the varint that covers byte `start`. */
+/** The position just after the varint that contains the byte at `start`. */
 function skipVarint(bytes: Buffer, start: number): number {
   if (bytes[start]! < 0x80) return start + 1;
   return bytes[start + 1]! < 0x80 ? start + 2 : skipLongVarint(bytes, start + 2);

@@ -33,7 +33,7 @@ export interface FieldOptions {
   /** Versions in which this is a tagged field, identified by `tag`. */
   readonly tagged?: Versions;
   readonly tag?: number;
-  /** Overrides the message's flexible versions (RequestHeader's clientId). */
+  /** Overrides the message's flexible versions for this field. Used for RequestHeader's clientId. */
   readonly flexible?: Versions;
   /** The value of a missing field. Default: zero, empty or false. */
   readonly default?: number | bigint | string | boolean | null;

@@ -1,6 +1,6 @@
 /**
- * Up to this size, bytes are copied in a loop. `Buffer.copy` has a fixed overhead that is many times higher when CPU
- * caches are cold, as they are at one request per millisecond.
+ * Up to this size, bytes are copied in a loop. `Buffer.copy` has a fixed overhead, which is many times higher with cold
+ * CPU caches, for example at one request per millisecond.
  */
 const MAX_LOOP_COPY_BYTES = 256;
 

@@ -7,7 +7,7 @@ export class DecodeError extends Error {
   override readonly name = 'DecodeError';
 }
 
-/** A message has more elements than its reader or writer allows. */
+/** Thrown if a message has more elements than its reader or writer allows. */
 export class TooManyElements extends DecodeError {}
 
 /**
@@ -21,8 +21,8 @@ export class EncodeError extends Error {
 }
 
 /**
- * A string longer than 32,767 bytes. Clients can trigger this, for example with a name that the broker adds a prefix
- * to.
+ * Thrown for a string longer than 32,767 bytes. Clients can trigger this, for example with a name to which the broker
+ * adds a prefix.
  */
 export class StringTooLong extends EncodeError {
   override readonly name = 'StringTooLong';

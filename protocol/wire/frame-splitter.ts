@@ -5,7 +5,7 @@ import { readInt32 } from './integers.ts';
 /** Every request and response starts with an int32 size prefix. */
 export const SIZE_BYTES = 4;
 /**
- * An incomplete frame's buffer is at most this many times the bytes received so far. A declared length alone therefore
+ * An incomplete frame's buffer is at most this multiple of the bytes received so far. Declaring a large frame therefore
  * costs no memory, and a 1 MB frame that arrives in 64 KB chunks is copied only twice.
  */
 const GROWTH_FACTOR = 4;
@@ -82,8 +82,8 @@ export class FrameSplitter {
   }
 
   /**
-   * A buffer to write up to `maxBytes` into directly instead of calling `push`, or null if the frame is nearly complete
-   * or none is in progress. Call `wrote` afterwards.
+   * Returns a buffer into which up to `maxBytes` can be written directly, as an alternative to `push`. Call `wrote`
+   * afterwards. Returns null if no frame is in progress or the frame is nearly complete.
    */
   writableBuffer(maxBytes: number): Buffer | null {
     if (this.missingBytes < MIN_DIRECT_READ_BYTES) return null;

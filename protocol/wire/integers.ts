@@ -1,6 +1,6 @@
 /**
- * Reads and writes big-endian integers byte by byte. V8 compiles this to a few instructions, while `Buffer`'s own
- * methods remain calls. There are no checks: the bytes must exist and the value must fit.
+ * Reads and writes big-endian integers byte by byte. V8 compiles this to a few instructions, but does not inline
+ * `Buffer`'s own methods. There are no checks: the bytes must exist and the value must fit.
  */
 
 const TWO_31 = 2 ** 31;

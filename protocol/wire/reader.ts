@@ -12,7 +12,8 @@ const MAX_TAGGED_FIELDS = 10_000;
 /** Long strings count as several elements, so that a request with many megabytes of them is decoded in slices. */
 const STRING_BYTES_PER_ELEMENT = 2048;
 /**
- * At most about 500 IDs below this value can collide in a map, so a message is also limited to 500 distinct larger IDs.
+ * Among IDs below this value, at most about 500 can collide in a map. A message may contain at most 500 distinct larger
+ * IDs, which gives the same bound.
  */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;

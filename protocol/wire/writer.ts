@@ -174,7 +174,7 @@ export class Writer {
     }
   }
 
-  /** Writes bytes without a length. Small ones are copied, large ones referenced. */
+  /** Writes bytes without a length prefix. Small buffers are copied, and large buffers are referenced. */
   raw(value: Buffer): void {
     if (value.length >= COPY_BELOW_BYTES) {
       this.#appendPart(value);
@@ -201,8 +201,8 @@ export class Writer {
   }
 
   /**
-   * @internal Writes a human-readable message, truncated if necessary, since it may quote an ID of the maximum string
-   * length.
+   * @internal Writes a human-readable message, truncating it if necessary, since it may quote an ID that is itself of
+   * maximum length.
    */
   text(value: string, compact: boolean): void {
     // A UTF-16 code unit takes at most 3 bytes.
@@ -265,7 +265,9 @@ export class Writer {
     }
   }
 
-  /** @internal Writes `value` into a buffer of its own. Tagged fields need this, because their size comes first. */
+  /**
+   * @internal Writes `value` into a separate buffer. Tagged fields need this, because their size precedes their data.
+   */
   detached<T>(write: (writer: Writer, value: T) => void, value: T): Buffer {
     const writer = new Writer(64);
     write(writer, value);

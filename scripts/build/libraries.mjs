@@ -61,7 +61,8 @@ function link(text, directory, modules) {
       if (!modules.has(specifier)) return whole;
       const { name, file, isModule } = modules.get(specifier);
       const load = loader(name, file, requires === 'require' ? directory : BY_NAME, requires);
-      // With the argument 1, the default export is `module.exports`. An ES module has its own default export.
+      // With a second argument of 1, `__toESM` makes `module.exports` the default export. Omit it for ES modules, which
+      // have their own.
       return `${toEsm}${load}${toEsm && asNode && isModule ? ')' : asNode}`;
     });
 }
@@ -71,7 +72,7 @@ function loader(name, file, directory = '.', requires = 'require') {
 }
 
 async function buildLibraries(esbuild, specifiers, into) {
-  /** The files imported from outside each package, by package. */
+  /** For each package, the files that other code imports from it. */
   const imported = new Map(specifiers.map((specifier) => [packageName(specifier), new Set()]));
   const modules = {};
   for (const specifier of specifiers) {
@@ -82,7 +83,7 @@ async function buildLibraries(esbuild, specifiers, into) {
   const outdir = join(into, 'files');
   const count = () => [...imported.values()].reduce((sum, files) => sum + files.size, 0);
   let inputs;
-  // Libraries import further files from each other, which the next iteration adds.
+  // Libraries also import files from each other, so rebuild until no new files are found.
   for (let before = 0; before < count(); ) {
     before = count();
     inputs = (await esbuild.build({ ...settings(imported), outdir })).metafile.inputs;
@@ -124,7 +125,8 @@ function settings(imported) {
     // Resolve the files that Node would load, not the bundler variants.
     conditions: [],
     supported: { 'dynamic-import': false },
-    // ws looks for native accelerators. Node would search all parent directories for them, where other users may write.
+    // Disable the optional native add-ons of ws. Node would search all parent directories for them, and other users may
+    // be able to write there.
     define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
     legalComments: 'none',
     metafile: true,
@@ -133,7 +135,7 @@ function settings(imported) {
   };
 }
 
-/** A library that another one imports stays in its own file, so that there is one copy of its classes. */
+/** Keeps a library in its own file when another library imports it, so that its classes are not duplicated. */
 function sharing(imported) {
   const isForeign = (name, path) => !path.startsWith(directoryOf(name));
   return {

@@ -14,7 +14,7 @@ export async function buildTypes(entries) {
 
 async function bundleTypes(entries, dir) {
   const require = createRequire(join(await releaseTools(), 'package.json'));
-  // Inside the repository, so that the compiler can resolve package types.
+  // The temporary directory is inside the repository, so that the compiler can resolve package types.
   mkdirSync(join(root, '.cache'), { recursive: true });
   const single = mkdtempSync(join(root, '.cache', 'types-'));
   try {
@@ -25,7 +25,7 @@ async function bundleTypes(entries, dir) {
       plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') })],
       external: (name) => /^[@\w][^:]*$|^node:/.test(name),
       treeshake: { moduleSideEffects: false },
-      // The dts plugin warns about types that entry points share without exporting them.
+      // Ignore the dts plugin's warnings about types that entry points share without exporting them.
       onwarn: (warning, warn) => warning.plugin === 'dts' || warn(warning),
     });
     for (const extension of ['d.ts', 'd.cts']) {
@@ -44,7 +44,7 @@ function emit(sources, outDir) {
   const config = join(outDir, 'tsconfig.json');
   writeFileSync(config, JSON.stringify({ extends: join(root, 'tsconfig.json'), compilerOptions, files, include: [] }));
   const tsc = join(root, 'node_modules', 'typescript', 'bin', 'tsc');
-  // `npm run check` reports type errors.
+  // Skip type checking, which `npm run check` already does.
   execFileSync(process.execPath, [tsc, '-p', config, '--noCheck'], { stdio: ['ignore', 2, 2] });
 }
 

@@ -1,6 +1,7 @@
 /**
  * Builds the image's files in two folders that `deploy/Dockerfile` copies. `samsa/` has the single executable, and the
- * paths that users of other images expect. `system/` has the few Debian files that it needs, copied from this machine.
+ * paths that users of other images expect. `system/` has the few Debian files that the executable needs, copied from
+ * this machine.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -34,7 +35,7 @@ const KAFKA_TOOLS = [
   ...['kafka-topics', 'kafka-broker-api-versions', 'kafka-console-producer', 'kafka-console-consumer'],
   ...['kafka-consumer-groups', 'kafka-configs', 'kafka-acls', 'kafka-storage', 'kafka-server-start', 'cub'],
 ];
-/** The link names of each script in `deploy/image/`. */
+/** The symlinks to create for each script in `deploy/image/`. */
 const LINKS = {
   'entrypoint.mjs': [
     ...['/usr/local/bin/samsa-entrypoint', '/etc/kafka/docker/run', '/etc/confluent/docker/run'],
@@ -84,7 +85,9 @@ function addSamsa(to, singleFile, { name, files }) {
   for (const path of MOUNT_POINTS) to.directory(path, 0o755);
 }
 
-/** Also writes the package metadata where distroless images keep it, so that scanners find it. */
+/**
+ * Copies the system files, and writes their package metadata where distroless images keep it, so that scanners find it.
+ */
 function addSystem(to, binaries) {
   const libraries = librariesOf(binaries);
   for (const path of libraries) to.copy(path, path);

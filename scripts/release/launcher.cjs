@@ -11,7 +11,7 @@ const sea = require('node:sea');
 const { name, files } = JSON.parse(sea.getAsset('index', 'utf8'));
 
 const directory = unpacked();
-// `samsa start --brokers` runs `process.execPath` with the path of its script, and so does a `#!` line in the image.
+// `samsa start --brokers` and the image's `#!` lines pass a script path to this executable, as they would to Node.
 if (isInside(process.argv[2])) process.argv.splice(1, 1);
 else process.argv[1] = join(directory, 'dist', 'cli', 'main.js');
 // This script can import only Node built-ins, but a file on disk can import anything.
@@ -67,7 +67,10 @@ function makePrivate(cache) {
   if (!isOwn(status) || isOpen) throw new Error(`other users can write to ${cache}`);
 }
 
-/** Writes the files that are missing or truncated, as after a power failure. Other processes may do so concurrently. */
+/**
+ * Writes the files that are missing or truncated, for example after a power failure. Safe to run in several processes
+ * concurrently.
+ */
 function complete(target) {
   let contents;
   let end = 0;
@@ -77,7 +80,7 @@ function complete(target) {
     end += bytes;
     if (isThere()) continue;
     contents ??= require('node:zlib').brotliDecompressSync(sea.getRawAsset('contents'));
-    // Processes in different containers can have the same PID.
+    // Use a random suffix, since processes in different containers can have the same PID.
     const unfinished = `${file}.${Math.random().toString(36).slice(2)}`;
     fs.mkdirSync(dirname(file), { recursive: true, mode: 0o755 });
     try {

@@ -11,8 +11,8 @@ import { targets } from './targets.mjs';
 export const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
 /**
- * Files left out of the executable: types, CommonJS entry points, and files for browsers and for musl, which Node's
- * binary does not support.
+ * Files left out of the executable: type declarations, CommonJS entry points, browser builds, and musl builds (the
+ * bundled Node needs glibc).
  */
 const UNNEEDED = /\.(d\.[cm]?ts|map)$|\/README\.md$|\/\.[^/]*$|^dist\/(.*\/)?index\.cjs$|\/dist\/(web|esm)\/|[/-]musl/;
 const IMPORT = `require('./confine.cjs');
@@ -33,7 +33,7 @@ export async function programOf(target) {
   const { os, cpu } = targets[target];
   const only = ['--omit=dev', `--os=${os}`, `--cpu=${cpu}`, '--libc=glibc'];
   const dependencies = await installed(`dependencies-${target}`, root, only);
-  // The package for Windows has no license file.
+  // Node's Windows package has no license file, so use the Linux one.
   const withLicense = await nodeOf(os === 'win32' ? 'linux-x64' : target);
   const files = new Map([
     ...filesIn(root, 'dist'),

@@ -9,7 +9,7 @@ import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
 import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 
-/** The operation fails after this many consecutive plans with dropped moves. */
+/** The operation fails once this many consecutive plans have each had a move dropped. */
 const MAX_PLANS = 3;
 
 export interface Preview {
@@ -27,7 +27,7 @@ export type RunEvent =
       readonly type: 'progress';
       readonly done: number;
       readonly moves: number;
-      /** Includes bytes already copied by ongoing reassignments. */
+      /** Total bytes copied, including those of reassignments still in progress. */
       readonly copiedBytes: number;
       readonly bytes: number;
     };
@@ -84,7 +84,9 @@ export function balanceCluster(cluster: Cluster, options: RunOptions & { readonl
   return planAndMove(cluster, () => previewBalance(cluster, options), options);
 }
 
-/** Waits for earlier reassignments, then computes a plan and executes it. Replans if any moves were dropped. */
+/**
+ * Waits for earlier reassignments, then computes a plan and executes it. Replans if any move was skipped or cancelled.
+ */
 export async function planAndMove(cluster: Cluster, plan: () => Promise<Preview>, options: RunOptions): Promise<void> {
   const { onEvent } = options;
   for (let plans = 1; ; plans++) {

@@ -9,12 +9,12 @@ import { EXCLUDED_BROKERS } from '../common/config/balance-keys.ts';
 
 export const ALL_BROKERS = { type: ConfigResourceType.BROKER, name: '' };
 
-/** Returns an empty list on Apache Kafka. */
+/** The IDs of the brokers excluded from balancing. Always empty on Apache Kafka. */
 export async function excludedBrokers(cluster: Cluster): Promise<number[]> {
   return ((await valueOnAnyBroker(cluster, EXCLUDED_BROKERS)) ?? '').split(',').filter(Boolean).map(Number);
 }
 
-/** Does nothing on Apache Kafka. */
+/** Adds a broker to the exclusion list, or removes it. Does nothing on Apache Kafka. */
 export function setExcluded(cluster: Cluster, id: number, isExcluded: boolean): Promise<void> {
   return cluster.retrying(async () => {
     if ((await valueOnAnyBroker(cluster, REPORT_KEYS.autoBalance)) === undefined) return;

@@ -16,7 +16,8 @@ const MAX_RESERVED_BYTES = 10 * 2 ** 30;
 const SLICE_MS = 2;
 
 /**
- * Covers the topics that the user may describe. A partition's size is the size of its largest replica; traffic is 0.
+ * Reads the layout of the topics that the user may describe. A partition's size is that of its largest replica, and its
+ * traffic is reported as 0.
  * @param leavingIds the brokers to drain
  */
 export function readLayout(cluster: Cluster, ...leavingIds: number[]): Promise<Layout> {
@@ -101,8 +102,8 @@ export async function planned({ ports: { clock } }: Cluster, search: Search): Pr
 }
 
 /**
- * Assumes that every log directory is as full as the fullest one, since the broker chooses where a new replica goes.
- * Old brokers do not report free space.
+ * Estimates a broker's free space, assuming that every log directory is as full as the fullest one, since the broker
+ * chooses where a new replica goes. Old brokers do not report free space.
  */
 function availableSpaceIn(dirs: readonly LogDir[]): { readonly availableBytes?: number } {
   if (dirs.some(({ usableBytes }) => usableBytes < 0)) return {};

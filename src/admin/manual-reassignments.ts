@@ -26,7 +26,7 @@ export interface Assignment extends TopicPartition {
 }
 
 export interface ManualReassignments {
-  /** Excludes partitions that already have their target replicas. */
+  /** The reassignments to run. Partitions that already have their target replicas are omitted. */
   readonly moves: Transfer[];
   readonly logDirs: LogDirMove[];
 }
@@ -107,7 +107,7 @@ export async function describeReassignments(cluster: Cluster) {
 
 /**
  * Reverts the selected partitions to their original replicas and removes unneeded throttles. Returns the cancelled
- * `moves`, and as `spared` those that `cancelReassignments` left running.
+ * reassignments in `moves`, and those left running in `spared`.
  */
 export async function cancelManualReassignments(cluster: Cluster, choice: PartitionChoice, dryRun: boolean) {
   const names = new Set((await matchPartitions(cluster, choice)).map(partitionName));

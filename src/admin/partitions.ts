@@ -27,8 +27,9 @@ export async function addPartitions(
 }
 
 /**
- * `preferred` elects the first replica if it is in sync. `unclean` elects any live replica of a leaderless partition,
- * which may lose acknowledged messages. Returns a result for each partition that needed an election.
+ * Triggers leader elections and returns a result for each partition that needed one. `preferred` elects the first
+ * replica if it is in sync. `unclean` elects any live replica of a leaderless partition, which may lose acknowledged
+ * messages.
  * @param partitions null for all partitions
  */
 export async function electLeaders(

@@ -13,7 +13,7 @@ export interface Quota {
   readonly values: Readonly<Record<string, number>>;
 }
 
-/** The quotas whose entity includes at least these components. */
+/** Lists the quotas whose entity includes every component of `owner`. */
 export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): Promise<Quota[]> {
   const components = entityOf(owner).map(({ entityType, entityName: match }) => ({
     entityType,

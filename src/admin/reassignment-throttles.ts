@@ -11,7 +11,10 @@ import { listReassignments } from './replicas.ts';
 export const RATES = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const;
 const SOURCES = 'leader.replication.throttled.replicas';
 const TARGETS = 'follower.replication.throttled.replicas';
-/** An operator-set throttle on all replicas of a topic. It already covers reassignments and is left in place. */
+/**
+ * Operators use this value to throttle all replicas of a topic. It already covers reassignments, so it is left in
+ * place.
+ */
 const ALL = '*';
 
 type Copy = Pick<Move, 'topic' | 'partition' | 'from' | 'to'>;

@@ -15,8 +15,8 @@ import { tierReports } from './tiers.ts';
 /** Maximum number of concurrent reassignments. Bounds the extra disk usage and the work lost on cancellation. */
 const BATCH_SIZE = 50;
 /**
- * Even reassigning an empty partition costs files, metadata records and requests from every client, so the throttle
- * also limits the move rate: each small move counts as this many bytes.
+ * Each small move counts as this many bytes against the throttle, because even reassigning an empty partition creates
+ * files, writes metadata records and triggers client requests.
  */
 const BYTES_PER_SMALL_MOVE = 1e6;
 const POLL_MS = 250;
@@ -140,8 +140,9 @@ export async function cancelAllReassignments(
 }
 
 /**
- * Cancels the selected reassignments and returns them. Skips any where a new replica is in sync but an original one is
- * not: dropping the new replica could take the partition below `min.insync.replicas` or lose acknowledged records.
+ * Cancels the selected reassignments and returns them. Skips a reassignment if a new replica is in sync but an original
+ * one is not, because dropping the new replica could take the partition below `min.insync.replicas` or lose
+ * acknowledged records.
  */
 export function cancelReassignments(
   cluster: Cluster,
@@ -272,7 +273,7 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
     const down = added.find((id) => !isLive(id) || now?.offlineReplicas.includes(id));
     if (down !== undefined) return [{ move, why: `broker ${down} is down`, isFinal: false }];
     for (const { id, report } of tiers) {
-      // A new replica of a tiered partition stays empty until it has read from remote storage.
+      // A new replica of a tiered partition stays empty until it has loaded its state from remote storage.
       const isEmpty = added.includes(id) && (sizes.get(id)?.get(name) ?? 0) === 0;
       if (!isEmpty || report?.failure?.topics.includes(move.topic) !== true) continue;
       return [{ move, why: `remote storage is failing on broker ${id}: ${report.failure.reason}`, isFinal: false }];

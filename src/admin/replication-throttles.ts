@@ -9,7 +9,7 @@ import { matchTopics } from './topic-patterns.ts';
 const { BROKER, TOPIC } = ConfigResourceType;
 const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas'] as const;
 
-/** A rate applies only to the replicas in a topic's throttled replica lists. */
+/** The replication throttles of a cluster. Broker rates apply only to replicas in a topic's throttled replica lists. */
 export interface Throttles {
   /** Leader send and follower receive rates, in bytes per second. A null broker is the cluster-wide default. */
   readonly brokers: {
@@ -17,7 +17,7 @@ export interface Throttles {
     readonly leader: number | null;
     readonly follower: number | null;
   }[];
-  /** `partition:broker,…`, or `*` for all replicas. */
+  /** The throttled replica lists of each topic: `partition:broker,…`, or `*` for all replicas. */
   readonly topics: { readonly topic: string; readonly leader: string | null; readonly follower: string | null }[];
 }
 

@@ -10,10 +10,10 @@ import { fromBrokers, readReport } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
 const TIMEOUT_MS = 2000;
-/** A failure shorter than this is only a warning. */
+/** A remote storage failure is reported as a warning at first, and as a problem after this long. */
 const PROBLEM_AFTER_MS = 60_000;
 
-/** Unknown values are null. */
+/** A topic's local and remote storage usage. Unknown values are null. */
 export interface TopicTiers {
   /** The total on-disk size of the leader replicas. */
   readonly localBytes: number | null;
@@ -29,7 +29,7 @@ export interface TopicTiers {
   }[];
 }
 
-/** Returns undefined without sending a request if the topic is not tiered. `configs` must include the defaults. */
+/** Describes a topic's storage tiers, or returns undefined if it is not tiered. `configs` must include the defaults. */
 export async function topicTiers(
   cluster: Cluster,
   { name, partitions }: TopicMetadata,
@@ -76,7 +76,7 @@ function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, 
   };
 }
 
-/** The report is null for Apache Kafka and for brokers that do not respond. */
+/** Fetches each broker's tiered storage report, which is null for Apache Kafka and for brokers that do not respond. */
 export function tierReports(cluster: Cluster, brokers: Iterable<number>) {
   return fromBrokers(cluster, { timeoutMs: TIMEOUT_MS, brokers }, async (_, id) => {
     const report = id < 0 ? null : await readReport(cluster, id, 'tier');

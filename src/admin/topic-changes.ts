@@ -35,7 +35,7 @@ interface Change<Value> {
   readonly to: Value;
 }
 
-/** Unchanged properties are null. */
+/** The planned changes to one topic. Properties that do not change are null. */
 export interface TopicChange {
   readonly topic: string;
   readonly partitions: Change<number> | null;
@@ -56,7 +56,7 @@ interface MinIsr {
 }
 
 export interface TopicPlan {
-  /** Sorted by name. Includes topics that need no change. */
+  /** The changes, sorted by topic name. Includes topics that need no change. */
   readonly topics: TopicChange[];
   readonly moves: Transfer[];
   readonly minIsrs: ReadonlyMap<string, MinIsr>;
@@ -99,9 +99,9 @@ export function refuseSystemTopicChanges({ topics }: TopicPlan, systemTopics: Sy
 }
 
 /**
- * Changes the replication factor first, so that new partitions inherit it. On abort or failure, restores any
- * `min.insync.replicas` that was lowered for the reassignment. Skips topics deleted in the meantime. Calling it again
- * resumes the operation.
+ * Applies the plan, changing the replication factor first so that new partitions inherit it. On abort or failure,
+ * restores any `min.insync.replicas` that was lowered for the reassignment. Skips topics deleted in the meantime. Call
+ * it again to resume.
  * @param planned the plan for the request; recomputed if earlier reassignments of its topics had to finish first
  */
 export async function changeTopics(
@@ -154,7 +154,7 @@ export function followingMinIsr(present: number, factor: number, isShrinking: bo
   return Math.max(factor >= 3 ? 2 : 1, isShrinking ? Math.min(present, factor - 1) : present);
 }
 
-/** Places all topics together, so that many small topics do not end up on the same brokers. */
+/** Assigns replicas for all topics together, so that many small topics do not end up on the same brokers. */
 async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor: number): Promise<Transfer[]> {
   const names = new Set(topics.map(({ name }) => name));
   const layout = await readLayout(cluster);

@@ -18,11 +18,11 @@ export interface PartitionChoice {
 }
 
 /**
- * `*` matches any characters except a leading underscore, so that it never selects `__consumer_offsets` or `_schemas`.
- * Avoids regular expressions, which can take exponential time on patterns with many wildcards.
+ * Compiles a glob. `*` matches any characters except a leading underscore, so it never selects `__consumer_offsets` or
+ * `_schemas`. Avoids regular expressions, which can take exponential time on patterns with many wildcards.
  */
 export function globMatcher(pattern: string): (name: string) => boolean {
-  // Each middle part consumes at least one character, so the number of steps is bounded by the name's length.
+  // Each literal between wildcards consumes at least one character, so the name's length bounds the number of steps.
   const [first = '', ...rest] = pattern.split(/\*+/);
   const last = rest.pop();
   return (name) => {
@@ -65,7 +65,10 @@ export async function matchTopics(cluster: Cluster, patterns: readonly string[])
   return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-/** Sorted by topic and partition. Rejects with UNKNOWN_TOPIC_OR_PARTITION if no selected topic has the partition. */
+/**
+ * Returns the selected partitions, sorted. Rejects with UNKNOWN_TOPIC_OR_PARTITION if no selected topic has the
+ * requested partition.
+ */
 export async function matchPartitions(cluster: Cluster, choice: PartitionChoice): Promise<ChosenPartition[]> {
   const { topics, partition } = choice;
   if (partition !== undefined && topics.length === 0) {

@@ -28,7 +28,7 @@ export async function describeUsers(cluster: Cluster): Promise<User[]> {
   }));
 }
 
-/** Creates the user if necessary. Only a salted hash is sent to the broker, never the password. */
+/** Sets a user's password, creating the user if necessary. Only a salted hash is sent to the broker. */
 export async function setPassword(
   cluster: Cluster,
   name: string,

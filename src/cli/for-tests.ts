@@ -49,7 +49,7 @@ export async function runForTests(config: BrokerConfig, logger: Logger, onFatal:
   const resets = new Mutex();
   const controls = (http: () => HttpServer): TestControls => ({
     clock,
-    // `inject` validates the fault.
+    // The cast is safe because `inject` validates the fault.
     inject: (fault) => faults.inject(fault as Fault),
     clearFaults: () => faults.clear(),
     reset() {

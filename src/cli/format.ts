@@ -64,7 +64,7 @@ export interface FormatArguments {
   readonly ignoreFormatted?: boolean;
 }
 
-/** Resolves to the exit code. */
+/** Runs `samsa format` and resolves to the exit code. */
 export function format(options: StorageOptions, given: FormatArguments): Promise<number> {
   return reportingErrors(options, async () => {
     const { brokers } = given;
@@ -106,7 +106,7 @@ function formatCluster(options: StorageOptions, given: FormatArguments, brokers:
   if (storedNodes(ports.fs, config).length === 0) {
     return formatNodes(config, nodes, ports, undefined, bootstrapOf(config, given));
   }
-  // `samsa start` formats nodes that are added later.
+  // `samsa start` formats any nodes that are added to the cluster later.
   if (given.ignoreFormatted) return Promise.resolve(['The cluster is already formatted.']);
   throw new DirectoryError(
     `Log directory ${config.logDirs[0]} is already formatted. Add users to an existing cluster with samsa user add.`,

@@ -153,7 +153,7 @@ if (process.argv[2] !== 'start') {
     process.exitCode = exitCode;
   };
   addClientCommands(program, { environment: processEnvironment, done });
-  // Add completion last, since it covers only the commands registered so far. The shell script calls `complete`.
+  // Add completion last, since it covers only the commands registered so far. Its shell script calls `samsa complete`.
   if (COMPLETION_COMMANDS.includes(process.argv[2] ?? '')) {
     const { default: addCompletion } = await import('@bomb.sh/tab/commander');
     addCompletion(program, { completionCommandName: 'completion' });
@@ -209,8 +209,8 @@ async function tuneEngine(): Promise<void> {
   // Raise the inlining budget from its default of 920 bytes of bytecode. A request passes through many small functions,
   // which are slow to call with cold CPU caches. This cuts single-record latency by 8 µs (`latency-1000`).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
-  // Otherwise delayed requests make V8 allocate later request objects in the old generation, where they keep whole
-  // requests alive. The resulting full GCs multiply a work queue's p99 latency.
+  // With pretenuring, delayed requests make V8 allocate later request objects in the old generation, where they keep
+  // whole requests alive. The resulting full GCs multiply a work queue's p99 latency.
   setFlagsFromString('--no-allocation-site-pretenuring');
   // By default V8 lets the heap grow to four times the live data before collecting, so memory use far exceeds the
   // configured limits.

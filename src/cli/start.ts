@@ -26,7 +26,7 @@ export type RunningBroker = Pick<Broker, 'stop' | 'boundListeners'> & {
 export interface StartOptions {
   readonly file?: string | undefined;
   readonly set?: readonly string[];
-  /** `key=value`, for keys that no other source sets. */
+  /** `key=value` pairs that apply only if no other source sets the key. */
   readonly defaults?: readonly string[];
   /** Runs the test broker from `for-tests.ts`. */
   readonly isForTests?: boolean;

@@ -26,7 +26,10 @@ export interface WireOptions {
 
 type WireError = { readonly name: string | null; readonly version: number | null; readonly error: string };
 
-/** Twice the hex size of Kafka's default maximum request, plus headroom for the other properties. */
+/**
+ * Twice the size of the largest request that Kafka accepts by default, in hex, plus headroom for the other JSON
+ * properties.
+ */
 const MAX_LINE_BYTES = 420 * 1024 * 1024;
 const NEWLINE = 0x0a;
 

@@ -17,8 +17,8 @@ import type { Throttles } from './throttles.ts';
 
 const NEWEST_API_VERSIONS = 5;
 /**
- * The fraction of the session lifetime after which the client re-authenticates. Brokers allow one re-authentication per
- * second.
+ * The fraction of the session lifetime after which the client re-authenticates. Brokers allow at most one
+ * re-authentication per second.
  */
 const RENEW_FACTOR = 0.85;
 const MIN_RENEWAL_MS = 1_000;
@@ -38,7 +38,7 @@ export interface ClientPorts {
   readonly scheduler?: Scheduler;
   /** Throttle state shared by clients that are subject to the same quotas. Default: one per connection. */
   readonly throttles?: Throttles;
-  /** Receive buffer memory for high-throughput connections. */
+  /** Provides receive buffers for high-throughput connections. */
   readonly memory?: ReceivingMemory;
 }
 
@@ -51,8 +51,8 @@ export interface ExcerptLimits {
 }
 
 /**
- * Returns an uncompressed batch with the records from `fromOffset` on, up to the limits but at least one. The next read
- * must start at its end offset.
+ * Returns an uncompressed batch of the records starting at `fromOffset`: as many as the limits allow, but at least one.
+ * The next read must start at the returned batch's end offset.
  */
 export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
 
@@ -92,7 +92,7 @@ export class BrokerConnection {
   #correlationId = 0;
   /** When the client must re-authenticate (KIP-368), in monotonic time. */
   #renewAtMs = Number.POSITIVE_INFINITY;
-  /** Requests queued during re-authentication, in order. Undefined at other times. */
+  /** Requests queued during re-authentication, in order. Undefined when no re-authentication is in progress. */
   #held: { send(): void; fail(failure: unknown): void }[] | undefined;
 
   private constructor(
@@ -321,7 +321,7 @@ export class BrokerConnection {
   }
 }
 
-/** Calls the token function with a timeout, since it blocks all requests. Failures are retriable. */
+/** Calls the token function with a timeout, since all requests wait for it. Failures are retriable. */
 async function freshToken(source: () => string | Promise<string>, timeoutMs: number, clock: Clock): Promise<string> {
   const late = new AbortController();
   const timer = clock.after(timeoutMs, () =>

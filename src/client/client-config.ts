@@ -7,8 +7,8 @@ export interface Address {
   readonly host: string;
   readonly port: number;
   /**
-   * The broker identity from cluster metadata. Any other broker at this address responds with REBOOTSTRAP_REQUIRED
-   * (KIP-1242).
+   * The expected broker identity, from cluster metadata. A different broker at this address responds with
+   * REBOOTSTRAP_REQUIRED (KIP-1242).
    */
   readonly expected?: { readonly clusterId: string; readonly nodeId: number };
 }
@@ -22,7 +22,7 @@ export type SaslCredentials =
       /** Whether the credentials are a delegation token's ID and HMAC. */
       readonly tokenAuth?: boolean;
     }
-  /** A token function is called on every authentication. */
+  /** If `token` is a function, it is called on every authentication. */
   | { readonly mechanism: 'OAUTHBEARER'; readonly token: string | TokenSource | (() => string | Promise<string>) };
 
 /** Token provider settings: the Java client's `sasl.oauthbearer.…` keys plus the options of the JAAS entry. */

@@ -19,7 +19,7 @@ import { Throttles } from './throttles.ts';
 const FIND_COORDINATOR_VERSION = 3;
 
 const FIRST_BACKOFF_MS = 50;
-/** After retrying for this long, the caller is notified of the cause. Leader elections usually finish sooner. */
+/** `onTrouble` is called once retries have failed for this long. Leader elections usually finish sooner. */
 export const TROUBLE_AFTER_MS = 3_000;
 
 export type ClusterMetadata = Decoded<typeof metadataResponse>;
@@ -43,9 +43,9 @@ export class Cluster {
   #brokers = new Map<number, Address>();
   /** Leader IDs by topic and partition; −1 for leaderless partitions. */
   #leaders = new Map<string, number[]>();
-  /** Child clusters created by `apart`. They are closed together with this one. */
+  /** Child clients created by `apart`. They are closed together with this one. */
   readonly #apart = new Set<Cluster>();
-  /** The parent's set of child clusters, which contains this one. */
+  /** The parent's set of child clients, which contains this one. */
   #siblings: Set<Cluster> | undefined;
   #responded: Address | undefined;
   #hasConnected = false;
@@ -58,9 +58,9 @@ export class Cluster {
   }
 
   /**
-   * A view of the same cluster with its own connections, for slow requests that wait on other clients and would block
-   * later requests on a shared connection. It is closed with this cluster, and can also be closed separately.
-   * @param ports overrides for this cluster's ports
+   * Returns a client for the same cluster with its own connections. Use it for slow requests that would block later
+   * ones on a shared connection. It is closed together with this client, but can also be closed earlier.
+   * @param ports overrides for this client's ports
    */
   apart(ports: Partial<ClientPorts> = {}): Cluster {
     const apart = new Cluster(this.config, { ...this.ports, ...ports }, this.#open);
@@ -120,8 +120,8 @@ export class Cluster {
   }
 
   /**
-   * Fetches metadata for the brokers and the given topics (null for all) from `askedId` or any broker. Topic errors are
-   * returned in the response.
+   * Fetches metadata for the given topics (null for all) from broker `askedId`, or from any broker by default. Topic
+   * errors are returned in the response.
    */
   async metadata(
     topics: readonly string[] | null,
@@ -244,7 +244,7 @@ export class Cluster {
     const endMs = startMs + retryTimeoutMs;
     let isReported = onTrouble === undefined;
     return retry(clock, work, (failure, retries) => {
-      // The first backoff is not capped.
+      // `retry.backoff.max.ms` does not cap the first backoff.
       const maxMs = retries === 0 ? FIRST_BACKOFF_MS : this.config.retryBackoffMaxMs;
       const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, maxMs, retries);
       const isFinal =

@@ -41,13 +41,14 @@ export interface BatchResponse {
 }
 
 /**
- * Responses by partition. A `KafkaError` means that no response arrived, so the batch may or may not have been written.
+ * Produce responses by partition. A `KafkaError` means that no response arrived, so the batch may or may not have been
+ * written.
  */
 export type BatchResponses = ReadonlyMap<number, BatchResponse | KafkaError>;
 
 /**
- * Sends at most one batch per partition and returns the response for each. A rejection with a `KafkaError` applies to
- * all batches.
+ * Sends at most one batch per partition and returns the response for each. If it rejects with a `KafkaError`, that
+ * error applies to all batches.
  */
 export type SendBatches = (batches: readonly PartitionBatch[]) => Promise<BatchResponses>;
 
@@ -77,8 +78,8 @@ export class Delivery {
   #waiting: Map<number, Batch[]>;
 
   /**
-   * @param failsAlone also split batches that contain an invalid record, so that independent callers do not fail each
-   * other
+   * @param failsAlone also split batches that contain an invalid record, so that one caller's bad record does not fail
+   * another caller's records
    */
   constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false } = {}) {
     this.#splitErrors = failsAlone ? ERRORS_OF_ONE_RECORD : ['MESSAGE_TOO_LARGE'];

@@ -14,8 +14,8 @@ import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
 /**
- * Later Fetch versions are also served by followers (KIP-392), so a lagging former leader could report valid offsets as
- * out of range.
+ * Fetch versions above 10 can also be served by followers (KIP-392), so a lagging former leader could report valid
+ * offsets as out of range.
  */
 const FETCH_VERSION = 10;
 /** Smaller than the Java consumer's 50 MiB, because all fetched records are deserialized at once. */
@@ -38,7 +38,7 @@ export interface Position extends TopicPartition {
 
 export interface FetchOptions {
   readonly partitions: readonly Position[];
-  /** Maximum stored bytes per leader. At least one batch is returned. Default: 1 MiB. */
+  /** Maximum bytes to fetch per leader, before decompression. At least one batch is returned. Default: 1 MiB. */
   readonly maxBytes?: number;
   /** Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
@@ -81,8 +81,9 @@ export class Fetcher {
   }
 
   /**
-   * Errors are reported per partition. With multiple leaders, returns as soon as any of them has messages, so
-   * partitions on other leaders may be missing. Rejects if no broker responds, or with the signal's reason on abort.
+   * Fetches the partitions and reports errors per partition. With multiple leaders, returns as soon as any of them has
+   * messages, so other leaders' partitions may be missing. Rejects if no broker responds, or with the signal's reason
+   * on abort.
    */
   async fetch(options: FetchOptions): Promise<FetchedPartition[]> {
     for (;;) {

@@ -5,7 +5,7 @@ import type { Cluster } from './cluster.ts';
 import type { BatchResponses, PartitionBatch } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
 
-/** Later InitProducerId versions only add two-phase commit. */
+/** InitProducerId versions above 5 only add two-phase commit, which this client does not use. */
 const INIT_PRODUCER_ID_VERSION = 5;
 /** The Java client's default `transaction.timeout.ms`. Longer transactions are aborted. */
 export const TRANSACTION_TIMEOUT_MS = 60_000;

@@ -25,7 +25,7 @@ export type MessageHeaders = HeadersOf<MessageBytes | null | undefined>;
 export interface Message {
   /** Determines the partition unless `partition` is set. */
   readonly key?: MessageBytes | null | undefined;
-  /** Null is a tombstone: compaction deletes the key. */
+  /** A null value is a tombstone: compaction deletes the key. */
   readonly value?: MessageBytes | null | undefined;
   readonly headers?: MessageHeaders | undefined;
   readonly partition?: number | undefined;
@@ -45,7 +45,7 @@ export interface ConsumedMessage {
   readonly headers: readonly RecordHeader[];
 }
 
-/** Throws a `TypeError` with a helpful message for invalid input from untyped callers. */
+/** Converts a message to a record. Throws a descriptive `TypeError` for invalid input. */
 export function toRecord(message: Message, nowMs: number): NewRecord {
   if (typeof message !== 'object' || message === null)
     throw new TypeError(`a message must be an object, { value: … }, not ${kindOf(message)}`);
@@ -99,7 +99,7 @@ function kindOf(value: unknown): string {
   return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
-/** All headers in order. */
+/** All headers as key-value pairs, in order. */
 export function headerEntries<V>(headers: HeadersOf<V>): (readonly [key: string, value: V | undefined])[] {
   if (isList(headers)) return headers.map(({ key, value }) => [key, value]);
   return Object.entries(headers).flatMap(([key, value]) =>
@@ -118,7 +118,7 @@ export function headersByKey<V>(
     if (values === undefined) byKey.set(key, [shown(value)]);
     else values.push(shown(value));
   }
-  // Creates own properties for any key, including `__proto__`.
+  // `Object.fromEntries` creates an own property for every key, including `__proto__`.
   return Object.fromEntries([...byKey].map(([key, values]) => [key, values.length === 1 ? values[0]! : values]));
 }
 

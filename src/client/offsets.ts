@@ -6,7 +6,7 @@ import { byTopic, partitionName, type TopicPartition } from '../../protocol/topi
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { errorOf } from './errors.ts';
 
-/** Later ListOffsets versions only add the special timestamps −4 and below. */
+/** ListOffsets versions above 9 only add special timestamps (−4 and below). */
 const LIST_OFFSETS_VERSION = 9;
 
 /**

@@ -24,7 +24,7 @@ export class PacedLink implements BrokerLink {
   /** Keyed by API name. */
   readonly #waiting = new Map<string, Waiting>();
 
-  /** @param longestWaitMs requests that would be throttled for longer are rejected */
+  /** @param longestWaitMs the maximum throttle delay; a request that would wait longer is rejected */
   constructor(link: BrokerLink, throttles: Throttles, clock: Clock, longestWaitMs: number) {
     this.#link = link;
     this.#throttles = throttles;
@@ -67,7 +67,7 @@ export class PacedLink implements BrokerLink {
     return signal === undefined ? response : unlessAborted(response, signal);
   }
 
-  /** Throttled requests fail with the usual closed-connection error. */
+  /** Closes the link. Requests still waiting for the throttle fail with a closed-connection error. */
   close(): void {
     this.#link.close();
     for (const name of this.#waiting.keys()) this.#release(name);

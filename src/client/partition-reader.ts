@@ -55,7 +55,10 @@ export class PartitionReader {
     this.#offsetReset = offsetReset;
   }
 
-  /** Replaces the assignment. Offset −1 starts at the `offsetReset` position, which must not be `none` in that case. */
+  /**
+   * Replaces the assignment. A partition with offset −1 starts at the `offsetReset` position, so `offsetReset` must not
+   * be `none` in that case.
+   */
   assign(partitions: readonly (TopicPartition & { readonly offset: number })[]): void {
     this.#positions.clear();
     this.#failure = undefined;

@@ -2,7 +2,9 @@ import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { isList, type Message } from './messages.ts';
 
-/** Includes `topic` and `offset`, so that consumed messages can be produced again unchanged. */
+/**
+ * The accepted fields. They include `topic` and `offset`, so that consumed messages can be produced again unchanged.
+ */
 const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'topic', 'offset'];
 
 /**

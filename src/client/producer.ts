@@ -24,7 +24,7 @@ const DEFAULT_TIMEOUT_MS = 30_000;
  * @example await broker.produce('orders', { value: 'tea' }, { acks: 1, compression: 'gzip' });
  */
 export interface ProduceOptions {
-  /** Default: −1, which means all in-sync replicas. */
+  /** The acknowledgements required. Default: −1, which means all in-sync replicas. */
   readonly acks?: 1 | -1;
   readonly timeoutMs?: number;
   /** Default: none. */
@@ -58,7 +58,7 @@ export class Producer {
     const identity = this.#identity ?? (await IdempotentProducer.init(this.#cluster));
     this.#identity = undefined;
     const outcomes = await this.settle(delivery, identity);
-    // Do not reuse a producer whose last batch may have been written: a new batch with the same sequence would be
+    // Do not reuse a producer whose last batch has an unknown outcome: a new batch with the same sequence could be
     // dropped as a duplicate.
     if (!delivery.isUnsettled) this.#identity = identity;
     return outcomes;
@@ -80,8 +80,8 @@ export class Producer {
   }
 
   /**
-   * Assigns messages to partitions, using the Java client's default partitioning if none is given. Rejects on
-   * topic-level errors.
+   * Assigns a partition to each message that lacks one, as the Java client does by default. Rejects on topic-level
+   * errors.
    */
   async prepare(
     topic: string,

@@ -7,8 +7,8 @@ import type { Cluster } from './cluster.ts';
 import { describeConfigs } from './configs.ts';
 
 /**
- * Queries the given brokers (default: all live brokers), sorted by ID. The report is null if a broker fails or times
- * out.
+ * Queries the given brokers (default: all live brokers) and returns their reports, sorted by broker ID. A report is
+ * null if its broker fails or times out.
  */
 export async function fromBrokers<T>(
   cluster: Cluster,

@@ -13,7 +13,7 @@ import {
 
 /** "n,,": no channel binding and no authorization ID. */
 const GS2_HEADER = 'n,,';
-/** The maximum iteration count that a server may request. Kafka's own limit is lower. */
+/** The maximum iteration count that this client accepts from a server. Kafka's own limit is lower. */
 const MAX_ITERATIONS = 1_000_000;
 
 /**

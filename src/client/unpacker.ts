@@ -1,6 +1,6 @@
 /**
- * Extracts records from fetched batches. Used by all in-process reads: HTTP, WebSockets, queues and the embedded API.
- * Each read has a single budget for all its partitions, and runs in time slices (ADR 0064).
+ * Extracts records from fetched batches for all in-process reads: HTTP, WebSockets, queues and the embedded API. Each
+ * read has a single memory budget for all its partitions, and yields to the event loop periodically (ADR 0064).
  */
 import { KafkaError } from '../../protocol/errors.ts';
 import { BatchView, batches } from '../../protocol/records/batch.ts';
@@ -11,11 +11,11 @@ import type { Slices } from '../common/async/scheduler.ts';
 import { runToEnd } from '../common/platform/workers/executor.ts';
 import type { ClientPorts, Excerpt, ExcerptLimits } from './broker-connection.ts';
 
-/** The budget cost of one record or header object, which may take as little as two bytes on disk. */
+/** The bytes charged to the memory budget for each record or header object, which may take only two bytes on disk. */
 const OBJECT_BYTES = 64;
-/** Uncompressed batches up to this size cannot exceed any excerpt limit. */
+/** Uncompressed batches up to this size are safe to read whole, without taking an excerpt. */
 const HARMLESS_BYTES = 16 * 1024;
-/** This many oversized records exhaust a budget, since each may have cost a gigabyte of decompression. */
+/** A read stops after this many oversized records, since each may have required decompressing a gigabyte. */
 const MAX_TOO_LARGE = 4;
 
 export class Unpacker {
@@ -57,8 +57,8 @@ export class Unpacker {
   }
 
   /**
-   * Returns an uncompressed copy of the requested records, up to the record or byte limit, and at least one unless the
-   * budget is exhausted. Copying keeps a few records from pinning large batches in memory.
+   * Returns an uncompressed copy of the requested records, up to the record or byte limit. Returns at least one record
+   * unless the budget is exhausted. Copying keeps a few records from pinning large batches in memory.
    * @param isAborted called for each batch in order; oversized aborted records cause no error
    */
   async uncompressed(bytes: Buffer, wanted: ExcerptLimits, isAborted?: (batch: BatchView) => boolean): Promise<Buffer> {
@@ -72,7 +72,7 @@ export class Unpacker {
       const taken = await this.part(batch, wanted);
       const part = isHidden && taken instanceof KafkaError ? withoutRecords(batch) : taken;
       if (part instanceof KafkaError) {
-        // Return the preceding records; the next read will fail.
+        // Return the records before the oversized one; the next read reports the error.
         if (parts.length > 0) break;
         throw part;
       }

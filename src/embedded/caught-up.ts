@@ -8,7 +8,7 @@ import type { EmbeddedLink } from './link.ts';
 /** Group states in which the partition assignment is final. */
 const SETTLED = ['Stable', 'Empty'];
 
-/** Throws if the group has unread messages in a partition that it has committed offsets for or is assigned. */
+/** Throws if the group has unread messages in any partition that is assigned to it or has a committed offset. */
 export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId: string): Promise<void> {
   const cluster = client.cluster.apart({ clock });
   try {

@@ -7,7 +7,7 @@ import type { Logger } from '../common/platform/logging/logger.ts';
 import { nodeNetwork } from '../common/platform/network/node-network.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
 
-/** The part of the HTTP server that embedded brokers use. */
+/** The subset of the HTTP server API that embedded brokers use. */
 export type ServedHttp = Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'reset' | 'stop' | 'abandon'>;
 
 /** @param start starts a server whose schema registry listens on a free port of the same host */

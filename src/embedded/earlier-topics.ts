@@ -7,9 +7,9 @@ import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
 import { topicsOf } from './request-topics.ts';
 
 /**
- * Remembers the topics that existed before a reset, so that a surviving producer's first record auto-creates them.
- * Otherwise the producer would get UNKNOWN_TOPIC_OR_PARTITION and have to refresh its metadata and retry, which takes
- * 300 ms in kafkajs.
+ * Remembers the topics that existed before a reset, so that a producer that outlives the reset recreates them with its
+ * first record. Otherwise it would get UNKNOWN_TOPIC_OR_PARTITION, refresh its metadata and retry, which takes 300 ms
+ * in kafkajs.
  */
 export class EarlierTopics {
   readonly #names = new Set<string>();
@@ -22,7 +22,7 @@ export class EarlierTopics {
   intercept({ handler, request, context, broker }: Intercepted): Promise<void> | undefined {
     if (this.#names.size === 0) return undefined;
     if (handler.request.apiKey === deleteTopicsRequest.apiKey) {
-      // Forget explicitly deleted topics, so that clients see Kafka's behaviour.
+      // Do not recreate explicitly deleted topics, so that clients see the same behaviour as in Kafka.
       const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
       for (const name of topicsOf(handler.request, request, nameOf)) this.#names.delete(name);
     }

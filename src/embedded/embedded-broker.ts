@@ -26,7 +26,7 @@ export interface EmbeddedParts {
   readonly launched: LaunchedBroker;
   /** Starts a new, empty broker with the same addresses; null if the data is on disk. */
   readonly relaunch: ((addresses: Settings) => Promise<LaunchedBroker>) | null;
-  /** Created at startup and after each reset. */
+  /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
   readonly clock: Clock & TestClock;
   readonly faults: Faults;

@@ -18,7 +18,10 @@ import { type MessageStream, messageStream, type StartOffset, type StreamOptions
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
 
 const DEFAULT_MAX_MESSAGES = 500;
-/** Shorter than the 5 s test timeout of vitest and jest, which would otherwise hide the reason for the failure. */
+/**
+ * The default `waitFor` timeout. It is below the 5 s test timeout of vitest and jest, which would otherwise hide the
+ * reason for a failure.
+ */
 const WAIT_TIMEOUT_MS = 4_000;
 const WAIT_INTERVAL_MS = 50;
 const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation'];
@@ -213,14 +216,14 @@ export abstract class EmbeddedClient {
     }, options);
   }
 
-  /** Rejects with TOPIC_ALREADY_EXISTS, INVALID_CONFIG and similar errors. */
+  /** Creates a topic. Rejects with errors such as TOPIC_ALREADY_EXISTS or INVALID_CONFIG. */
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     checkTopicOptions('createTopic', options);
     const [created] = await this.openLink().createTopics([{ name, ...options }]);
     throwIfFailed(created!, `CreateTopics of ${name}`);
   }
 
-  /** Rejects with INVALID_REQUEST for a system topic, such as `_schemas`. */
+  /** Deletes a topic. Rejects with INVALID_REQUEST for a system topic, such as `_schemas`. */
   async deleteTopic(name: string): Promise<void> {
     this.#systemTopics.refuse(name, 'deleting it');
     const [deleted] = await this.openLink().deleteTopics([name]);
@@ -239,9 +242,9 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Calls `callback` until it neither throws, rejects nor returns `false`, and resolves to its result. Calls it
-   * immediately, after each change in the broker, and at the polling interval. Rejects with the last error on timeout.
-   * A numeric `options` is the timeout.
+   * Retries `callback` while it throws, rejects or returns `false`, and resolves to its result. Calls it immediately,
+   * after each change in the broker, and at the polling interval. Rejects with the last error on timeout. If `options`
+   * is a number, it is the timeout.
    */
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'number' ? { timeout: options } : options;
@@ -270,7 +273,7 @@ export abstract class EmbeddedClient {
         timers[1] = this.wallClock.after(interval, changed.raise);
         await Promise.race([changed.raised, isOver]);
         timers[1].cancel();
-        // At most one call per event loop turn.
+        // Run the callback at most once per event loop turn.
         await Promise.race([new Promise<void>((resolve) => this.wallClock.nextTurn(resolve)), isOver]);
       }
     } finally {
@@ -280,7 +283,6 @@ export abstract class EmbeddedClient {
   }
 }
 
-/** Never rejects. */
 async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T } | { failure: unknown }> {
   try {
     return { value: await callback() };

@@ -17,7 +17,7 @@ export interface FaultTarget {
   /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup` … */
   readonly api?: string;
   readonly clientId?: string;
-  /** A topic in the request. Incremental fetch requests list only changed topics. */
+  /** Matches requests that mention this topic. Incremental fetch requests mention only topics that have changed. */
   readonly topic?: string;
   /** How many requests are affected. Default: all. */
   readonly count?: number;
@@ -46,8 +46,9 @@ export type FaultEffect =
   | RefusedWrites;
 
 /**
- * Fails disk writes to all logs, or only to the logs of `topic`. With `api` or `clientId`, writes fail while a matching
- * request is in progress, since the disk cannot attribute writes to requests. In-memory brokers only.
+ * Fails disk writes to all logs, or only to the logs of `topic`. With `api` or `clientId`, all such writes fail while a
+ * matching request is in progress, since the disk cannot attribute writes to requests. Works only with in-memory
+ * brokers.
  */
 export interface RefusedWrites {
   readonly refuseWrites: (typeof DISK_ERRORS)[number];

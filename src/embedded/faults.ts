@@ -17,7 +17,7 @@ export interface FaultsOptions {
   readonly ownClientId: string;
 }
 
-/** The client IDs of inter-broker requests. Only faults that name such a client ID affect them. */
+/** Matches the client IDs of inter-broker requests. A fault affects those requests only if it names their client ID. */
 const BROKER_CLIENT_ID = /^broker-\d+(-|$)/;
 
 export class Faults {

@@ -31,7 +31,7 @@ export interface LaunchOptions {
   readonly network?: Network;
   readonly logger: Logger;
   readonly intercept: Interceptor;
-  /** Created before the broker is returned. */
+  /** Topics to create before the broker is returned. */
   readonly topics: readonly NewTopic[];
   /** The built-in client's ID. After a broker failure, its requests are rejected with the cause. */
   readonly ownClientId: string;
@@ -91,7 +91,7 @@ export async function launch({
       resolveFailed(failure);
     },
     intercept(intercepted) {
-      // Other clients get KAFKA_STORAGE_ERROR; the built-in client gets the cause.
+      // After a broker failure, the built-in client gets the underlying cause; other clients get KAFKA_STORAGE_ERROR.
       if (failure !== undefined && intercepted.context.clientId === ownClientId)
         throw new CloseConnection(failure.message);
       return intercept(intercepted);

@@ -28,7 +28,7 @@ export interface StartBrokerOptions {
   readonly storage?: 'memory' | 'temporary' | { readonly directory: string };
   /** A port on 127.0.0.1, unless `configs` has `listeners`. Default: 0, which picks a free port. */
   readonly port?: number;
-  /** Topics to create at startup and after each `reset()`. `{ orders: 3 }` has three partitions. */
+  /** Topics to create at startup and after each `reset()`. `{ orders: 3 }` creates `orders` with three partitions. */
   readonly topics?: StartTopics;
   /**
    * Kafka configuration, as in server.properties. To enable HTTP, set `http.listeners` to `http://127.0.0.1:0`, which
@@ -45,8 +45,8 @@ const OPTIONS = ['storage', 'port', 'configs', 'logger', 'topics', 'schemaRegist
 const OWN_CLIENT_ID = 'samsa-embedded';
 const HOST = '127.0.0.1';
 const EMBEDDED_CONFIGS = {
-  // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. A 50 ms cap cuts
-  // this to 25 ms on average, at the cost of 1% of a core per idle kafkajs consumer.
+  // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. Capping the fetch
+  // wait at 50 ms cuts this to 25 ms on average, but costs 1% of a core per idle kafkajs consumer.
   'samsa.fetch.max.wait.ms': 50,
   // Tests move the clock on purpose, also between two starts.
   'samsa.clock.jump.grace.ms': 0,

@@ -16,7 +16,7 @@ export function checkTopicOptions(whose: string, options: TopicOptions): void {
   rejectUnknownTopicConfigs(options.configs);
 }
 
-/** Throws for misspelt options before the broker starts. */
+/** Converts the `topics` option to topic definitions. Throws for misspelt options, before the broker starts. */
 export function newTopics(topics: StartTopics): NewTopic[] {
   return Object.entries(topics).map(([name, given]) => {
     const options = typeof given === 'object' ? given : { numPartitions: given };

@@ -62,7 +62,7 @@ export function messageStream(
   };
 }
 
-/** Errors after an abort are caused by the abort, so they are ignored. */
+/** Yields the stream's messages. Ignores errors once the signal is aborted, since the abort causes them. */
 async function* read(
   client: EmbeddedLink,
   topic: string,

@@ -128,7 +128,7 @@ describe('log verdicts', () => {
   const markerOffset = 10;
   const markerPosition = 226;
 
-  test('predicts that recovery removes a batch with a bad checksum, and recovery does so', async () => {
+  test('correctly predicts that log recovery removes a batch with a bad checksum', async () => {
     const directory = copyOf('txn-0');
     const path = join(directory, LOG);
     change(path, (bytes) => {

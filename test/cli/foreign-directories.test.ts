@@ -1,4 +1,4 @@
-/** Which directories `samsa` treats as its own when it runs in a user's project or on a new volume. */
+/** Tests which directories `samsa` treats as its own when it runs in a user's project or on a new volume. */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +48,7 @@ test('a directory added to log.dirs must also be empty', async () => {
   await expect(startTestBroker({ 'log.dirs': `${cwd}/first,${cwd}/data` }, cwd)).rejects.toThrow(/refusing to format/);
 });
 
-test('accepts a new volume that contains only file system metadata and the other directories of the node', async () => {
+test("accepts a new volume that contains only file system metadata and the node's other directories", async () => {
   const { cwd } = project(['lost+found/#12', '.snapshot/hourly', '.gitkeep', 'System Volume Information/x']);
   const settings = { 'metadata.log.dir': cwd, 'log.dirs': `${cwd}/disks/one` };
   await (await startTestBroker(settings, cwd)).broker.stop();
@@ -62,11 +62,14 @@ test("defaults to ./samsa-data and leaves a project's ./data alone", async () =>
   expect(readdirSync(join(cwd, 'data')).sort()).toEqual(['postgres-16', 'run-1']);
 });
 
-test.each(['data', 'data/node1'])('./data stays the default if Samsa has used ./%s', async (directory) => {
-  const { cwd, samsa } = project([]);
-  await (await startTestBroker({ 'log.dirs': join(cwd, directory) }, cwd)).broker.stop();
-  expect((await samsa('info')).output).toContain(`Found log directory:\n  ${cwd}/data\n`);
-});
+test.each(['data', 'data/node1'])(
+  './data remains the default directory if Samsa has used ./%s before',
+  async (directory) => {
+    const { cwd, samsa } = project([]);
+    await (await startTestBroker({ 'log.dirs': join(cwd, directory) }, cwd)).broker.stop();
+    expect((await samsa('info')).output).toContain(`Found log directory:\n  ${cwd}/data\n`);
+  },
+);
 
 test('./data is not the default if it belongs to Apache Kafka', async () => {
   const { cwd, samsa } = project(['data/meta.properties', 'data/recovery-point-offset-checkpoint']);

@@ -159,7 +159,7 @@ describe('samsa format', () => {
     expect(existsSync(join(directory, 'b', 'meta.properties'))).toBe(true);
   });
 
-  it('reports the directory that cannot be created and leaves no others behind', async () => {
+  it('names the directory that it cannot create, and removes the ones it did create', async () => {
     symlinkSync(join(directory, 'gone', 'away'), join(directory, 'b'));
     expect(await run()).toBe(1);
     expect(err).toMatch(new RegExp(`^samsa: the log directory ${directory}/b cannot be used: E`));
@@ -240,7 +240,7 @@ describe('samsa format', () => {
     expect(readMetaProperties(new NodeFileSystem(), join(directory, 'a'))!.directoryId).not.toBe(DIRECTORY);
   });
 
-  it('writes no voters for a node that will join', async () => {
+  it('writes no voters for a node that will join an existing quorum', async () => {
     expect(await run({ initialControllers: false })).toBe(0);
     expect(controls().map(({ type }) => type)).toEqual(['snapshotHeader', 'kraftVersion']);
   });

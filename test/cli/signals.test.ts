@@ -55,12 +55,12 @@ test.runIf(process.platform === 'linux' && existsSync(SCRIPT))(
   'shuts down gracefully when its terminal closes',
   async () => {
     const { child, home, wasClean } = await startedBy((command, directory) => {
-      // The outer shell exits with its terminal, which signals the broker; the inner shell survives and records the
-      // broker's exit code.
+      // The outer shell exits when its terminal closes, which sends SIGHUP to the broker. The inner shell survives and
+      // records the broker's exit code.
       const line = `(trap '' HUP; ${command.map(quoted).join(' ')}; echo $? > ${quoted(directory)}/code); :`;
       return spawn(SCRIPT, ['-qc', line, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
     });
-    // The child holds the other end of the terminal.
+    // The child holds the master side of the terminal, so killing it closes the terminal.
     child.kill('SIGKILL');
     const code = () => (existsSync(`${home}/code`) ? readFileSync(`${home}/code`, 'utf8') : '');
     await expect.poll(code).toBe('0\n');

@@ -193,7 +193,7 @@ describe('samsa wire --frame', () => {
   test('decodes a response using the header version that matches its API version', async () => {
     const given = await ask(
       [
-        // Non-flexible, flexible, and ApiVersions, whose response header is never flexible.
+        // A non-flexible version, a flexible version, and ApiVersions, whose response header is never flexible.
         { name: 'HeartbeatResponse', version: 3, hex: sized('0000000700000000001b') },
         { name: 'HeartbeatResponse', version: 4, hex: sized('000000070000000000001b00') },
         { name: 'ApiVersionsResponse', version: 3, hex: sized('000000070023010000000000') },
@@ -215,7 +215,7 @@ describe('samsa wire --frame', () => {
     expect(await askOne({ hex }, true)).toMatchObject({ json: apiVersionsJson, hex });
   });
 
-  test('accepts a frame whose first bytes look like a size but are not', async () => {
+  test('accepts a frame without a size prefix whose first bytes happen to look like one', async () => {
     // Correlation ID 6, followed by exactly 6 bytes.
     const hex = '00000006000000010016';
     expect(await askOne({ name: 'HeartbeatResponse', version: 1, hex }, true)).toMatchObject({

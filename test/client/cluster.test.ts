@@ -77,7 +77,7 @@ describe('cluster client', () => {
     expect(await readAll(cluster, 't', 41)).toEqual([...values, 'after']);
   });
 
-  test('reports the cause of retries once, and throws the final error', async () => {
+  test('reports the error behind repeated retries only once, and throws the last error on timeout', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const troubles: unknown[] = [];
     const config = clientConfig(new Map([['default.api.timeout.ms', '10000']]), () => '');
@@ -221,7 +221,7 @@ describe('cluster client', () => {
     expect(read).toEqual([1, 0]);
   });
 
-  test('a client from apart() shares the known brokers and is closed with its parent', async () => {
+  test("a client created by apart() shares its parent's known brokers and is closed with it", async () => {
     const { port } = await startTestBroker();
     let isBootstrapGone = false;
     const cluster = clusterAt(port, { 'bootstrap.servers': `localhost:${port}` }, (address, ...rest) =>

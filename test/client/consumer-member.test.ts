@@ -181,7 +181,7 @@ test('a member does not change the protocol of a group with active classic membe
   expect(await findGroup(client.cluster, 'g')).toMatchObject({ type: 'classic', assignor: 'range' });
 });
 
-test('group.protocol=consumer converts a classic group, and fails if the broker lacks the protocol', async () => {
+test('group.protocol=consumer converts a classic group, and fails if the broker does not support that protocol', async () => {
   const { client, newMember, withProtocol } = await twoPartitions();
   await rebalance(newMember(withProtocol('classic')));
   await rebalance(newMember(withProtocol('consumer')));

@@ -28,7 +28,7 @@ test.each(PROTOCOLS)('%s: a consumer closed during a rebalance leaves the group 
   cluster.close();
 });
 
-test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and reading continues', async (protocol) => {
+test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and consumption continues', async (protocol) => {
   let isAway = false;
   const { consumer, cluster, clock, client, onTrouble } = await member(protocol, (request) =>
     isAway && request === 'FindCoordinatorRequest'
@@ -43,14 +43,14 @@ test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and readi
     expect(await read(consumer)).toHaveLength(1);
     expect(onTrouble).toHaveBeenCalledTimes(troubles);
   }
-  // Retries would start with a 50 ms backoff. Heartbeat intervals are longer.
+  // No retry was scheduled: its backoff would be 50 ms, and heartbeat intervals are longer.
   expect(after.mock.calls.filter(([delayMs]) => delayMs < 100)).toEqual([]);
   isAway = false;
   await consumer.close();
   cluster.close();
 });
 
-test.each(PROTOCOLS)('%s: a commit that fails permanently is reported, and reading continues', async (protocol) => {
+test.each(PROTOCOLS)('%s: a commit that fails permanently is reported, and consumption continues', async (protocol) => {
   let refusals = 0;
   const { consumer, cluster, clock, client } = await member(protocol, (request) => {
     if (request !== 'OffsetCommitRequest' || refusals-- <= 0) return undefined;

@@ -13,7 +13,7 @@ export const ONLY = { classic: { 'group.coordinator.rebalance.protocols': 'class
 
 /** Makes heartbeats 30 times more frequent. Longer delays, such as timeouts, are unchanged. */
 export class FastClock extends TimerDrivenClock {
-  /** Added to the elapsed time. */
+  /** Extra milliseconds added to the monotonic time. */
   skippedMs = 0;
 
   override monotonic() {

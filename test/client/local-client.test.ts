@@ -187,7 +187,7 @@ describe('local client', () => {
     await expect(givenUp).rejects.toThrow('enough');
   });
 
-  test('a record above socket.request.max.bytes is rejected; several smaller records are sent in separate requests', async () => {
+  test('a record larger than socket.request.max.bytes is rejected, and smaller records are split across requests', async () => {
     const { broker } = await startTestBroker({ 'socket.request.max.bytes': '100000' });
     const client = broker.localClient();
     const values = [200_000, 60_000, 60_000].map((bytes) => ({ value: Buffer.alloc(bytes), partition: 0 }));

@@ -50,7 +50,7 @@ describe('messages to records', () => {
     expect(() => record({ timestamp: 'yesterday' })).toThrow('not yesterday');
   });
 
-  test("uses only a view's own bytes, not its whole underlying buffer", () => {
+  test('uses only the bytes of a Uint8Array view, not its whole underlying buffer', () => {
     const bytes = new Uint8Array([1, 2, 3, 4]).subarray(1, 3);
     expect(toRecord({ value: bytes }, NOW_MS).value).toEqual(Buffer.from([2, 3]));
   });
@@ -58,7 +58,10 @@ describe('messages to records', () => {
 
 const record = (value: string) => ({ timestamp: NOW_MS, key: null, value: Buffer.from(value) });
 
-/** Offsets 0 1 | 2 (producer 7) | 3 (producer 8) | 4 abort of 7 | 5 (producer 7) | 6 commit of 8 | 7 commit of 7. */
+/**
+ * Offsets 0 and 1 are non-transactional. Producer 7 writes 2 (aborted at 4) and 5 (committed at 7); producer 8 writes 3
+ * (committed at 6).
+ */
 const log = Buffer.concat([
   buildBatch([record('a'), record('b')], { baseOffset: 0, compression: 'gzip' }),
   buildBatch([record('aborted')], { baseOffset: 2, ...producer(7) }),

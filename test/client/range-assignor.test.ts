@@ -11,7 +11,7 @@ const compact = (assigned: ReturnType<typeof assignRanges>) =>
 
 describe('range assignor', () => {
   // The example from RangeAssignor's Javadoc: two members, and two topics with three partitions each.
-  test('the first members get one extra partition of each topic', () => {
+  test('the first members get the extra partitions if a topic does not divide evenly', () => {
     const subscriptions = new Map([
       ['C1', ['t1-', 't0-']],
       ['C0', ['t0-', 't1-']],

@@ -9,7 +9,7 @@ describe('SCRAM client', () => {
     'c=biws,r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,p=dHzbZapWIk4jUhN+Ute9ytag9zjfMHgsqmmiz7AndVQ=';
   const SERVER_FINAL = 'v=6rriTRBi23WpRR/wtup+mMhUZUn/dB5nLTJRsjl95G4=';
 
-  test('sends the client messages of RFC 7677', () => {
+  test('produces the client messages from the RFC 7677 example', () => {
     const client = new ScramClient('SCRAM-SHA-256', 'user', 'pencil', NONCE);
     expect(client.first()).toBe(`n,,n=user,r=${NONCE}`);
     expect(client.final(SERVER_FIRST)).toBe(FINAL);

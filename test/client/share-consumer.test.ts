@@ -1,4 +1,4 @@
-/** The share consumer on one broker, in virtual time. */
+/** Tests the share consumer against one broker, in virtual time. */
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { PacedLink } from '../../src/client/paced-link.ts';
 import { prepareQueue } from '../../src/client/share/queue-settings.ts';

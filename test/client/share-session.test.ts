@@ -14,8 +14,8 @@ import { SimulatedClock } from '../support/simulated-clock.ts';
 const partition = { topic: 'jobs', topicId: 'id', partition: 0 };
 
 /**
- * A session that holds locks on offsets 0 to 2.
- * @param errorFor receives a request's acknowledged ranges, as `first-last:type`
+ * Creates a session that holds locks on offsets 0 to 2.
+ * @param errorFor returns the error code for a request, given its acknowledged ranges as `first-last:type`
  */
 async function holdingThree(errorFor: (ranges: string[]) => number) {
   const clock = new SimulatedClock();
@@ -68,7 +68,7 @@ test('acknowledgements are sent in offset order, and retried if they could not b
   expect(requests).toEqual(['epoch 1 0-0:2,2-2:3', 'epoch 2 0-0:2,2-2:3']);
 });
 
-test('a rejected renewal keeps the lock, and the outcome is sent in the next request', async () => {
+test('a lock stays held after a rejected renewal, and its acknowledgement is sent in the next request', async () => {
   const { locks, requests, results } = await holdingThree(([first]) =>
     first === '0-0:4' ? ErrorCode.INVALID_RECORD_STATE : 0,
   );

@@ -101,7 +101,7 @@ test('blocking the process for longer than the session timeout causes no failove
   expect(await epochs()).toEqual(before);
 });
 
-test('a cluster fault affects one request on any broker, and a broker fault only that broker', async () => {
+test('a cluster-wide fault fires on whichever broker gets the request, and a per-broker fault only on its own broker', async () => {
   const fault = cluster.faults.inject({ api: 'Metadata', error: 'BROKER_NOT_AVAILABLE', count: 1 });
   const clients = await Promise.all(cluster.addresses.map(connected));
   await Promise.all(clients.map((client) => client.request(api.metadata, 12, { topics: [] })));

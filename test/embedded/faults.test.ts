@@ -28,7 +28,7 @@ async function produceTo(client: RawClient, topic: string, clientId?: string): P
 }
 
 describe('faults', () => {
-  test('an error is returned the given number of times, and counted', async () => {
+  test('an error fault fires the given number of times and reports how often it fired', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', error: 'NOT_LEADER_OR_FOLLOWER', count: 2 });
@@ -71,7 +71,7 @@ describe('faults', () => {
     const delayed = produceTo(client, 't');
     const after = produceTo(client, 'u');
     await fault.whenFired();
-    // Requests on other connections are not held. Offset 0 shows that the first two requests are still waiting.
+    // Requests on other connections are not held, while the first two requests are still waiting.
     expect(await produceTo(await connected(broker), 't')).toBe(0);
     expect(await broker.records('u')).toEqual([]);
     await broker.clock.advance(3_600_000);
@@ -185,7 +185,7 @@ describe('faults', () => {
     await never;
   });
 
-  test('a black hole accepts requests without responding and does not delay shutdown', async () => {
+  test('a blackHole fault accepts requests without responding and does not delay shutdown', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', blackHole: true, count: 1 });
@@ -272,7 +272,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('a response fault loses the acknowledgement, but the record is written', async () => {
+  test('a fault with after: true drops the response, but the record is still written', async () => {
     const broker = await started();
     const client = await connected(broker);
     const lost = broker.faults.inject({ api: 'Produce', topic: 't', after: true, disconnect: true, count: 1 });
@@ -286,7 +286,7 @@ describe('faults', () => {
     expect(await broker.records('t')).toHaveLength(3);
   });
 
-  test('after a response fault, a retrying producer writes duplicates unless it is idempotent', async () => {
+  test('after a lost response, a retrying producer writes duplicates unless it is idempotent', async () => {
     const broker = await started();
     const send = async (topic: string, batch: Buffer): Promise<number> => {
       const client = await connected(broker);
@@ -313,7 +313,7 @@ describe('faults', () => {
     }
   });
 
-  test('response faults also apply to topic creation, offset commits and transactions', async () => {
+  test('faults with after: true also apply to topic creation, offset commits and transactions', async () => {
     const broker = await started();
     const own = { clientId: 'samsa-embedded', after: true } as const;
     broker.faults.inject({ ...own, api: 'CreateTopics', error: 'REQUEST_TIMED_OUT', count: 1 });
@@ -337,7 +337,7 @@ describe('faults', () => {
     expect(await broker.committedOffsets('g')).toMatchObject([{ topic: 't', partition: 0, offset: 1 }]);
   });
 
-  test('a response barrier holds the response while later requests are processed', async () => {
+  test('a barrier with after: true holds the response while later requests are processed', async () => {
     const broker = await started();
     const client = await connected(broker);
     const barrier = broker.faults.inject({ api: 'Produce', topic: 't', after: true, barrier: true, count: 1 });

@@ -98,7 +98,7 @@ describe('reset', () => {
     }
   });
 
-  test('treats a client instance that pushed metrics before the reset as new', async () => {
+  test('forgets client instances that subscribed to metrics before the reset', async () => {
     const broker = await started();
     const client = await connected(broker);
     const subscriptions = [getTelemetrySubscriptionsRequest, getTelemetrySubscriptionsResponse] as const;

@@ -27,7 +27,7 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
   return client;
 }
 
-/** Options for the next `waitFor`: it times out after this many failed attempts, however long they take. */
+/** Returns options that make the next `waitFor` time out after this many failed attempts, however long they take. */
 function timeoutAfter(attempts: number) {
   let left = attempts;
   // Unique delays, to distinguish these timers from all others.
@@ -294,7 +294,7 @@ describe('embedded broker', () => {
     });
   });
 
-  test('consumed headers are an object in which a repeated key maps to an array', async () => {
+  test('consumed headers are returned as an object in which a repeated key maps to an array', async () => {
     const broker = await started();
     const given = [
       ['a', '1'],
@@ -350,7 +350,7 @@ describe('embedded broker', () => {
     await expect(start({ topics: ['orders'] })).rejects.toThrow('as in { orders: 3 }, not ["orders"]');
   });
 
-  test('client.request accepts an entry of apis', async () => {
+  test('client.request accepts an API definition from the exported apis list', async () => {
     const broker = await started({ topics: { orders: 3 } });
     const createPartitions = apis.find(({ request }) => request.name === 'CreatePartitionsRequest')!;
     const topics = [{ name: 'orders', count: 6, assignments: null }];
@@ -442,7 +442,7 @@ describe('embedded broker', () => {
     expect(text(await found)).toEqual(['a', 'b']);
   });
 
-  test('waitFor times out even if its predicate hangs or changes the broker on every call', async () => {
+  test('waitFor times out even if its callback hangs or changes the broker state on every call', async () => {
     const broker = await started();
     await expect(broker.waitFor(() => new Promise(() => {}), { timeout: 20 })).rejects.toThrow('within 20 ms');
     let asked = 0;

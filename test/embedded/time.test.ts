@@ -66,7 +66,7 @@ describe('time', () => {
     expect(clock.monotonic() - startMs).toBe(30 * 24 * 3_600_000);
   });
 
-  test('upkeep timers fire only a few times during an advance, and never delay deadline timers', async () => {
+  test('upkeep timers fire only a few times while the clock is advanced, and never delay other timers', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     const upkeep: number[] = [];

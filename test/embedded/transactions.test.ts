@@ -148,7 +148,7 @@ describe('a transaction', () => {
 });
 
 describe('while a transaction is open', () => {
-  test('a reader at the latest offset starts at the first transactional message and misses none after the commit', async () => {
+  test('a consumer that starts at the latest offset receives all messages of the transaction once it commits', async () => {
     await broker.produce('bills', { value: 'before' });
     const fetches = broker.faults.inject({ api: 'Fetch', clientId: 'samsa-embedded', delayMs: 1 });
     const read = await broker.transaction(async (tx) => {

@@ -47,7 +47,7 @@ export function compressedBatch(random: FuzzRandom, batch: Buffer): Buffer {
   if (random.oneIn(300)) records = Buffer.concat([records, Buffer.alloc(4 << 20)]);
   let stored = compress(codec, records);
   if (random.oneIn(10)) stored = Buffer.concat([stored, stored]);
-  // Sizes and flags are in the first bytes.
+  // Focus on the first bytes, which hold the codec's sizes and flags.
   if (random.oneIn(4)) stored = Buffer.concat([random.mutated(stored.subarray(0, 24)), stored.subarray(24)]);
   else if (random.oneIn(2)) stored = random.mutated(stored);
   return withCodec(allBatches(batch)[0]!, codec, stored);

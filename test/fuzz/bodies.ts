@@ -13,7 +13,7 @@ export type Values = Readonly<Record<string, readonly unknown[]>>;
 export interface Known {
   /** Valid values. */
   readonly byName: Values;
-  /** Fields that are never fuzzed, because they set a wait time or could legitimately stop the test. */
+  /** Values for fields that are never fuzzed, because they set a wait time or could legitimately stop the broker. */
   readonly fixed?: Values;
   /** One in this many fields gets an invalid value. */
   readonly oddness: number;

@@ -1,6 +1,6 @@
 /**
- * Runs each target against a broker process, which must stay healthy and be able to restart on its directory. Only `npm
- * run fuzz` runs this file.
+ * Runs each fuzz target against a broker process, which must stay healthy and be able to restart on its data directory.
+ * Only `npm run fuzz` runs this file.
  */
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -89,7 +89,7 @@ test(
     const archive = fileURLToPath(new URL('../golden/data-directory/4.4.0.tar.gz', import.meta.url));
     execFileSync('tar', ['xzf', archive, '-C', home]);
     const [intact, copy] = [join(home, 'data'), join(home, 'copy')];
-    // Samsa's own files differ between runs, so with them a seed no longer determines the corruption.
+    // Only in long runs: the files that Samsa writes differ between runs, so a seed would not reproduce the corruption.
     if (isLong) expect(await run(intact, [], async () => {})).toBeUndefined();
     const files = readdirSync(intact, { recursive: true, encoding: 'utf8' })
       .sort()

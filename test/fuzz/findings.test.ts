@@ -1,6 +1,6 @@
 /**
- * Regression tests for fuzzer findings, each as a minimal input. Seeds are not used, because they change with the
- * generators.
+ * Regression tests for fuzzer findings, each reduced to a minimal input. Seeds are not used, because their inputs
+ * change whenever the generators do.
  */
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
@@ -63,12 +63,12 @@ test('offsets can be committed with the maximum retention time', async () => {
   expect((await client.request(api.offsetCommit, 3, commit)).topics[0]!.partitions[0]!.errorCode).toBe(0);
 });
 
-test('a name too long for a protocol string is an invalid request', async () => {
+test('an HTTP request with a name too long for a protocol string is rejected as invalid', async () => {
   const { samsa } = await withTopic();
   expect((await samsa.call('POST', '/topics', { name: 'u', configs: { [`${LONGEST}x`]: '1' } })).status).toBe(400);
 });
 
-test('a transaction that commits offsets for a share group is a conflict', async () => {
+test('an HTTP transaction that commits offsets for a share group fails with status 409', async () => {
   const { samsa, client } = await withTopic();
   const member = { groupId: 'g', memberId: 'm', subscribedTopicNames: ['t'] };
   await client.request([shareGroupHeartbeatRequest, shareGroupHeartbeatResponse], 1, member);

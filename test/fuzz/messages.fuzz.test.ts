@@ -11,7 +11,10 @@ import { isTried } from '../support/long.ts';
 import { fuzz, goldenVectors, isLong, timeoutMs, type Vector } from './support.ts';
 
 const vectors = goldenVectors();
-/** The time limit in `npm run fuzz`. In `npm test`, the test timeout catches a loop over a bogus length. */
+/**
+ * The time limit per decode in `npm run fuzz`. In `npm test`, the test timeout catches a decoder that loops over a
+ * bogus length.
+ */
 const SLOW_MS = 5_000;
 
 /** Returns the decoded value, or null if the bytes are rejected. Any other error fails the test. */

@@ -55,7 +55,7 @@ function known({ topicsByName, brokers, clusterId, offset, epoch: quorumEpoch }:
 }
 
 test(
-  'arbitrary requests from one node do not break the others',
+  'arbitrary requests from one node do not break the other nodes',
   () =>
     fuzz(1, async (random) => {
       const world = new BrokerCluster(1 + random.below(1 << 30));

@@ -119,7 +119,7 @@ export interface Vector {
   readonly bytes: Buffer;
 }
 
-/** Kafka's golden vectors. */
+/** Reference messages encoded by Apache Kafka. */
 export function goldenVectors(): Vector[] {
   const file = new URL('../golden/messages.jsonl.gz', import.meta.url);
   const lines = gunzipSync(readFileSync(file)).toString().trimEnd().split('\n');

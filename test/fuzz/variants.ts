@@ -16,7 +16,7 @@ export interface Sizes {
   readonly jsonBytes: number;
 }
 
-/** Enough names for `collision-watch.mjs`, and small enough for many rounds. */
+/** Sizes for fuzzing: enough names to trigger `collision-watch.mjs`, but small enough to run many rounds. */
 export const FUZZ_SIZES: Sizes = { longNames: 20, requests: 20, entries: 100, jsonBytes: 300_000 };
 
 export interface Variant<Body> {
@@ -25,7 +25,7 @@ export interface Variant<Body> {
   bodies(): Body[];
 }
 
-/** Property names, and 0 for the first element of an array. */
+/** A path into a value. Each step is a property name, or 0 for the first element of an array. */
 type Path = readonly (string | 0)[];
 
 interface Site {
@@ -36,12 +36,11 @@ interface Site {
 const PATTERN_FIELD = /regex|pattern$/i;
 /** Properties that accept arbitrary JSON. */
 const FREE_FIELD = /value\.(json|data)$|^records\.0\.value$/;
-/** Just below the length limit for most names, so that they reach the handlers. */
+/** Just below the length limit for most names, so that names of this length reach the handlers. */
 const LEGAL_LENGTH = 4000;
 const PLACEHOLDER = '<placeholder>';
 
 const FIXED_BY_API: Readonly<Record<string, Values>> = {
-  // Members choose their own ID.
   ConsumerGroupHeartbeatRequest: { memberId: ['member'] },
   // Creating thousands of topics takes almost a minute; the `partitions` suite measures that.
   CreateTopicsRequest: { validateOnly: [true] },
@@ -138,7 +137,7 @@ function variantsAt({ path, kind }: Site, valid: unknown, complete: unknown, siz
       ),
     ];
   }
-  // Inside an array, one request carries all the names. Otherwise each name needs its own request.
+  // If the field is inside an array, one request carries all the names. Otherwise each name needs its own request.
   const array = path.lastIndexOf(0);
   const names = (count: number, length: number) => () => {
     if (array < 0) return times(Math.min(count, sizes.requests), (i) => withValue(path, () => longName(i, length)));

@@ -152,7 +152,7 @@ function groupByName(all: Vector[]): Map<string, Vector[]> {
   return groups;
 }
 
-/** Kafka's vectors include tagged fields whose random value equals the default; our JSON omits them. */
+/** Kafka's vectors include tagged fields whose random value happens to equal the default, which our JSON omits. */
 function withDefaults(ours: Json, theirs: Json): Json {
   if (Array.isArray(ours) && Array.isArray(theirs))
     return ours.map((entry, i) => withDefaults(entry, theirs[i] ?? null));

@@ -36,7 +36,7 @@ export interface Node {
 }
 
 export class BrokerCluster extends World {
-  /** Used by brokers that have `samsa.remote.storage`. */
+  /** The remote store for brokers that set `samsa.remote.storage`. */
   readonly store = new SimulatedStore(this.random);
   protected readonly logger: Logger = silentLogger;
   /** The disk capacity of machines that boot from now on. Default: unlimited. */
@@ -165,7 +165,7 @@ export class BrokerCluster extends World {
       },
       (failure) => this.fail(failure),
     );
-    // Brokers import the module in real time, so virtual time must not advance.
+    // The metrics module is imported lazily in real time, so wait without advancing virtual time.
     while (families === undefined) {
       await setImmediate();
       await this.run(0);

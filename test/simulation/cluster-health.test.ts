@@ -1,6 +1,6 @@
 /**
- * What `samsa cluster` reports for unhealthy clusters. `npm run test:compat -- cluster-health` compares more cases with
- * Apache Kafka's tools, using real processes.
+ * Tests what `samsa cluster` reports for unhealthy clusters. `npm run test:compat -- cluster-health` compares more
+ * cases with Apache Kafka's tools, using real processes.
  */
 import { describe, expect, it } from 'vitest';
 import { describeCluster } from '../../src/cli/commands/cluster/overview.ts';
@@ -16,7 +16,7 @@ const JOINING = [BOOTSTRAP, 'controller.quorum.auto.join.enable=true'];
 const HEALTHY = ['3 controllers in sync', expect.stringMatching(/^all \d+ partitions? have a leader/)];
 
 class Watched extends NewNodes {
-  /** Three voters that are also brokers, and a topic that survives the loss of any one of them. */
+  /** Starts three voters that are also brokers, and creates a topic that survives the loss of any one of them. */
   static async start(seed: number): Promise<Watched> {
     const nodes = new Watched(seed);
     for (const id of [1, 2, 3]) nodes.boot(id, JOINING);
@@ -87,7 +87,7 @@ describe('samsa cluster', () => {
     await nodes.says(HEALTHY);
   });
 
-  it('reports a disconnected voter and its broker, and their partitions', async () => {
+  it('reports a disconnected node as a voter and as a broker, and lists the affected partitions', async () => {
     const nodes = await Watched.start(2);
     await nodes.create('strict', [1, 2, 3], { 'min.insync.replicas': '3' });
     await nodes.create('single', [3]);

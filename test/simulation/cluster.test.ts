@@ -11,7 +11,7 @@ const IDS = [1, 2, 3];
 /** `broker.session.timeout.ms`. Kafka checks for expired sessions 8 times per timeout period. */
 const SESSION_MS = 9000;
 
-it('three nodes elect a controller, and a new topic is usable on the broker that responded', async () => {
+it('three nodes elect a controller, and a new topic is immediately usable on the broker that handled CreateTopics', async () => {
   const world = new BrokerCluster(1);
   await world.boot(IDS);
   const controllers = () => world.nodes.map((node) => [...imageOf(node).controllers.keys()].sort());
@@ -24,13 +24,13 @@ it('three nodes elect a controller, and a new topic is usable on the broker that
   }
 });
 
-it('an unresponsive controller does not block the others, and its broker is fenced when its session expires', async () => {
+it('an unresponsive controller does not block the other nodes, and its broker is fenced when its session expires', async () => {
   const world = new BrokerCluster(2);
   await world.boot(IDS);
   const { id, machine } = world.controller!;
   machine.losePower();
   const lostMs = world.time.monotonic();
-  // Sent before the nodes detect the failure; the next controller responds.
+  // These requests are sent before the nodes detect the failure, and are handled by the next controller.
   for (const node of world.nodes) {
     const created = await world.finish(world.createTopic(node, `after-${node.id}`, 2));
     expect(created.errorCode).toBe(ErrorCode.NONE);
@@ -84,7 +84,7 @@ it('a client retries an unreachable broker if another broker has already respond
   expect((await world.finish(connecting)).isClosed).toBe(false);
 });
 
-it('a restarted broker writes nothing in its earlier leader epochs', async () => {
+it('a restarted broker does not write under the leader epochs that it held before the restart', async () => {
   const world = new BrokerCluster(7);
   const settings = {
     'transaction.state.log.num.partitions': '2',
@@ -97,7 +97,7 @@ it('a restarted broker writes nothing in its earlier leader epochs', async () =>
   await world.finish(world.createTopic(world.nodes[0]!, 'orders', 1));
   const client = world.newClient();
   const { machine } = world.nodes[1]!;
-  // Either each broker coordinates one of these IDs, or the second broker coordinates both.
+  // The second broker is the coordinator for at least one of these IDs.
   for (const transactionalId of ['a', 'b']) {
     const options = {
       transactionalId,

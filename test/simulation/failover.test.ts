@@ -1,6 +1,6 @@
 /**
- * Failover time of a three-node cluster when a node is killed or stopped, in virtual time. Apache Kafka needs 9 s or
- * more.
+ * Measures the failover time of a three-node cluster, in virtual time, when a node is killed or stopped. Apache Kafka
+ * needs 9 s or more.
  */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * The first consumers of a new cluster, while `__consumer_offsets` is being created. librdkafka does not retry
- * OffsetFetch after NOT_COORDINATOR, so a consumer that uses `assign()` would never start reading.
+ * Tests the first consumers of a new cluster, which connect while `__consumer_offsets` is being created. librdkafka
+ * does not retry OffsetFetch after NOT_COORDINATOR, so a consumer that uses `assign()` would never start reading.
  */
 import { expect, it } from 'vitest';
 import * as api from '../support/apis.ts';
@@ -12,7 +12,7 @@ it.each([[[1]], [[1, 2, 3]]])('OffsetFetch succeeds right after FindCoordinator,
   const cluster = new BrokerCluster(1);
   await cluster.boot(ids, [1], { 'offsets.topic.num.partitions': '6' });
   const client = cluster.newClient();
-  // Opening the new logs takes time, and metadata reaches the third broker late.
+  // Make the new logs slow to open, and delay the metadata on its way to the third broker.
   for (const machine of cluster.machines) machine.diskSlowness = 20;
   cluster.network.slowDown('node1', 'node3', 200);
   const fetchOffsets = async (index: number) => {

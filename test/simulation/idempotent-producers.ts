@@ -20,7 +20,7 @@ const CALM_MS = 100_000;
 export interface IdempotentProducersRun {
   readonly digest: number;
   readonly acknowledged: number;
-  /** Records whose producer does not know whether they were written. */
+  /** The number of records whose outcome is unknown to the producer. */
   readonly unsettled: number;
   readonly story: readonly string[];
 }
@@ -47,7 +47,7 @@ export async function runIdempotentProducers(seed: number): Promise<IdempotentPr
       const partition = world.count(0, PARTITIONS - 1);
       const count = world.count(1, 3);
       const messages = Array.from({ length: count }, (_, i) => ({ partition, value: `${producerName} ${at}.${i}` }));
-      // Crash now to test deduplication: the response may be lost, which forces a retry.
+      // Occasionally reset a connection to test deduplication: a lost response forces a retry.
       if (!isCalm && world.chance(0.05)) {
         const { name } = world.pick(world.machines)!;
         world.time.after(world.between([0, 10]), () => world.network.reset(CLIENT, name));

@@ -112,7 +112,7 @@ test('removing one of three machines shrinks the quorum to a single voter on a r
   expect(await world.voters('b')).toHaveLength(1);
 });
 
-test('if the first machine bootstraps a new cluster, both sides log a warning, and the others can still restart', async () => {
+test('if the first machine loses its data and bootstraps a new cluster, both clusters log a warning, and the other machines can still restart', async () => {
   const world = await threeMachines(7);
   world.machine('a').kill();
   await world.up('a', { brokers: 1, host: 'a', set: ['log.dirs=/empty'] });
@@ -132,7 +132,7 @@ test('if the first machine bootstraps a new cluster, both sides log a warning, a
   expect(await world.findings('b')).toEqual([]);
 });
 
-test('manual voter changes are rejected while voters are automatic, and a new machine does not reuse a broker ID', async () => {
+test('manual voter changes are rejected while samsa.auto.voters is enabled, and a new machine does not reuse a broker ID', async () => {
   const world = new Machines(8);
   await world.up('a', { brokers: 3, host: 'a' });
   await world.up('b', { brokers: 2, join: 'a' });
@@ -170,7 +170,7 @@ test('machines join despite crashes and network partitions, and three of them en
     isCalm = true;
     world.calm();
     const ids: number[] = [];
-    // A command fails if its cluster is unreachable for 30 s.
+    // Retry, because `samsa start` fails if the cluster is unreachable for 30 s.
     for (const name of names) ids.push(...(await world.nodesOf(name).catch(() => world.up(name))));
     expect(new Set(ids).size).toBe(ids.length);
     await world.run(2 * WHILE_MS);
@@ -198,7 +198,7 @@ test('a machine that cannot join reports what to fix', async () => {
   expect(await join({})).toEqual([201]);
 });
 
-test('a machine joins with the inter-node credentials, and controllers are never less secure than brokers', async () => {
+test('a machine joins with the inter-node credentials, and secured brokers cannot start with unsecured controllers', async () => {
   const world = new Machines(5);
   const secured = (host: string, password: string, controller = `,CONTROLLER://${host}:9093`) => [
     `listeners=CLIENT://${host}:9092${controller}`,

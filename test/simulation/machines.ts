@@ -86,7 +86,7 @@ export class Machines extends World {
     return this.machines.find((machine) => machine.name === name)!;
   }
 
-  /** The machine of each voter, sorted. */
+  /** The sorted names of the machines that host the voters. */
   voters(at: string): Promise<string[]> {
     return this.ask(at, async (cluster) => {
       const { voterHosts } = await cluster.retrying(() => quorumOf(cluster));
@@ -100,7 +100,10 @@ export class Machines extends World {
     return findings.flatMap(({ status, text }) => (status === 'ok' ? [] : [text]));
   }
 
-  /** Creates a topic with the default replication factor. Resolves with the sorted machines of each partition. */
+  /**
+   * Creates a topic with the default replication factor. Resolves with the sorted names of the machines that host each
+   * partition.
+   */
   create(at: string, name: string, configs: { name: string; value: string }[] = []): Promise<string[]> {
     return this.ask(at, async (cluster) => {
       const topics = [{ name, numPartitions: 4, replicationFactor: -1, configs }];

@@ -51,7 +51,7 @@ export class NewNodes extends World {
     return this.until('the nodes are one cluster', () => ids.every(areLive), SOON_MS);
   }
 
-  /** Resolves when the quorum's voters are exactly `ids`, with the leader's description of them. */
+  /** Waits until the quorum's voters are exactly `ids`, and returns their DescribeQuorum entries. */
   async voters(ids: readonly number[]) {
     for (;;) {
       const { topics } = await (await this.client).send(DESCRIBE_QUORUM, {

@@ -1,4 +1,4 @@
-/** A broker on a simulated machine, and clients on another. */
+/** A broker on one simulated machine, with clients on another. */
 
 import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
@@ -14,7 +14,7 @@ import { World } from './world.ts';
 const NODE = 'node1';
 const SOON_MS = 10_000;
 
-/** The result can be shared between simulations, since loading it takes longer than starting a broker. */
+/** Loads a broker config. Share the result between simulations, since loading takes longer than starting a broker. */
 export function brokerConfig(settings: Readonly<Record<string, string>> = {}): BrokerConfig {
   const all = { listeners: `PLAINTEXT://${NODE}:9092`, 'log.dirs': '/data', ...settings };
   return loadBrokerConfig({ set: Object.entries(all).map(([key, value]) => `${key}=${value}`) }).config;
@@ -44,7 +44,7 @@ export class OneBroker extends World {
     this.tell(`${NODE} stops`);
     broker.stop().then(
       () => {
-        // It may have crashed in the meantime.
+        // The broker may have crashed while it was shutting down.
         if (this.#broker !== broker) return;
         this.machine.kill();
         this.start(this.machine);

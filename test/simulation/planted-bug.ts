@@ -5,7 +5,7 @@ export interface PlantedBug {
   /** Returns a function that removes the bug. */
   plant(): () => void;
   run(seed: number): Promise<unknown>;
-  /** The message of the invariant that the bug violates. */
+  /** Matches the `Violation` message that the bug must cause. */
   readonly violation: RegExp;
 }
 

@@ -54,7 +54,7 @@ it('acks=all completes after one more follower fetch, and all replicas are byte-
   for (const value of ['a', 'b', 'c']) {
     const startMs = world.time.monotonic();
     await world.finish(produce(value));
-    // The request, the replicated records, the next fetch and the response take at most 2 ms each.
+    // Four network hops of at most 2 ms each: the request, the replicated records, the next fetch and the response.
     expect(world.time.monotonic() - startMs).toBeLessThan(9);
   }
   const [first, second, third] = await logs();
@@ -100,7 +100,7 @@ it('a graceful shutdown loses no acknowledged records and causes no delay', asyn
 
 it('a follower that cannot reach the leader leaves the ISR, and rejoins when it can', async () => {
   const { world, registration, leader, produce } = await replicated(4);
-  // A follower cut off from the controller would be fenced before it lags out of the ISR.
+  // Pick a leader other than the controller: a follower cut off from the controller would be fenced before it lags.
   const index = [0, 1, 2].find((each) => leader(each) !== world.controller)!;
   await world.finish(produce('a', -1, index));
   const { id, machine } = leader(index);
@@ -108,7 +108,7 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   world.network.cut(machine.name, follower.machine.name);
   const startMs = world.time.monotonic();
   await world.time.finish(produce('b', -1, index), 60_000);
-  // The follower is removed after replica.lag.time.max.ms, which is checked twice per period.
+  // The leader removes the follower after replica.lag.time.max.ms, and checks at half that interval.
   expect(world.time.monotonic() - startMs).toBeGreaterThan(29_000);
   expect(registration(index).isr).not.toContain(follower.id);
   expect(registration(index).leader).toBe(id);

@@ -11,7 +11,7 @@ describe.skipIf(process.env.SEED ?? process.env.SEEDS ?? process.env.FIRST_SEED)
     expect(await findViolation(3, run, /lost write/)).toBe('SEED=3: lost write: a');
   });
 
-  it('rejects if seeds only time out', async () => {
+  it('rejects if the only failures are timeouts', async () => {
     await expect(findViolation(2, run, /lost write/)).rejects.toThrow(
       'no seed violates /lost write/\nSEED=2: all writers end: not within 100 ms',
     );

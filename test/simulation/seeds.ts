@@ -5,7 +5,7 @@
 import { TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const { SEED, SEEDS, FIRST_SEED } = process.env;
-/** A seed takes up to two seconds, and several times as long on a busy machine. */
+/** One seed takes up to two seconds to run, and several times as long on a busy machine. */
 const SEED_MS = 15_000;
 
 /** The seeds that a test runs unless the environment overrides them. A number N means seeds 1 to N. */
@@ -23,7 +23,7 @@ export function forSeeds(usual: Usual, seedMs = SEED_MS) {
   return { timeout: TEST_TIMEOUT_MS + chosen(usual).length * seedMs };
 }
 
-/** Rejects with the first seed that fails. */
+/** Runs `run` for each seed. Rejects on the first failure, naming its seed. */
 export async function overSeeds<T>(usual: Usual, run: (seed: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   for (const seed of chosen(usual)) {
@@ -37,8 +37,8 @@ export async function overSeeds<T>(usual: Usual, run: (seed: number) => Promise<
 }
 
 /**
- * For planted bugs. Resolves with the first seed that violates the invariant, and its message. Other failures,
- * especially timeouts, do not count.
+ * Searches for a seed that exposes a planted bug. Resolves with the first seed that violates the invariant, and the
+ * violation message. Other failures, such as timeouts, do not count.
  */
 export async function findViolation(
   usual: Usual,

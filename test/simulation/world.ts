@@ -16,7 +16,10 @@ export type Program = (ports: ProcessPorts) => Promise<void>;
 
 export type Range = readonly [least: number, most: number];
 
-/** Something did not happen in time. Almost any bug can cause this, so it does not identify a specific one. */
+/**
+ * Thrown when something does not happen in time. Almost any bug can cause a timeout, so it does not identify a specific
+ * bug.
+ */
 export class Timeout extends Violation {}
 
 export class World {
@@ -45,7 +48,7 @@ export class World {
     });
   }
 
-  /** Equal for two runs that sent the same data at the same times. */
+  /** A hash that is equal for two runs if they sent the same data at the same times. */
   get digest(): number {
     return this.#trace;
   }

@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import forge from 'node-forge';
 
 export interface Issued {
-  /** In PEM, like `key`. */
+  /** The certificate and the key are both PEM-encoded. */
   readonly cert: string;
   readonly key: string;
 }
@@ -50,8 +50,8 @@ export function authority(commonName = 'test authority'): Authority {
 }
 
 /**
- * Certificates in one process share their keys, as do authorities with the same name, because key generation takes up
- * to a second of CPU time.
+ * Key generation takes up to a second of CPU time, so all certificates in a process share one key pair. So do
+ * authorities with the same name.
  */
 const shared = new Map<string, ReturnType<typeof newKeys>>();
 function sharedKeys(owner: string, modulusLength = 2048): ReturnType<typeof newKeys> {

@@ -3,7 +3,8 @@ import { SystemClock, type Timer } from '../../src/common/platform/clock.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
 /**
- * Time moves only with `advance`, but zero-delay timers fire automatically, so a broker works but no timeout expires.
+ * A clock that moves only with `advance`. Zero-delay timers still fire automatically, so a broker can run but no
+ * timeout expires.
  */
 export class StoppedClock extends SimulatedClock {
   override after(delayMs: number, callback: () => void): Timer {
@@ -13,7 +14,10 @@ export class StoppedClock extends SimulatedClock {
   }
 }
 
-/** Timers of `limitMs` or more never fire, so code that waits for one hangs. Does not work underneath a `TimerHeap`. */
+/**
+ * A clock whose timers never fire if they are `limitMs` or longer, so code that waits for one hangs. Cannot be wrapped
+ * in a `TimerHeap`.
+ */
 export class ShortTimersClock extends SystemClock {
   readonly #limitMs: number;
 
@@ -27,7 +31,10 @@ export class ShortTimersClock extends SystemClock {
   }
 }
 
-/** Monotonic time moves only when a timer fires. Backoffs count towards a deadline; the time that work takes does not. */
+/**
+ * A clock whose monotonic time moves only when a timer fires. Backoffs count toward a deadline, but processing time
+ * does not.
+ */
 export class TimerDrivenClock extends SystemClock {
   #elapsedMs = 0;
 

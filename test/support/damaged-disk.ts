@@ -31,8 +31,8 @@ const SETTINGS = {
 };
 
 /**
- * Disks with compacted and uncompacted topics, codecs, transactions, groups and snapshots: one after a clean shutdown,
- * one after a kill.
+ * Builds two disks, one after a clean shutdown and one after a kill. They hold compacted and uncompacted topics, all
+ * codecs, transactions, groups and snapshots.
  */
 export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly killed: Disk }> {
   const fs = await machineWith(new Map([[PLACE, new Map()]]));
@@ -184,7 +184,7 @@ interface Unserved {
   readonly isOffline: boolean;
 }
 
-/** The records in these batches that a consumer cannot fetch from any offset. */
+/** The records in these batches that a consumer cannot fetch, whichever offset it starts from. */
 async function missing(client: LocalClient, wanted: readonly StoredBatch[]): Promise<Unserved[]> {
   const found: Unserved[] = [];
   for (const partition of new Set(wanted.map((each) => each.partition))) {

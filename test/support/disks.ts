@@ -8,7 +8,7 @@ import { MemoryFileSystem } from '../../src/common/platform/files/memory-file-sy
 import { silentLogger } from '../../src/common/platform/logging/logger.ts';
 import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 
-/** Files by their path on the disk. */
+/** File contents keyed by their path on the disk. */
 export type Disk = ReadonlyMap<string, Buffer>;
 
 /** A machine with disks mounted at the paths given. */

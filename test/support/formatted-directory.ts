@@ -7,9 +7,7 @@ import { SystemClock } from '../../src/common/platform/clock.ts';
 import { NodeFileSystem } from '../../src/common/platform/files/node-file-system.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 
-/**
- * Formats a directory for a new cluster with the feature levels of an older Kafka release, for starting a test broker.
- */
+/** Formats a test broker's directory with the feature levels of an older Kafka release. */
 export async function directoryOf(release: string, kind: 'standalone' | 'static' = 'standalone'): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   await formatDirectories({

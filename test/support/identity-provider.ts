@@ -28,9 +28,9 @@ export function signedToken({ kid, privateKey }: SigningKey, claims: object = {}
 }
 
 /**
- * Serves `/keys`, and `/token` for clients that present an assertion or whose secret is their ID followed by `-secret`.
- * Like the Kubernetes API server, it rejects a key request that does not accept the keys' media type. `/redirect?URL`
- * redirects.
+ * Serves `/keys`, `/token` and `/redirect?URL`. `/token` accepts clients that present an assertion, or whose secret is
+ * their ID followed by `-secret`. Like the Kubernetes API server, `/keys` rejects requests that do not accept its media
+ * type.
  */
 export async function startIdentityProvider(tls?: ServerOptions) {
   const provider = {

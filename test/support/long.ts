@@ -4,7 +4,7 @@
  */
 export const isLong = process.env.SAMSA_TEST_LONG !== undefined;
 
-/** Splits seeds 1 to `all`: `npm test` runs the first `few`. */
+/** The seeds for this run: 1 to `few` in `npm test`, and the rest up to `all` in `npm run test:long`. */
 export function seeds(few: number, all: number): number[] {
   const first = isLong ? few + 1 : 1;
   return Array.from({ length: isLong ? all - few : few }, (_, index) => first + index);

@@ -92,7 +92,7 @@ export class QuorumNode {
     this.port = (await this.#server.start())[0]!.port;
   }
 
-  /** Formats an empty directory for a quorum of `voters`. */
+  /** Starts the node. If its directory is empty, first formats it for a quorum of `voters`. */
   async start(voters: Voters): Promise<void> {
     const { id, directory, ports, listener, onFailure } = this.#options;
     const { fs, clock, random } = ports;

@@ -64,7 +64,7 @@ export class RawShareMember {
     return this.link.send(SHARE_ACKNOWLEDGE, request);
   }
 
-  /** The acquired ranges of a fetch, as `first-last#deliveryCount`. */
+  /** Fetches, and returns the acquired ranges as `first-last#deliveryCount`. */
   async take(fields: Encodable<typeof shareFetchRequest> = {}, acks: Acks = {}): Promise<string> {
     const ranges = partitionsOf(await this.fetch(fields, acks)).flatMap(({ acquiredRecords }) => acquiredRecords);
     return ranges.map((each) => `${each.firstOffset}-${each.lastOffset}#${each.deliveryCount}`).join(' ');

@@ -14,8 +14,8 @@ interface SimulatedTimer {
 export class SimulatedClock implements Clock {
   readonly #startMs: number;
   /**
-   * Time since the start. Timers use it instead of absolute time: a nanosecond added to 2^40 ms is lost to rounding,
-   * and a timer for the remaining fraction would fire forever.
+   * Time since the start. Timers use this rather than absolute time, where adding a nanosecond to 2^40 ms is lost to
+   * rounding, so a timer set for the remainder would fire endlessly.
    */
   #elapsedMs = 0;
   #order = 0;

@@ -25,9 +25,10 @@ export interface TestBroker {
 
 const USUAL = {
   listeners: 'PLAINTEXT://127.0.0.1:0',
-  // Creating 50 partitions would take longer than most tests that need a group.
+  // Creating the default 50 partitions would take longer than most of the tests that use groups.
   'offsets.topic.num.partitions': '5',
-  // A transaction waits for the markers of the previous one. By default it gets CONCURRENT_TRANSACTIONS after 100 ms.
+  // A new transaction waits for the markers of the previous one. With the default, it would fail with
+  // CONCURRENT_TRANSACTIONS after 100 ms.
   'add.partitions.to.txn.retry.backoff.max.ms': String(NEVER_MS),
 };
 
@@ -52,7 +53,7 @@ export async function startTestBroker(
   const { config } = loadBrokerConfig({
     set: Object.entries({ ...USUAL, 'log.dirs': dir, ...settings }).map(([key, value]) => `${key}=${value}`),
   });
-  // Request or batch bytes that are used after being freed show up as 0xdd.
+  // Overwrite freed buffers with 0xdd to expose use-after-free bugs.
   const buffers = new BufferPool({ overwriteFreed: 0xdd });
   const broker = await Broker.start({
     config,

@@ -4,7 +4,10 @@ import { isLong } from './long.ts';
 /** The timeout of every test and hook. `npm run test:long` runs many more cases per test. */
 export const TEST_TIMEOUT_MS = isLong ? 600_000 : 240_000;
 
-/** For waiting on a condition. It expires before the test does, so that the failure shows the unmet condition. */
+/**
+ * The timeout for polling a condition. It is shorter than the test timeout, so that a failure shows the unmet
+ * condition.
+ */
 export const POLL_TIMEOUT_MS = 200_000;
 
 /** A timeout or delay that cannot expire during a test. Code that wrongly waits for it makes the test time out. */

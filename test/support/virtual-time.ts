@@ -49,7 +49,7 @@ export class VirtualTime implements Clock {
     this.after(0, run);
   }
 
-  /** Advances time by `ms` and runs all events until then. */
+  /** Advances time by `ms`, running all events that become due. */
   async advance(ms: number): Promise<void> {
     await this.until(() => false, ms);
   }

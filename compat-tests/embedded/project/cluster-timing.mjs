@@ -1,5 +1,6 @@
 /**
- * Prints the milliseconds from `startCluster` until three replicas have a record, for a cold start and a second start.
+ * Prints the time in milliseconds from `startCluster` until three replicas have a record, for a cold start and a warm
+ * start.
  */
 import { startCluster } from 'samsa';
 

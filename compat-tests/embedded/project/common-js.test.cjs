@@ -1,4 +1,3 @@
-/** Loads the package with `require`. */
 const assert = require('node:assert/strict');
 const { test } = require('node:test');
 const { startBroker, startCluster, KafkaError } = require('samsa');

@@ -1,4 +1,4 @@
-/** kafkajs against the embedded broker: how it handles injected faults, a reset, and clock advances. */
+/** Tests how kafkajs handles the embedded broker's injected faults, resets and clock advances. */
 import assert from 'node:assert/strict';
 import { after, beforeEach, test } from 'node:test';
 import kafkajs from 'kafkajs';

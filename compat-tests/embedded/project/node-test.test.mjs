@@ -30,7 +30,7 @@ test('compaction runs in a worker thread of the package', async () => {
       configs: { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0.01', 'segment.ms': '1000' },
     });
     for (let i = 0; i < 50; i++) await onDisk.produce('t', { key: 'same', value: String(i) });
-    // The first record after the roll time has elapsed rolls the segment.
+    // The first record appended after the roll time triggers a segment roll.
     await onDisk.clock.advance(2_000);
     await onDisk.produce('t', { key: 'other', value: 'last' });
     await onDisk.waitFor(async () => (await onDisk.records('t')).length === 2, { timeout: 20_000 });

@@ -17,7 +17,7 @@ export default {
     settings: [
       `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`,
       'controller.listener.names=CONTROLLER',
-      // Kafka's default is 9 s.
+      // Much shorter than Kafka's default of 9 s.
       'broker.session.timeout.ms=1000',
     ],
   },

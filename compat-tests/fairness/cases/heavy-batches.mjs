@@ -1,4 +1,4 @@
-/** Batches that are expensive to validate: most decompress from 0.15 MB to 150 MB. */
+/** Batches that are expensive to validate. Most expand from 0.15 MB to 150 MB when decompressed. */
 import { gzipSync } from 'node:zlib';
 import { Raw } from '../../support/raw.mjs';
 import { GZIP, rawBatch, varint } from '../../support/raw-batch.mjs';

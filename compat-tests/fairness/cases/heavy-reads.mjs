@@ -37,7 +37,7 @@ function avroList(count) {
   return Buffer.concat([Buffer.of(0, 0, 0, 0, 1), varint(count), Buffer.alloc(count + 1)]);
 }
 
-/** Each kind has a topic. Its batch is written to each partition. */
+/** The kinds of expensive record. Each has its own topic, with the same batch in every partition. */
 const kinds = {
   huge: { what: 'one record of 150 MB', batch: () => batchOf(1, Buffer.alloc(150_000_000)) },
   control: { what: 'records of 4 MB of control characters', batch: () => batchOf(3, Buffer.alloc(largestBytes, 1)) },
@@ -83,7 +83,10 @@ async function write({ address }, topic) {
   if (failed !== undefined) throw new Error(`Produce: error ${failed.errorCode}`);
 }
 
-/** Accepts a response that rejects a record as too large. The REST Proxy uses 500 for that, and for non-JSON values. */
+/**
+ * Fetches a URL, tolerating a "record too large" error. The REST Proxy returns 500 for oversized records and for
+ * non-JSON values.
+ */
 async function checkedFetch(url, options, statuses = [200, 413]) {
   const response = await fetch(url, options);
   let bytes = 0;
@@ -123,7 +126,7 @@ const consume =
   ({ url }, topic) =>
     checkedFetch(`${url}/consume?topic=${topic}&max=10000&format=json&${query}`);
 
-/** The console reads with `order=newest`, `search` and `decode`, and follows a topic with server-sent events. */
+/** The ways to read a topic. The console uses `order=newest`, `search`, `decode` and server-sent events. */
 const ways = {
   async Fetch({ address }, topic) {
     const client = await Raw.connect(address);

@@ -25,7 +25,7 @@ const outcomes = {
 
 export default Object.entries(outcomes).map(([metadataBytes, outcome]) => ({
   name: `${members} group members with ${metadataBytes} bytes of metadata each`,
-  // 1,500 requests arrive together, and take 60 µs each.
+  // 1,500 requests arrive at the same time and take 60 µs each.
   waitLimitMs: 300,
   // All members have time to join before the first rebalance ends.
   broker: { settings: ['group.initial.rebalance.delay.ms=3000'] },

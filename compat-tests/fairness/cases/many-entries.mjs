@@ -14,7 +14,7 @@ const withAcls = {
 const named = (i) => ({ name: `name-${i}` });
 const partition = (i) => ({ partitionIndex: i });
 
-/** Per API: the version, and the request built with the entry generator `many`. */
+/** For each API, the version and a function that builds the request. `many` generates its entries. */
 const requests = {
   Produce: [
     9,

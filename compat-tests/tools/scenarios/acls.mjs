@@ -1,7 +1,7 @@
 /** kafka-acls, and its effect on clients. Every client is User:ANONYMOUS; resources without ACLs are open to all. */
 import assert from 'node:assert/strict';
 
-/** The tool prints hash sets of enum constants. */
+/** Output is sorted, because the tool prints entries in hash order. */
 const asSet = { isSorted: true, hides: [[/^\s+/g, '']] };
 
 export default {

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 const modules = { PLAIN: 'plain.PlainLoginModule', SCRAM: 'scram.ScramLoginModule' };
 /** The number and duration of client retries vary. */
 const hides = [/ after \d+ ms/g];
-/** The tool prints hash sets of enum constants. */
+/** Output is sorted, because the tool prints entries in hash order. */
 const asSet = { isSorted: true, hides: [[/^\s+/g, '']] };
 
 function login(mechanism, username, password, more = '') {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { featureRelease } from '../../support/tools.mjs';
 
-/** Offsets and times of the metadata log. The padding of the offset column depends on the number of digits. */
+/** Masks the metadata log's offsets and times, including the padding that depends on their width. */
 const moving = [
   /\b(LeaderEpoch|HighWatermark|MaxFollowerLag|MaxFollowerLagTimeMs):\s+\d+/g,
   [/^(\d+\s+<id>\s+)\d+\s+(0\s+)<ms>(\s+)<ms>/g, '$1<offset>\t$2<ms>$3<ms>'],

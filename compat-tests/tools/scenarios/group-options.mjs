@@ -1,12 +1,12 @@
 /** Every option of kafka-consumer-groups and kafka-groups, on a dedicated broker with groups of all types. */
 import { Raw } from '../../support/raw.mjs';
 
-/** Classic member IDs, and the column padding that depends on their width. */
+/** Masks classic member IDs, and the column padding that depends on their width. */
 const hides = [/raw-[0-9a-f-]{36}|raw-<id>/g, [/ +/g, ' ']];
 
 export default {
   async 'options for groups of all types'({ run: runTool, file, startWith }) {
-    // Imported late because it needs the build.
+    // Imported dynamically, after the build that it depends on.
     const { makeSampleGroups, sampleSettings } = await import('../../groups/sample-groups.mjs');
     const run = (line) => runTool(line, { isSorted: true, hides });
     const broker = await startWith(sampleSettings);

@@ -1,4 +1,4 @@
-/** Reads the metadata files left by the other scenarios' broker with kafka-dump-log and kafka-metadata-shell. */
+/** Runs kafka-dump-log and kafka-metadata-shell on the metadata files left by the earlier scenarios. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';

@@ -60,7 +60,7 @@ export default {
 
 /** Joins a member that receives its partitions and then sends no more heartbeats. */
 async function join(address, groupId, topic) {
-  // Imported late because it needs the build.
+  // Imported dynamically, after the build that it depends on.
   const { Raw } = await import('../../support/raw.mjs');
   const raw = await Raw.connect(address);
   const beat = (memberEpoch) =>

@@ -12,7 +12,7 @@ const clusterId = 'AYoa2hTtRsGZ0XrC9bBtJQ';
 const directoryId = 'Q1UIpZscRr62diCh2hCYZw';
 /** The tool processes directories in hash order of their paths. */
 const asSet = { isSorted: true };
-/** The tool reports the first invalid directory that it finds. */
+/** The tool reports whichever invalid directory it finds first, so the name is masked. */
 const eitherDir = { hides: [[/(?<=<dirs>\/info\/)[ab]\b/g, '<a or b>']] };
 const salted = 'name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="';
 
@@ -147,7 +147,7 @@ function samsa(...args) {
   return spawnSync(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...args], { encoding: 'utf8', env: {} });
 }
 
-/** The files of the directories by path, normalized so that the output of both tools is comparable. */
+/** File contents keyed by path, normalized so that the output of the two tools can be compared. */
 function content({ dirs }) {
   return Object.fromEntries(
     dirs.flatMap((dir, at) => {

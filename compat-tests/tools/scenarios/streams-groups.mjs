@@ -5,14 +5,14 @@ const CONFIGS = 'streams.initial.rebalance.delay.ms=0,streams.assignment.interva
 
 export default {
   async 'kafka-streams-groups'({ run, file, broker }) {
-    // Imported late because these modules need the build.
+    // Imported dynamically, after the build that they depend on.
     const { Raw } = await import('../../support/raw.mjs');
     const { coordinatorReady, countingTopology, joining, StreamsMember, settle } = await import(
       '../../support/streams-member.mjs'
     );
     const raw = await Raw.connect(broker.address);
     const request = (...asked) => raw.request(...asked);
-    /** A stable group with a committed offset. Returns a function that makes its members leave. */
+    /** Creates a stable group with a committed offset. Returns a function that makes its members leave. */
     const application = async (groupId, memberIds) => {
       await run(`kafka-configs --alter --group ${groupId} --add-config ${CONFIGS}`, { isPrivate: true });
       await coordinatorReady(request, groupId);

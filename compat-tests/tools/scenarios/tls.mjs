@@ -54,7 +54,7 @@ async function serialShown(port) {
   return serialNumber;
 }
 
-/** Apache Kafka acknowledges a change before its listeners apply it. */
+/** Waits for the new certificate, since Apache Kafka acknowledges a change before its listeners apply it. */
 async function shows(port, serial) {
   const deadline = Date.now() + limitMs;
   while ((await serialShown(port)) !== serial) {

@@ -1,6 +1,6 @@
 /** kafka-transactions. Uses raw producers, so that transactions can stay open or hang. */
 
-/** Producer IDs and durations, matched by the preceding columns. Their padding depends on the number of digits. */
+/** Masks producer IDs and durations, including their padding. The patterns locate them by the preceding columns. */
 const hides = [
   [/--producer-id \d+/g, '--producer-id <producer>'],
   [/^([a-z][\w-]*\s+\d+\s+)\d+/g, '$1<producer>'],
@@ -14,7 +14,7 @@ const sorted = { hides, isSorted: true };
 
 export default {
   async 'kafka-transactions: list, describe, terminate'({ run, broker }) {
-    // Imported late because it needs the build.
+    // Imported dynamically, after the build that it depends on.
     const { RawProducer, settled } = await import('../../support/raw-producer.mjs');
     const { Raw } = await import('../../support/raw.mjs');
     const raw = await Raw.connect(broker.address);
@@ -55,7 +55,7 @@ export default {
         `kafka-configs --alter --broker-defaults --add-config transaction.partition.verification.enable=${isVerified}`,
       );
     await verified(false);
-    // The coordinator is not notified, as could happen with clients before KIP-890.
+    // Creates a hanging transaction by writing without the coordinator's knowledge, as clients could before KIP-890.
     const ghost = new RawProducer(request, 'ghost');
     Object.assign(ghost, await request('InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 }));
     const longAgo = { timestamp: Date.now() - 3_600_000, version: 9 };

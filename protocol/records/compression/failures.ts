@@ -5,7 +5,7 @@ export function corrupt(codec: string, what: string, cause?: unknown): KafkaErro
   return new KafkaError('INVALID_RECORD', `the ${codec} data ${what}`, cause === undefined ? undefined : { cause });
 }
 
-/** The data may be valid, but its decompressed size exceeds the caller's limit. */
+/** Thrown if the decompressed size exceeds the caller's limit. The data itself may be valid. */
 export class DecompressedTooLargeError extends KafkaError {
   constructor(codec: string, maxBytes: number) {
     super('MESSAGE_TOO_LARGE', `the ${codec} data decompresses to more than ${maxBytes} bytes`);

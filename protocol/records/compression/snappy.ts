@@ -22,7 +22,7 @@ const HEADER = Buffer.from('82534e41505059000000000100000001', 'hex');
 const MAGIC_BYTES = 8;
 /** The block size of snappy-java. */
 const BLOCK_BYTES = 32 * 1024;
-/** Snappy encodes at best 64 bytes in 3, so a block that claims a higher ratio is invalid. */
+/** Snappy's best case is 64 bytes encoded in 3, so a block that claims a higher compression ratio is invalid. */
 const MAX_RATIO = 22;
 
 export function compressSnappy(data: Buffer): Buffer {

@@ -1,7 +1,7 @@
 /**
- * Zstandard in WebAssembly, from `@bokuweb/zstd-wasm`. The package initializes asynchronously and assumes 1 MiB for
- * frames without a content size, which Kafka clients write. So this file instantiates the module synchronously (11 ms
- * on first use) and sizes the output buffer from the frames' blocks.
+ * Zstandard in WebAssembly, from `@bokuweb/zstd-wasm`. The package initializes asynchronously and assumes 1 MiB of
+ * output for frames without a content size, which Kafka clients write. This file therefore instantiates the module
+ * synchronously (11 ms on first use) and computes the output size from the block headers.
  */
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -37,7 +37,7 @@ interface ZstdModule {
 
 /** The return value `ZSTD_error_dstSize_tooSmall`. */
 const TARGET_TOO_SMALL = -70;
-/** Linear memory never shrinks. A module that grew beyond this size is discarded after the call. */
+/** WebAssembly memory never shrinks, so a module whose memory exceeds this size is discarded after the call. */
 const KEEP_MEMORY_BYTES = 64 * 1024 * 1024;
 
 export function wasmZstd(): Zstd {

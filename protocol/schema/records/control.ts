@@ -1,4 +1,4 @@
-/** The key of a control record, and its values: transaction markers and the metadata log's control records. */
+/** The schemas of control record keys and values: transaction markers and the metadata log's control records. */
 import { array, type Fields, int16, int32, int64, message, string, struct, uint16, uuid } from '../table.ts';
 
 export const controlRecordTypeSchema = message({

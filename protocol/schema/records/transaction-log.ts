@@ -1,4 +1,4 @@
-/** TransactionLog: key and value of __transaction_state record type 0. */
+/** TransactionLog: the key and value of record type 0 in __transaction_state. */
 import { array, int8, int16, int32, int64, message, string } from '../table.ts';
 
 export const transactionLogKey = message({

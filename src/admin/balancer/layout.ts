@@ -51,7 +51,10 @@ export const REASONS: Readonly<Record<Reason, string>> = {
 
 export interface Move extends TopicPartition {
   readonly from: readonly number[];
-  /** Target replicas, preferred leader first. Same length as `from`; equal to `from` if only an election is needed. */
+  /**
+   * Target replicas, preferred leader first. Has the same length as `from`, and equals it if only an election is
+   * needed.
+   */
   readonly to: readonly number[];
   /** Total bytes that the new replicas must copy. */
   readonly bytes: number;

@@ -1,8 +1,7 @@
 /**
  * The balancer: a pure function from a layout to moves. Its goals, in priority order: drain leaving brokers, spread
  * replicas across racks, then equalize replica counts, bytes, traffic, leader counts and leader traffic. No goal undoes
- * an earlier one, and each runs until it can make no more progress, so replanning a balanced layout yields an empty
- * plan (ADR 0057).
+ * an earlier one, and each runs until it makes no more progress, so a balanced layout yields an empty plan (ADR 0057).
  */
 import type { Layout, Move, Plan, Search } from './layout.ts';
 import { evenLeaders } from './leaders.ts';
@@ -52,8 +51,8 @@ function movesOf(partitions: readonly Placed[]): Move[] {
 }
 
 /**
- * Drains the leaving brokers. A partition moves off as many of them as possible, unless the controller would reject the
- * resulting assignment.
+ * Drains the leaving brokers. Each partition is moved off as many of them as possible, unless the controller would
+ * reject the new assignment.
  */
 function* emptyLeaving(placement: Placement): Search<Plan['stuck']> {
   const stuck: Plan['stuck'][number][] = [];

@@ -1,10 +1,12 @@
-/** Balances bytes and traffic by swapping between pairs of brokers, which keeps replica and leader counts balanced. */
+/**
+ * Balances bytes and traffic by swapping replicas or leaders between two brokers, which keeps their counts balanced.
+ */
 import { prefer } from './leaders.ts';
 import { type Load, type Placed, type Placement, unevenPairs } from './placement.ts';
 
 /**
- * Allowed imbalance: a fraction of the average, or a negligible absolute amount. Traffic fluctuates, so its tolerance
- * is higher.
+ * Allowed imbalance: a fraction of the average load or a small absolute amount, whichever is larger. The fraction is
+ * higher for traffic, which fluctuates.
  */
 const TOLERANCES = {
   bytes: { part: 0.1, negligible: 1024 * 1024 },
@@ -32,7 +34,7 @@ export function evenBytesOnce(placement: Placement): boolean {
     let best: (Swap & { gain: number }) | undefined;
     let at = 0;
     for (const given of placement.movable(from, to).sort(bySize)) {
-      // Find the counterpart closest to the ideal size. That size only grows, so one pass suffices.
+      // Find the replica whose size is closest to `idealBytes`. That value only grows, so one pass suffices.
       const idealBytes = bytesOf(given) - gap / 2;
       while (at + 1 < returns.length && bytesOf(returns[at + 1]!) <= idealBytes) at++;
       for (const returned of returns.slice(at, at + 2)) {
@@ -121,8 +123,8 @@ function bestForTraffic(
 }
 
 /**
- * How much closer a swap brings two brokers to their mean load. Returns 0 unless the gain exceeds a tenth of the
- * tolerance or, so that many small swaps can add up, half of the amount moved.
+ * How much closer a swap brings two brokers to their mean load, or 0 if the gain is negligible. The gain must exceed
+ * either a tenth of the tolerance or half of the amount moved; the latter lets many small swaps add up.
  */
 function gainOf(given: number, returned: number, gap: number, tolerance: number): number {
   const gain = Math.min(given - returned, gap - (given - returned));

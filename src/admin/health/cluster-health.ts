@@ -53,7 +53,7 @@ export interface ClusterHealth {
 }
 
 /**
- * Sends only a few requests per broker, regardless of the number of topics.
+ * Checks the cluster's health with a few requests per broker, regardless of the number of topics.
  * @param timeoutMs how long to wait for other nodes. Without an active controller, brokers take a minute to respond.
  */
 export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<ClusterHealth> {
@@ -64,7 +64,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   const minIsrs = await topicConfigs(link, topicNames, MIN_ISR);
   const registered = new Set(response.brokers.map(({ brokerId }) => brokerId));
   const live = new Set(response.brokers.flatMap(({ brokerId, isFenced }) => (isFenced ? [] : [brokerId])));
-  // Use separate connections: responses arrive in order, and the DescribeQuorum response may never come.
+  // Use separate connections: the DescribeQuorum response may never come, and would block all later responses.
   const apart = cluster.apart();
   const [quorum, { logDirs, unreachable }] = await Promise.all([
     quorumOrReason(apart, { registered, live }, timeoutMs).finally(() => apart.close()),

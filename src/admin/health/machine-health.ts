@@ -1,4 +1,4 @@
-/** Detects machines that are single points of failure. Nodes with the same host in their address share a machine. */
+/** Detects machines that are single points of failure. Nodes with the same host name are assumed to share a machine. */
 import type { TopicMetadata } from '../../client/cluster.ts';
 import type { Finding } from './finding.ts';
 import { MIN_ISR, needed, type Partition, partitionsOf, topicFinding } from './partition-health.ts';
@@ -14,8 +14,8 @@ export interface Machines {
 const ENOUGH_MACHINES = 3;
 
 /**
- * Skips single-machine clusters, and outages that the loss of a single node would also cause (other findings cover
- * those).
+ * Reports outages that the loss of one machine would cause. Skips single-machine clusters, and outages that the loss of
+ * a single node would also cause.
  * @param minIsrs `min.insync.replicas` by topic
  */
 export function machineFindings(

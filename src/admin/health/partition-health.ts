@@ -10,7 +10,7 @@ import { count, type Finding } from './finding.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 const MAX_PARTITIONS = 5;
-/** High because every affected topic needs action. The JSON output has no limit. */
+/** Maximum number of topics listed in a finding; high because each one needs action. JSON output lists them all. */
 const MAX_TOPICS = 100;
 
 export type Partition = TopicMetadata['partitions'][number] & {

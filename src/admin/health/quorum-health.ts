@@ -23,7 +23,9 @@ export interface QuorumHealth {
   readonly nodeCount: number;
 }
 
-/** Followers fetch at least twice per second. */
+/**
+ * A replica that has not caught up for this long is considered unresponsive. Followers fetch at least twice per second.
+ */
 export const SILENT_AFTER_MS = 5_000;
 
 const JOIN = 'restart it with controller.quorum.auto.join.enable=true';

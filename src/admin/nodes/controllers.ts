@@ -56,8 +56,8 @@ interface Addition {
   readonly address?: Address | undefined;
   readonly dryRun: boolean;
   /**
-   * Whether the caller saw the node as a voter with its old directory ID. The active controller may have removed that
-   * voter since.
+   * Whether the node was a voter, under its old directory ID, when the caller last checked. The active controller may
+   * have removed that voter since.
    */
   readonly hadVote?: boolean;
 }

@@ -14,14 +14,14 @@ const UPGRADE_TYPES = {
 };
 
 /**
- * Each voter reports its directory ID to a new active controller after `controller.quorum.fetch.timeout.ms` (default 2
- * s).
+ * How long to wait for all voters to report their directory IDs to a new active controller. They do so after
+ * `controller.quorum.fetch.timeout.ms` (2 seconds by default).
  */
 const VOTERS_TIMEOUT_MS = 15_000;
 const VOTERS_POLL_MS = 250;
 /**
- * Until all voters have reported, the controller rejects `kraft.version` 1 with this message, as Kafka does. No error
- * code marks it as transient.
+ * The message with which the controller rejects `kraft.version` 1 until all voters have reported their directory IDs.
+ * As in Kafka, no error code marks this as transient.
  */
 const VOTERS_UNKNOWN = 'not all of the voters support it';
 
@@ -53,7 +53,7 @@ export async function listFeatures(cluster: Cluster) {
 /**
  * Updates feature levels and returns the changes. The controller validates them, even in a dry run, and since Kafka 4.0
  * applies them atomically. Rejects with INVALID_UPDATE_VERSION if they are invalid. A `kraft.version` upgrade waits
- * briefly for the voters.
+ * briefly for the voters to report their directory IDs.
  */
 export async function changeFeatures(cluster: Cluster, { direction, release, levels, dryRun }: FeatureRequest) {
   const { features } = await listFeatures(cluster);

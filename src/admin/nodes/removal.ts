@@ -59,7 +59,7 @@ export async function removeNode(
   await empty(cluster, id, options);
   if (!keepsVoteWhileRunning) await leaveQuorum(cluster, id, options);
   if (await isRunning()) {
-    // Draining may have taken hours, and new topics may have been created since.
+    // Check again: draining may have taken hours, and new topics may have been created since.
     if (node.isBroker) await checkAllVisible(cluster, id);
     succeed(`node ${id} has no replicas and can be shut down now`);
     if (!wait) return 'empty';

@@ -25,7 +25,7 @@ const POLL_MS = 1_000;
 
 export interface Replacement {
   readonly isRunning: boolean;
-  /** Whether the node's voter entry refers to a directory that no longer fetches from the active controller. */
+  /** Whether the voter set lists the node under a directory ID that no longer fetches from the active controller. */
   readonly needsVote: boolean;
   /** The number and total size of the replicas that the node must copy from other brokers. */
   readonly replicas: number;
@@ -85,7 +85,7 @@ export async function replaceNode(
   for (const finding of findings) onEvent({ type: 'finding', finding });
   if (!isRunning) onEvent({ type: 'step', text: `start node ${id} with an empty disk now; waiting for it to come up` });
   while (!(await membershipOf(cluster, id)).isRunning) await sleep(cluster.ports.clock, POLL_MS, signal);
-  // Restore the voter first, since the quorum is less fault-tolerant without it.
+  // Restore the node as a voter first, since the quorum is less fault-tolerant until then.
   await replaceVoter(cluster, id, options);
   await awaitReplicas(cluster, id, options);
   onEvent({
@@ -115,7 +115,8 @@ async function replaceVoter(
 }
 
 /**
- * Whether the voter's directory has stopped fetching, or another directory of the same node has fetched more recently.
+ * Whether the node's voter entry is stale: its directory ID has stopped fetching, or the node has fetched more recently
+ * under another one.
  */
 async function hasDeadVote(cluster: Cluster, id: number): Promise<boolean> {
   const { currentVoters, observers, leaderId } = await cluster.retrying(() => quorumOf(cluster));

@@ -65,7 +65,7 @@ export interface StructuredFields extends QuorumConfig {
    * controller listener. Port 0 stands for the bound port.
    */
   readonly controllerEndpoints: readonly Endpoint[];
-  /** Addresses that serve HTTP. Empty on a controller-only node. */
+  /** The addresses that serve HTTP. */
   readonly httpListeners: readonly HttpEndpoint[];
   /**
    * Addresses that serve only the schema registry. Empty if the registry is disabled or the node is controller-only.

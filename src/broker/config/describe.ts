@@ -154,7 +154,10 @@ function exactKey(name: string): ConfigKey | undefined {
   return findBrokerKey(name) ?? findThrottleKey(name);
 }
 
-/** As in Kafka, listener keys are shown as read-only and without documentation, although they can be changed. */
+/**
+ * Builds the entry for a broker config. As in Kafka, listener keys are shown as read-only and without documentation,
+ * although they can be changed.
+ */
 function brokerEntry(
   name: string,
   key: ConfigKey | undefined,
@@ -198,8 +201,8 @@ function documentationOf(name: string, key: ConfigKey): string {
 }
 
 /**
- * Lists the synonyms of `name` that have a value, by source precedence and then synonym precedence, starting at `name`
- * itself.
+ * Lists the synonyms of `name` that have a value, ordered by source and then by synonym precedence. Entries that
+ * precede the first entry for `name` itself are omitted.
  */
 function synonymsOf(broker: BrokerConfig, dynamic: DynamicConfigs, name: string, hidden: boolean): ConfigSynonym[] {
   const names = brokerSynonyms(name);

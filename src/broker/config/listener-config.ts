@@ -69,7 +69,10 @@ export function buildListeners(
   return { listeners, advertisedListeners, securityProtocols, interBrokerListenerName, controllerEndpoints };
 }
 
-/** As in Kafka, controller listeners need no mapping only if the map is unset and no listener uses TLS or SASL. */
+/**
+ * Builds the security protocol map. As in Kafka, controller listeners default to PLAINTEXT only if the map is unset and
+ * no listener uses TLS or SASL.
+ */
 function protocols(
   settings: Settings,
   controllerNames: readonly string[],
@@ -174,8 +177,8 @@ function checkControllerListeners(
 }
 
 /**
- * Only validates the listener names. Samsa always uses Kafka's default order: controller listeners start before the
- * ACLs are loaded, and all other listeners afterwards.
+ * Validates the names in `early.start.listeners`, which has no other effect. Samsa always uses Kafka's default order:
+ * controller listeners start before the ACLs are loaded, and all other listeners afterwards.
  */
 function checkEarlyListeners(settings: Settings, known: readonly string[]): void {
   const key = 'early.start.listeners';

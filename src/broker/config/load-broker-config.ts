@@ -16,7 +16,7 @@ import { parsePropertiesFile } from './sources/properties-file.ts';
 import { requireKnownKey, warningsAbout } from './warnings.ts';
 
 /**
- * Where `loadBrokerConfig` reads keys from.
+ * The sources from which `loadBrokerConfig` reads the configuration.
  * @example const sources: ConfigSources = { files: ['server.properties'], env: process.env };
  */
 export interface ConfigSources {
@@ -138,7 +138,9 @@ function nodeDirectories(): string[] {
   }
 }
 
-/** Whether Samsa has used or formatted the directory, which could also be an Apache Kafka volume named `./data`. */
+/**
+ * Whether Samsa has used or formatted the directory. A directory named `./data` could also be an Apache Kafka volume.
+ */
 function isSamsaDirectory(directory: string): boolean {
   const has = (...names: string[]): boolean => existsSync(join(directory, ...names));
   if (!has('meta.properties')) return false;

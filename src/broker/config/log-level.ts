@@ -9,7 +9,7 @@ const ROOT_LOG_LEVELS: Readonly<Record<string, LogLevelName>> = {
   silent: 'FATAL',
 };
 
-/** Maps `samsa.log.level` to Kafka's level names. Nothing is logged at FATAL, so it stands for `silent`. */
+/** Maps `samsa.log.level` to Kafka's level names. `silent` maps to FATAL, since nothing is logged at that level. */
 export function rootLogLevel({ samsaLogLevel }: BrokerConfig): LogLevelName {
   return ROOT_LOG_LEVELS[samsaLogLevel] ?? 'INFO';
 }

@@ -21,7 +21,10 @@ const MULTI_NODE_HINT =
   'In a multi-node cluster, each node needs its own node.id, a controller listener, and the same controller.quorum.voters: ' +
   'node.id=1, listeners=PLAINTEXT://:9092,CONTROLLER://:9093 and controller.quorum.voters=1@host1:9093,2@host2:9093,3@host3:9093';
 
-/** Explains why the node must not bootstrap a standalone cluster and how to fix it. Undefined if it may. */
+/**
+ * If the node must not bootstrap a standalone cluster, returns a message with the reason and the fix. Otherwise returns
+ * undefined.
+ */
 export function standaloneBootstrapError(
   config: Pick<
     BrokerConfig,
@@ -29,7 +32,7 @@ export function standaloneBootstrapError(
   >,
 ): string | undefined {
   const { nodeId, original, advertisedListeners, controllerEndpoints, quorumBootstrapServers, quorumVoters } = config;
-  // If controllers are configured, this node must be the only one, so it may bootstrap.
+  // The caller has found no other controllers, so a configured controller must be this node, which may then bootstrap.
   if (quorumBootstrapServers.length + quorumVoters.length > 0) return undefined;
   // Single-broker Compose files set this replication factor to 1, because Kafka images default to 3.
   const isSingle = original('offsets.topic.replication.factor') === '1';

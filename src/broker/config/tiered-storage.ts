@@ -43,7 +43,10 @@ export function hasRemoteStorage(config: BrokerConfig): boolean {
   return Boolean(config.samsaRemoteStorage) && !isOff;
 }
 
-/** A controller-only node needs no remote storage, so `remote.log.storage.system.enable` is enough there. */
+/**
+ * Whether topics may be tiered. A controller-only node needs no remote storage, only
+ * `remote.log.storage.system.enable`.
+ */
 export function allowsTieredTopics(config: BrokerConfig): boolean {
   return hasRemoteStorage(config) || (config.remoteLogStorageSystemEnable && !config.roles.broker);
 }

@@ -90,7 +90,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
   };
 }
 
-/** The effective values of a topic with `overrides`. */
+/** Returns a function that looks up the effective config values of a topic with `overrides`. */
 export function topicTexts(settings: Settings, overrides: ReadonlyMap<string, string> = new Map()): TopicText {
   return (name) => topicValue(settings, overrides, name).text;
 }

@@ -11,7 +11,7 @@ export interface CoordinatorTopic {
   readonly name: string;
   readonly numPartitions: number;
   readonly replicationFactor: number;
-  /** Whether the replication factor was set explicitly. If not, it is capped at the number of brokers. */
+  /** Whether the replication factor was set explicitly. If not, the factor is capped at the number of brokers. */
   readonly isReplicationSet: boolean;
   readonly configs: readonly { readonly name: string; readonly value: string }[];
   /** The prefix of the broker configs for this topic, such as "offsets.topic". */
@@ -23,14 +23,17 @@ export interface CoordinatorTopic {
 export interface Coordinator {
   /** Maps a key to a partition of the internal topic. */
   partitionFor(key: string): number;
-  /** This broker became the partition's leader. Resolves when the state is loaded; rejects if it cannot be. */
+  /**
+   * Call when this broker becomes the partition's leader. Resolves once the state is loaded, or rejects if loading
+   * fails.
+   */
   elect(partition: number, leaderEpoch: number): Promise<void>;
   /**
-   * This broker no longer leads the partition. `leaderEpoch` is the new leader's epoch, or null if the local replica
-   * was removed.
+   * Call when this broker stops leading the partition. `leaderEpoch` is the new leader's epoch, or null if the local
+   * replica was removed.
    */
   resign(partition: number, leaderEpoch: number | null): void;
-  /** Applies topic creations, changes and deletions to the state. Never rejects. */
+  /** Updates the coordinator's state after topics are created, changed or deleted. Never rejects. */
   topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void>;
   /**
    * Call before shutdown. Fails current and future requests that wait for other group members. All other requests are
@@ -72,7 +75,7 @@ export class Coordinators {
     return this.#loading;
   }
 
-  /** This broker became leader of a coordinator's partition. The state is loaded in the background. */
+  /** Loads a coordinator's partition in the background after this broker becomes its leader. */
   elect({ topic, coordinator }: RegisteredCoordinator, partition: number, leaderEpoch: number): void {
     const election = coordinator.elect(partition, leaderEpoch).catch((err: unknown) => {
       // The broker is shutting down or no longer leads the partition.

@@ -29,8 +29,8 @@ import {
 
 const ALL_IN_SYNC = -1;
 /**
- * The key for requests that wait for followers. It serves only timeouts and shutdown, because partition leaders
- * complete these requests through callbacks.
+ * The purgatory key for Produce requests that wait for followers. Parking only handles timeouts and shutdown; partition
+ * leaders complete these requests through callbacks.
  */
 const FOLLOWERS = ['followers'];
 const FIRST_SERVED_VERSION = 3;
@@ -43,7 +43,7 @@ const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client that may write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/** Errors for which Kafka omits the log start offset. All other append errors include it. */
+/** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
   'NOT_LEADER_OR_FOLLOWER',
@@ -103,7 +103,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   readonly #appends: PartitionProduce[] = [];
   #pending = 0;
   #hasFailures = false;
-  /** Set as soon as an append waits for followers. */
+  /** Removes the request from the purgatory. Set once any append waits for followers. */
   #stopWaiting: (() => void) | undefined;
   /** The error that ended the wait for followers (timeout or shutdown). */
   #abortError: KafkaError | undefined;
@@ -116,8 +116,8 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   }
 
   /**
-   * All appends start before this returns, so a connection's requests reach the log in order. The first appends of a
-   * transaction may be delayed, but each producer's order is preserved.
+   * Starts all appends before returning, so that a connection's requests reach the log in order. A transaction's first
+   * appends may be delayed for verification, but each producer's order is preserved.
    */
   start(): this {
     for (const topic of this.request.topicData) {

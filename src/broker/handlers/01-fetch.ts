@@ -39,7 +39,7 @@ export const fetch = handler({
     {
       entries: ['topics', 'partitions'],
       responses: ['responses', 'partitions'],
-      // No real broker has this many partitions, so such a request gets an immediate response and no fetch session.
+      // No real broker has this many partitions. A fetch this large gets an immediate response and no fetch session.
       fromElements: 20_000,
       prepare: (request, share) => ({
         ...request,
@@ -96,7 +96,8 @@ function bytesOf(reads: readonly PartitionRead[]): number {
 }
 
 /**
- * Returns the replica selector, or undefined if consumers must fetch from the leader. Older requests carry no rack ID.
+ * Returns the replica selector, or undefined if the consumer must fetch from the leader. Versions before 11 carry no
+ * rack ID.
  */
 function closestReplicaTo({ rackId: rack }: Request, { listenerName }: RequestContext, broker: BrokerContext) {
   if (rack === '' || !broker.config.replicaSelectorClass) return undefined;
@@ -154,7 +155,7 @@ function partitionOf(
   broker: BrokerContext,
 ): Partition {
   const isBrokerListener = broker.listenerType === 'broker';
-  // Only brokers may fetch as replicas. They need no other permission.
+  // Only brokers may fetch as replicas, and they need no topic permissions to do so.
   if (isBrokerListener && replicaId >= 0 && !mayActAsNode(broker, context))
     throw topicForbidden(wanted.topic ?? wanted.topicId);
   if (wanted.topic === undefined) {

@@ -41,8 +41,8 @@ export const metadata = handler({
     if (apiVersion < 12 && wanted?.some(({ name, topicId }) => name === null || topicId !== ZERO_UUID)) {
       throw new KafkaError('INVALID_REQUEST', `Metadata version ${apiVersion} does not support topic IDs`);
     }
-    // Wait for earlier produce or fetch responses before reading the metadata. Otherwise a client that refreshes after
-    // a leader change could get stale state.
+    // Wait for earlier Produce and Fetch responses on this connection before reading the metadata. Otherwise a client
+    // that refreshes after a leader change could get stale metadata.
     if (!(await context.responseTurn())) return null;
     const found =
       wanted === null

@@ -15,7 +15,7 @@ import type { RequestContext } from './request-context.ts';
 
 const FIRST_BATCHED_VERSION = 8;
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
-/** Earlier versions have no top-level error code, so the error is repeated for each partition. */
+/** Earlier versions have no top-level error code, so a group error is repeated for each partition. */
 const FIRST_VERSION_WITH_ERROR = 2;
 
 interface WantedTopic {
@@ -117,8 +117,8 @@ async function fetchOffsets(
   try {
     return await fetch().catch(async (failure: unknown) => {
       if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
-      // Another broker may have named this one as the coordinator before the metadata update arrived here. librdkafka
-      // does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
+      // Another broker may have named this broker as the coordinator before this broker received the metadata update.
+      // librdkafka does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
       const { brokers, topicsByName } = broker.image();
       // With a single broker, metadata cannot lag: the offsets topic was deleted with all its groups, so the member
       // must rejoin.
@@ -128,8 +128,8 @@ async function fetchOffsets(
     });
   } catch (failure) {
     const { error, message } = toKafkaError(failure);
-    // Consumers before 3.9 do not retry COORDINATOR_NOT_AVAILABLE here. NOT_COORDINATOR makes them look up the
-    // coordinator.
+    // Consumers before 3.9 do not retry OffsetFetch on COORDINATOR_NOT_AVAILABLE. NOT_COORDINATOR makes them look up
+    // the coordinator again.
     if (error === 'COORDINATOR_NOT_AVAILABLE') throw new KafkaError('NOT_COORDINATOR', message);
     throw failure;
   }

@@ -27,7 +27,7 @@ export const findCoordinator = handler({
     // Wait for earlier requests on the connection, so that the response is not stale.
     if (!(await context.responseTurn())) return null;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
-      // Kafka sends this error message on success in the single-key versions.
+      // In the single-key versions, Kafka sets the error message to "NONE" on success.
       return { errorMessage: 'NONE', ...(await find(request.keyType, request.key, context, broker)) };
     }
     const coordinators = await Promise.all(

@@ -25,7 +25,7 @@ export const joinGroup = handler({
         ...request,
         clientId,
         clientHost,
-        // Copied, because the group outlives the request's buffer.
+        // Copy the metadata, because the group outlives the request buffer.
         protocols: request.protocols.map(({ name, metadata }) => ({ name, metadata: keptCopy(metadata) })),
         rebalanceTimeoutMs: apiVersion < FIRST_VERSION_WITH_REBALANCE_TIMEOUT ? sessionTimeoutMs : rebalanceTimeoutMs,
         reason: request.reason || 'not provided',

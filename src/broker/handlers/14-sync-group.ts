@@ -17,7 +17,7 @@ export const syncGroup = handler({
     const lacksProtocol = request.protocolType === null || request.protocolName === null;
     if (context.apiVersion >= FIRST_VERSION_WITH_PROTOCOL && lacksProtocol)
       return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL };
-    // Copied, because the group outlives the request's buffer.
+    // Copy the assignments, because the group outlives the request buffer.
     const assignments = new Map(request.assignments.map((each) => [each.memberId, keptCopy(each.assignment)]));
     const { error, ...assigned } = await broker.groups.sync({ ...request, assignments }, poolClientOf(context));
     return { errorCode: ErrorCode[error], ...assigned };

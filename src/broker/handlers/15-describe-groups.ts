@@ -9,7 +9,7 @@ import { groupOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 
-/** Older clients get a group in the Dead state instead of an error. */
+/** For an unknown group, earlier versions return the Dead state instead of an error. */
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
 const DEAD = 'Dead';
 

@@ -1,4 +1,4 @@
-/** CreateTopics (KIP-464 defaults, KIP-525 configs in the response). Topics are usable when this returns. */
+/** CreateTopics (KIP-464 defaults, KIP-525 configs in the response). Topics are usable once the response is sent. */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -10,7 +10,7 @@ import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 
 const FIRST_VERSION_WITH_CONFIGS = 5;
-/** Earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
+/** Requests in earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
 const FIRST_STRICT_VERSION = 6;
 
 export const createTopics = handler({

@@ -12,12 +12,12 @@ import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
-/** Earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
+/** Requests in earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
 const FIRST_STRICT_VERSION = 5;
 
 type Reference = { readonly name: string | null; readonly topicId: string };
 
-/** Before version 6 the names are in `topicNames`. */
+/** Before version 6, topics are listed by name in `topicNames`. */
 function references({ topics, topicNames }: Decoded<typeof deleteTopicsRequest>, apiVersion: number): Reference[] {
   return apiVersion < 6 ? topicNames.map((name) => ({ name, topicId: ZERO_UUID })) : topics;
 }

@@ -1,6 +1,6 @@
 /**
- * DeleteRecords (KIP-107): advances the log start offset to a given offset or the high watermark (−1) on all live
- * replicas.
+ * DeleteRecords (KIP-107): advances the log start offset on all live replicas. An offset of −1 means the high
+ * watermark.
  */
 
 import { AclOperation } from '../../../protocol/acls.ts';
@@ -71,7 +71,8 @@ function begin(
 ): Deletion {
   try {
     checkTopicAccess(broker, context, AclOperation.DELETE, topic);
-    // Apache Kafka allows this for the remote log metadata topic, and then loses track of the remote segments.
+    // Apache Kafka allows deleting records from the remote log metadata topic, and then loses track of the remote
+    // segments.
     if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
     }

@@ -28,7 +28,7 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 export const addPartitionsToTxn = handler({
   api: ADD_PARTITIONS_TO_TXN,
   access: 'byHandler',
-  // Split only between transactions, because a transaction's partitions are added atomically.
+  // Split large requests only between transactions, because a transaction's partitions are added atomically.
   pieces: [{ entries: ['transactions'], responses: ['resultsByTransaction'] }],
 
   async handle(request, context, broker) {
@@ -62,7 +62,7 @@ export const addPartitionsToTxn = handler({
 
 type Transaction = Decoded<typeof addPartitionsToTxnRequest>['transactions'][number];
 
-/** If any partition is rejected, none is added. */
+/** Adds or verifies a transaction's partitions. If any partition is rejected, none is added. */
 async function response(
   { topics, verifyOnly, ...producer }: Transaction,
   context: RequestContext,

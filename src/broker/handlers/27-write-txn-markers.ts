@@ -22,7 +22,8 @@ type Marker = Decoded<typeof writeTxnMarkersRequest>['markers'][number];
 export const writeTxnMarkers = handler({
   api: WRITE_TXN_MARKERS,
   access: 'byHandler',
-  // Split only very large requests, because each piece waits for its markers to commit.
+  // Split only very large requests, because each piece waits for its markers to be committed before the next one
+  // starts.
   pieces: [
     {
       entries: ['markers', 'topics', 'partitionIndexes'],

@@ -1,4 +1,4 @@
-/** CreatePartitions (KIP-195). The new partitions are usable when this returns. */
+/** CreatePartitions (KIP-195). The new partitions are usable once the response is sent. */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -7,7 +7,7 @@ import { createPartitions as decide } from '../metadata/control/topic-control.ts
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 
-/** Earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
+/** Requests in earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
 const FIRST_STRICT_VERSION = 3;
 
 export const createPartitions = handler({

@@ -34,7 +34,7 @@ export const describeProducers = handler({
   }),
 });
 
-/** Followers serve this request too. */
+/** Describes one partition's producers. Works on followers as well as leaders. */
 function describe(partition: TopicPartition, context: RequestContext, broker: BrokerContext) {
   try {
     const reason = invalidTopicName(partition.topic);

@@ -16,7 +16,7 @@ export const brokerRegistration = handler({
       const { brokerEpoch } = await broker.controller.registerBroker(registration);
       return { errorCode: ErrorCode.NONE, brokerEpoch };
     } catch (err) {
-      // Logged here because the response has no error message field.
+      // Log the error here, because the response has no error message field.
       broker.logger.warn({ err, brokerId: request.brokerId }, 'broker registration failed');
       throw err;
     }

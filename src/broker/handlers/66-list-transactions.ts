@@ -23,8 +23,8 @@ export const listTransactions = handler({
     const visible = transactions.filter(({ transactionalId }) =>
       isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId),
     );
-    // Skip matching for unauthorized clients, which could tie up the sandbox. For others, validate the pattern even if
-    // the list is empty.
+    // Skip pattern matching for clients without any DESCRIBE permission, so that they cannot tie up the sandbox. For
+    // all other clients, validate the pattern even if no transactions are visible.
     const mayMatch = () =>
       visible.length > 0 || isAllowedSomewhere(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID);
     const transactionStates =

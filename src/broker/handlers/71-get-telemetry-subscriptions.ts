@@ -11,8 +11,8 @@ export const getTelemetrySubscriptions = handler({
   api: GET_TELEMETRY_SUBSCRIPTIONS,
   access: 'everybody',
   /**
-   * Clients that see the telemetry APIs request subscriptions on every connection, and librdkafka logs a line each
-   * time. Apache Kafka advertises these APIs only if a metrics reporter accepts client metrics.
+   * Advertised only if client metrics are configured, because clients that see the telemetry APIs request subscriptions
+   * on every connection, and librdkafka logs each request. Apache Kafka likewise requires a metrics reporter.
    */
   isAdvertised: ({ clientMetrics }) => clientMetrics.isConfigured,
 

@@ -1,6 +1,6 @@
 /**
- * ShareFetch (KIP-932; version 2 adds acquire modes, KIP-1206, and lock renewal, KIP-1222). Acknowledgements are
- * persisted first, so that the fetch can use the capacity they free.
+ * ShareFetch (KIP-932). Version 2 adds acquire modes (KIP-1206) and lock renewal (KIP-1222). Acknowledgements are
+ * persisted before fetching, so that the fetch can use the capacity they free.
  */
 import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -66,7 +66,7 @@ export const shareFetch = handler({
       ? await acknowledgeAll(requested, { isRenewAck, ...member }, context, broker)
       : [];
     if (epoch === FINAL_EPOCH) broker.shares.sessions.close(session, true);
-    // Skip the wait if a later request has arrived on the session, so as not to block it.
+    // If a later request has arrived on the session, do not wait for records, since that would block the later request.
     const limits = { deadlineMs: session.epoch === nextEpoch ? deadlineMs : 0, ...request };
     const fetched = session.isOpen && !isRenewAck ? await fetchAll(session, limits, context, broker) : undefined;
     return responseOf(session, fetched, acknowledged, context, broker);
@@ -109,7 +109,7 @@ function sessionOf(
   return session;
 }
 
-/** Resolves early if the connection closes or the broker shuts down. */
+/** Waits for `timeoutMs`, or until the connection closes or the broker shuts down. */
 function pause(timeoutMs: number, context: RequestContext, { parked }: BrokerContext): Promise<void> {
   return new Promise((resolve) => {
     const forget = context.onDisconnect(() => {

@@ -1,4 +1,4 @@
-/** ShareAcknowledge (KIP-932; version 2 adds lock renewal, KIP-1222). */
+/** ShareAcknowledge (KIP-932). Version 2 adds lock renewal (KIP-1222). */
 import { FINAL_EPOCH, INITIAL_EPOCH } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { SHARE_ACKNOWLEDGE } from '../../../protocol/schema/79-share-acknowledge.ts';

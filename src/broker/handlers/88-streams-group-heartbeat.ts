@@ -53,7 +53,7 @@ export const streamsGroupHeartbeat = handler({
   failed: (_request, { errorCode, message }) => ({ errorCode, errorMessage: shortened(message) }),
 });
 
-/** Starts creating the topics. Returns the reason if creation is known to fail, otherwise null. */
+/** Starts creating the missing topics. Returns the reason if creation is already known to fail, otherwise null. */
 function createMissing(
   { missingTopics, longestIntervalMs }: StreamsOutcome,
   context: RequestContext,

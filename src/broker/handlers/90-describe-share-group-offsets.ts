@@ -40,7 +40,10 @@ export const describeShareGroupOffsets = handler({
   }),
 });
 
-/** A null topic list means all partitions with state, excluding topics that the client may not describe. */
+/**
+ * If `requested` is null, describes all partitions that have share state, except in topics that the client may not
+ * describe.
+ */
 async function describe(
   groupId: string,
   requested: readonly Topic[] | null,

@@ -45,7 +45,10 @@ export interface ServedApi {
   readonly apiKey: number;
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** Whether ApiVersions lists the API. `clientSoftware` is the name in the request (KIP-511). */
+  /**
+   * Whether ApiVersions lists the API. `clientSoftware` is the client software name from the ApiVersions request
+   * (KIP-511).
+   */
   readonly isAdvertised?: ((broker: ControllerContext, clientSoftware: string) => boolean) | undefined;
 }
 
@@ -168,7 +171,7 @@ export interface ControllerContext {
   readonly configRules: ControllerConfig;
   /** Throws `KafkaError` for an unknown resource or type. */
   describeConfigs(resourceType: number, resourceName: string): ConfigEntry[];
-  /** The broker reports for these keys, returned as pseudo-configs (ADR 0054). */
+  /** Returns the broker reports with these keys as pseudo-configs (ADR 0054). */
   describeReports(keys: readonly string[]): ConfigEntry[];
   /** The configs of a new topic, for the CreateTopics response. */
   describeNewTopic(

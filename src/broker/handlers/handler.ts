@@ -16,9 +16,9 @@ export type Forwarding =
   | 'never';
 
 /**
- * Implements an API and declares its properties, from which the tables in `table.ts` are derived. `handle` may return
- * null to send no response (Produce with acks=0) or throw `CloseConnection` to close the connection; `failed` builds
- * the response for all other errors.
+ * Implements an API and declares its properties, from which `table.ts` derives the handler tables. `handle` may return
+ * null to send no response (Produce with acks=0), or throw `CloseConnection` to close the connection. For any other
+ * error, `failed` builds the response.
  */
 export interface Handler<
   Req extends Message = Message,
@@ -37,8 +37,8 @@ export interface Handler<
   /** Whether ApiVersions lists the API. Default: always. */
   readonly isAdvertised?: ServedApi['isAdvertised'];
   /**
-   * Allows the frame's memory to be reused once the request completes. Code that keeps any of its bytes must retain
-   * them (`BufferPool`). Only useful for large, frequent requests.
+   * Allows the request's buffer to be reused once the request completes. Code that keeps any of its bytes must retain
+   * them through `BufferPool`. Only useful for large, frequent requests.
    */
   readonly releasesFrame?: true;
   /**

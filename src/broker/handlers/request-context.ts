@@ -8,7 +8,7 @@ import type { SaslSession } from '../security/sasl/session.ts';
 
 /** The state shared by all requests on a connection, apart from the principal. */
 export interface ClientSession {
-  /** The client software name from ApiVersions (KIP-511); `unknown` until then. */
+  /** The client software name from ApiVersions (KIP-511); `unknown` until that request arrives. */
   softwareName: string;
   softwareVersion: string;
   /** Null unless the listener uses SASL. */
@@ -32,7 +32,7 @@ export interface RequestContext {
   readonly isForwarded: boolean;
   /** Charges the request to its client's quotas; null if no quotas are configured. */
   readonly quota: RequestQuota | null;
-  /** Authorization decisions for the audit log. Null until the first denial, unless the request is administrative. */
+  /** Authorization decisions for the audit log. For non-administrative requests, null until the first denial. */
   decisions: AccessDecision[] | null;
   /** The request's start time on the monotonic clock; NaN if timing is disabled. */
   readonly startedMs: number;

@@ -4,7 +4,9 @@ import type { ControllerContext } from './context.ts';
 import type { Handler } from './handler.ts';
 import * as declared from './index.ts';
 
-/** The handlers' message types are erased here, because each codec belongs to its own schema. */
+/**
+ * The handlers' message types are erased here. This is safe, because each handler is only used with its own schemas.
+ */
 const handlers: readonly Handler[] = Object.values(declared).sort((a, b) => a.request.apiKey! - b.request.apiKey!);
 
 export const brokerHandlers: readonly Handler[] = servedOn('broker').map((handler) =>
@@ -24,8 +26,8 @@ function servedOn(listener: ListenerType): Handler[] {
 
 /**
  * Whether a request may arrive in an envelope; undefined for an unknown API key. Brokers accept only requests that the
- * sending broker cannot handle itself. Without an authorizer any client can send envelopes, so they must never expose
- * another user's credentials.
+ * sending broker cannot handle itself. Without an authorizer, any client can send envelopes, so forwarded requests must
+ * never expose another user's credentials.
  */
 export function isForwardable(apiKey: number, to: ListenerType): boolean | undefined {
   const handler = handlers.find(({ request }) => request.apiKey === apiKey);

@@ -1,7 +1,8 @@
 /**
- * Decompresses batches without blocking the event loop or using much memory. A 1 MB batch can expand to a gigabyte, and
- * its size is not known in advance. So there are three tiers: the event loop, the shared worker threads, and a thread
- * that runs one large job at a time. Work that exceeds a tier's size limit restarts in the next tier (ADR 0032).
+ * Decompresses batches without blocking the event loop or using too much memory. A 1 MB batch can expand to a gigabyte,
+ * and the decompressed size is not known in advance. Work therefore runs in one of three tiers: the event loop, the
+ * shared worker threads, or a thread that runs one large job at a time. If it exceeds a tier's size limit, it restarts
+ * in the next tier (ADR 0032).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES, DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
@@ -51,7 +52,7 @@ export function decompression<Input extends WithRecords, Output>(
   };
 }
 
-/** Runs the work on the event loop; `undefined` if a batch is too large for that. */
+/** Runs the work on the event loop. Returns `undefined` if a batch is too large to decompress there. */
 export function tryHere<Input extends WithRecords, Output>(
   { run }: Decompression<Input, Output>,
   input: Input,

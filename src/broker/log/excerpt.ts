@@ -1,5 +1,6 @@
 /**
- * Extracts the part of a batch that an in-process reader requested, since the whole batch may decompress to a gigabyte.
+ * Extracts the records that an in-process reader requested from a batch, since the whole batch may decompress to a
+ * gigabyte.
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -11,9 +12,12 @@ import { MAX_HASHED_LENGTH } from '../../common/collections/safe-keys.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
-/** Creating objects for this many records and headers blocks the event loop for a few milliseconds. */
+/**
+ * The maximum number of records plus headers in an excerpt. Decoding this many blocks the event loop for a few
+ * milliseconds.
+ */
 const MAX_OBJECTS = 20_000;
-/** The maximum number of headers per record. A record cannot be decoded incrementally. */
+/** The maximum number of headers per record, because a record cannot be decoded incrementally. */
 const MAX_HEADERS = 10_000;
 
 export interface ExcerptLimits {
@@ -23,7 +27,7 @@ export interface ExcerptLimits {
   readonly maxBytes: number;
   /**
    * The size limit for a record in a compressed batch. The excerpt stops before a larger record, or fails with
-   * MESSAGE_TOO_LARGE if it is the first.
+   * MESSAGE_TOO_LARGE if that record comes first.
    */
   readonly maxRecordBytes?: number;
 }

@@ -9,7 +9,7 @@ export interface FetchData {
   /** Used instead of `records` for large reads if `mayStayInFile` is set. Also contains only complete batches. */
   readonly region?: FileRegion;
   readonly sizeInBytes: number;
-  /** The offset after the last batch; the start offset if there is none. */
+  /** The offset after the last batch, or the read's start offset if there are no batches. */
   readonly nextOffset: number;
   /** Transactions whose records a `lastStable` reader must skip; `null` for other readers. */
   readonly abortedTransactions: { producerId: number; firstOffset: number }[] | null;

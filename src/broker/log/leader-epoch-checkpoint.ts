@@ -20,8 +20,8 @@ export class LeaderEpochCheckpoint {
   }
 
   /**
-   * The contents to write; undefined if the file is up to date. Omits an epoch without records, which startup would
-   * discard anyway, so that a shutdown need not rewrite every log's file.
+   * Returns the text to write, or undefined if the file is up to date. Epochs without records are omitted, because
+   * startup discards them anyway and including them would make shutdown rewrite every log's file.
    */
   pending(logEndOffset: number): string | undefined {
     const { version, entries } = this.#epochs;

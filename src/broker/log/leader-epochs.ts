@@ -1,4 +1,6 @@
-/** The start offset of each leader epoch in a log: Kafka's `LeaderEpochFileCache` without the file. */
+/**
+ * Tracks the start offset of each leader epoch in a log. This is the in-memory part of Kafka's `LeaderEpochFileCache`.
+ */
 import type { EpochEntry } from './directories/checkpoint-file.ts';
 
 export class LeaderEpochs {
@@ -10,7 +12,7 @@ export class LeaderEpochs {
     this.#version = 0;
   }
 
-  /** Increases with every change. A file written at another version is outdated. */
+  /** Increases with every change, so that an outdated checkpoint file can be detected. */
   get version(): number {
     return this.#version;
   }
@@ -56,8 +58,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * The end offset of `epoch`: the start offset of the next epoch, or `logEndOffset` for the latest. If the epoch is
-   * missing, the largest one below it is used. `undefined` for an epoch above the latest.
+   * The end offset of `epoch`, which is the start offset of the next epoch, or `logEndOffset` for the latest epoch. If
+   * `epoch` is missing, the largest epoch below it is used. Returns `undefined` for an epoch above the latest.
    */
   endOffsetFor(epoch: number, logEndOffset: number): { leaderEpoch: number; endOffset: number } | undefined {
     if (epoch < 0) return undefined;

@@ -68,7 +68,10 @@ export interface TieringConfig {
   readonly localRetentionMs: number;
   /** `local.retention.bytes` */
   readonly localRetentionBytes: number;
-  /** `remote.copy.lag.ms`: a segment is copied when its newest record is this old, or `copyLagBytes` is reached. */
+  /**
+   * `remote.copy.lag.ms`: a segment is copied once its newest record is this old, unless `copyLagBytes` is reached
+   * first.
+   */
   readonly copyLagMs: number;
   /** `remote.copy.lag.bytes`: a segment is copied once this many bytes follow it. */
   readonly copyLagBytes: number;

@@ -73,7 +73,8 @@ class LogLoader {
   readonly #damagedOffsets: number[] = [];
   #hasLostRecords = false;
   /**
-   * False if the epochs must be rebuilt from the batches. A power failure can cause this even after a clean shutdown.
+   * False if the leader epochs must be rebuilt from the batches, which a power failure can make necessary even after a
+   * clean shutdown.
    */
   #areEpochsWhole = true;
 
@@ -132,7 +133,7 @@ class LogLoader {
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
-    // Every startup repeats the epoch truncation below, so it does not make the file dirty.
+    // Every startup repeats the epoch truncation below, so its result need not be written to the file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     this.#epochs.truncateFromEnd(logEndOffset);
     const start = this.#start;
@@ -225,7 +226,7 @@ class LogLoader {
     const bytes = this.#hasEpochs ? fs.startup.readFile(path) : null;
     if (bytes === null) return;
     if (bytes.length === 0) {
-      // Apache Kafka creates the file empty, and after a power failure it may still be empty.
+      // Apache Kafka creates this file empty and fills it later, so a power failure can leave it empty.
       this.#areEpochsWhole = false;
       return;
     }
@@ -348,9 +349,9 @@ class LogLoader {
   }
 
   /**
-   * Handles an invalid batch that is followed by valid ones. If no write was lost, the batch is corrupt and the later
-   * batches are kept. After a power failure, writes may be missing in the middle, and the log ends at the gap, as in
-   * Apache Kafka. Returns whether the segment was repaired; otherwise it is truncated at the batch.
+   * Handles an invalid batch. If no writes were lost, the batch is corrupt and any valid batches after it are kept.
+   * After a power failure, writes may be missing in the middle, so the log ends at the gap, as in Apache Kafka. Returns
+   * true if the segment was repaired, and false if it must be truncated at the batch.
    */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
     const { wasCleanlyClosed, keptWrites, committedOffset = -1, refusesDamage } = this.#options;
@@ -408,7 +409,7 @@ class LogLoader {
       snapshots: this.#snapshots,
       logStartOffset: this.#start,
       offset,
-      // As in Kafka: a log that was closed without a snapshot never had idempotent producers.
+      // As in Kafka, assume that a log closed cleanly without a snapshot never had idempotent producers.
       mayHaveNone: wasCleanlyClosed,
       nowMs: expiryNow(this.#options),
       producerIdExpirationMs,

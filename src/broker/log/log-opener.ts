@@ -56,7 +56,7 @@ export class LogOpener {
   constructor(options: LogOpenerOptions) {
     this.#options = options;
     this.#tailBudget = new TailBudget(undefined, undefined, options.buffers);
-    // The other half is for sockets and for files that are open only briefly.
+    // Use at most half of the file descriptors, leaving the rest for sockets and briefly opened files.
     const maxOpenFiles = Math.floor(options.fs.maxDescriptors / 2);
     this.#openFiles = new OpenFiles(Math.min(options.maxOpenFiles ?? DEFAULT_OPEN_FILES, maxOpenFiles));
     const warnings = new RepeatedWarnings(options.clock);
@@ -70,7 +70,7 @@ export class LogOpener {
     return this.#openFiles.count;
   }
 
-  /** Rejects with KAFKA_STORAGE_ERROR if another program's directory has the name that the log needs in `home`. */
+  /** Rejects with KAFKA_STORAGE_ERROR if another program's directory already occupies the log's path in `home`. */
   async checkVacant(topicPartition: TopicPartition, home: LogDirectory): Promise<void> {
     const { fs } = this.#options;
     const path = pathOf(topicPartition, home);

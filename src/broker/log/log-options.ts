@@ -38,7 +38,7 @@ export interface LogOptions {
   readonly wasCleanlyClosed?: boolean;
   /** Whether all earlier writes to the log are known to have survived (no power or disk failure occurred). */
   readonly keptWrites?: boolean;
-  /** Whether loading fails if a corrupt batch precedes valid ones, instead of serving the valid batches. */
+  /** Whether loading fails if a corrupt batch precedes valid ones. Otherwise the valid batches are served. */
   readonly refusesDamage?: boolean;
   /** Whether the log was ever compacted. Its offsets may then have gaps, regardless of the current cleanup policy. */
   readonly wasCompacted?: boolean;

@@ -14,11 +14,11 @@ import { abortedBetween } from './segments/transaction-index.ts';
 import { type FoundRecord, timeLookup } from './time-lookup.ts';
 
 export interface OffsetAtTimestamp extends FoundRecord {
-  /** −1 if unknown. */
+  /** The leader epoch of the record, or −1 if unknown. */
   readonly leaderEpoch: number;
 }
 
-/** Reads below this size are buffered, which is faster than locating and sending a file region. */
+/** Smaller reads are copied into a buffer, which is faster than locating and sending a file region. */
 const MIN_REGION_BYTES = 128 * 1024;
 
 export class LogReader {
@@ -108,7 +108,10 @@ export class LogReader {
     return { records: [], sizeInBytes: 0, nextOffset: from, abortedTransactions };
   }
 
-  /** Locates a file region. Only for records below the high watermark, which are never truncated and rewritten. */
+  /**
+   * Locates the batches as a file region. Covers only records below the high watermark, since those are never truncated
+   * and rewritten.
+   */
   async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
     if (!segment.isSendable) return undefined;
     const committed = Math.min(bound, this.#log.highWatermark);

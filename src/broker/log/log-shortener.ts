@@ -67,7 +67,10 @@ export class LogShortener {
     });
   }
 
-  /** Restarts the log after the tiered records. The segment file is created last, so a crash leaves an empty log. */
+  /**
+   * Restarts the log at the first offset after the records in remote storage. The segment file is created last, so a
+   * crash leaves an empty log.
+   */
   async startAfterTier({ offset, logStartOffset, epochs, producerSnapshot }: LocalStart): Promise<void> {
     const log = this.#log;
     const { fs, directory } = log.storage;
@@ -96,10 +99,10 @@ export class LogShortener {
   }
 
   /**
-   * Lowers the checkpointed recovery point before anything is removed, so that a crash mid-truncation triggers
-   * recovery. Also lowers the checkpointed log start offset, or the log would restart above its end and skip records
-   * from the leader. Waits for background work on sealed segments first, since one of them may become the active
-   * segment.
+   * Runs a truncation. First waits for background work on sealed segments, since one of them may become active. Then
+   * lowers the checkpointed recovery point, so that a crash during the truncation triggers recovery. Also lowers the
+   * checkpointed log start offset, which could otherwise exceed the log end offset after a restart and make the
+   * follower skip records.
    */
   async #truncate(target: Truncation, cut: () => Promise<void>): Promise<void> {
     const log = this.#log;

@@ -1,6 +1,6 @@
 /**
- * The state shared by a log's appender, reader and shortener (offsets, segments, producers and epochs), and its
- * persistence. It is private to `Log` and these components, which change it only through its methods.
+ * The state shared by a log's appender, reader and shortener: offsets, segments, producers and epochs. This class also
+ * persists it. Only `Log` and those components use it, and they change it only through its methods.
  */
 import { setMaxListeners } from 'node:events';
 import { dirname } from 'node:path';
@@ -60,7 +60,9 @@ export class LogState {
   readonly #epochCheckpoint: LeaderEpochCheckpoint;
   /** Whether everything needed for a clean shutdown has been written. */
   #isComplete = false;
-  /** Initially true, since a previous process may not have flushed the directory. */
+  /**
+   * Whether the directory entries need flushing. Initially true, since a previous process may not have flushed them.
+   */
   #isDirectoryDirty = true;
   #isNameSynced = false;
 
@@ -141,7 +143,7 @@ export class LogState {
     return this.#logEndOffset;
   }
 
-  /** The log end offset including in-flight writes. `epochs` and `producers` also extend this far. */
+  /** The log end offset including in-flight writes, which `epochs` and `producers` also reflect. */
   get nextOffset(): number {
     return this.#nextOffset;
   }
@@ -369,7 +371,7 @@ export class LogState {
   // Flushing
 
   /**
-   * The recovery point to checkpoint. Startup trusts the indexes of all segments below it, so it does not reach a
+   * The recovery point to checkpoint. Startup trusts the indexes of all segments below it, so it stays below a
    * segment's end until that segment's index files are durable (ADR 0021).
    */
   get recoveryPointCheckpoint(): number {
@@ -401,9 +403,9 @@ export class LogState {
   }
 
   /**
-   * Writes everything that startup relies on after a clean shutdown: records, the active segment's indexes, and a
-   * producer snapshot at the log end offset, even if the log was only recovered. All of it is durable before the clean
-   * shutdown marker is written.
+   * Writes everything that startup relies on after a clean shutdown: the records, the active segment's indexes, and a
+   * producer snapshot at the log end offset. This is needed even if nothing was appended since recovery, and must be
+   * durable before the clean shutdown marker is written.
    * @param batch defers flushing; without it, the files are durable when this resolves
    */
   async writeForCleanStart(batch?: WriteBatch): Promise<void> {
@@ -427,7 +429,7 @@ export class LogState {
     return this.#flushes.run(() => this.#flushNow(offset));
   }
 
-  /** Truncates the log between flushes. Otherwise an in-flight flush would report removed records as durable. */
+  /** Runs a truncation while no flush is in progress. Otherwise the flush would report removed records as durable. */
   betweenFlushes(cut: () => Promise<void>): Promise<void> {
     return this.#flushes.run(cut);
   }
@@ -451,8 +453,8 @@ export class LogState {
   }
 
   /**
-   * Directory entries must be durable before file contents count as flushed. The first call also syncs the entry of the
-   * log's own directory, and the topic ID.
+   * Flushes the directory, because files count as durable only once their directory entries are. The first call also
+   * flushes the parent directory and the topic ID file.
    */
   async #syncNames(): Promise<void> {
     if (!this.#isDirectoryDirty) return;
@@ -473,7 +475,7 @@ export class LogState {
     if (this.#life === 'open') this.leave('failed');
   }
 
-  /** Rejects new operations. Readers may continue. */
+  /** Marks the log as deleted. New operations are rejected, but readers may continue. */
   markDeleted(): void {
     this.#life = 'deleted';
   }
@@ -484,7 +486,7 @@ export class LogState {
     this.#closeController?.abort();
   }
 
-  /** Readers of a deleted log may continue. */
+  /** A deleted log stays readable until it is closed. */
   get isReadable(): boolean {
     return this.#life === 'open' || this.#life === 'deleted';
   }

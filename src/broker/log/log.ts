@@ -1,6 +1,6 @@
 /**
- * A partition log: leader and follower appends, reads at an isolation level, truncation and retention. It never
- * advances its own high watermark and is unaware of requests. Kafka's `UnifiedLog`.
+ * A partition log, corresponding to Kafka's `UnifiedLog`. Supports leader and follower appends, reads at an isolation
+ * level, truncation and retention. It never advances its own high watermark and knows nothing about requests.
  */
 
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
@@ -56,8 +56,8 @@ export class Log {
   /** Loads the log in an existing directory. Creates no files before the first append. */
   static async open(options: LogOptions): Promise<Log> {
     const log = new Log(options, await loadLog(options));
-    // The last records survived the process exit, but may not be flushed. With `flush.messages`, they must be durable
-    // before they are served. If the flush fails, the log is returned offline.
+    // The last records survived the process exit, but may not have been flushed. If `flush.messages` requires it, flush
+    // them before serving them. If that fails, the returned log is offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
     return log;
   }
@@ -143,8 +143,8 @@ export class Log {
   }
 
   /**
-   * The first offset whose records were lost to disk corruption and replaced by an empty batch. Undefined once the log
-   * is truncated below it.
+   * The first offset whose records were lost to disk corruption and replaced by an empty batch. Undefined if there is
+   * none, or once the log is truncated below it.
    */
   get damagedFrom(): number | undefined {
     return this.#state.damagedFrom;
@@ -202,8 +202,8 @@ export class Log {
 
   /**
    * Validates batches, assigns their offsets and leader epoch, and appends them. The log takes ownership of `records`.
-   * Clients append one batch at a time, coordinators and the Raft leader any number. Appends are written in call order,
-   * and pending appends share a write.
+   * Clients may append only one batch per call, while coordinators and the Raft leader may append several. Appends are
+   * written in call order, and pending appends share a write.
    * @param listener receives a `KafkaError` if the append is rejected: NOT_LEADER_OR_FOLLOWER if a later epoch started
    * before the write, or an `InvalidRecordError` listing the invalid records
    */
@@ -260,8 +260,8 @@ export class Log {
   // Reading
 
   /**
-   * Returns complete batches, starting with the one that contains `startOffset`, within the isolation level, from
-   * memory or a single segment. With `minOneMessage` the first batch may exceed `maxBytes`.
+   * Reads complete batches from memory or a single segment, from the batch that contains `startOffset` up to the
+   * isolation level's bound. With `minOneMessage`, the first batch may exceed `maxBytes`.
    * @returns rejects with OFFSET_OUT_OF_RANGE outside [log start offset, log end offset]
    */
   read(startOffset: number, options: ReadLimits): Promise<FetchData> {
@@ -352,7 +352,7 @@ export class Log {
 
   /**
    * Advances the log start offset. Records below it are no longer served.
-   * @throws OFFSET_OUT_OF_RANGE above the high watermark
+   * @throws OFFSET_OUT_OF_RANGE if `offset` is above the high watermark
    */
   incrementLogStartOffset(offset: number): void {
     this.#shortener.incrementLogStartOffset(offset);
@@ -447,7 +447,10 @@ export class Log {
     });
   }
 
-  /** Holds appends while `replace` runs, then redirects them to the log it returns. If it rejects, nothing changes. */
+  /**
+   * Pauses appends while `replace` runs, then redirects them to the log that it returns. If `replace` rejects, nothing
+   * changes.
+   */
   async handOver(replace: () => Promise<Log>): Promise<void> {
     let failure: { readonly error: unknown } | undefined;
     await this.#alone('hand over', async () => {

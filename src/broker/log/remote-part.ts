@@ -6,8 +6,8 @@ import type { FetchData, ReadLimits } from './fetch-data.ts';
 import type { Segment } from './segments/segment.ts';
 
 /**
- * The segment methods that a timestamp lookup needs. For a remote segment, the offset of the max timestamp is a lower
- * bound.
+ * The segment methods that a timestamp lookup needs. A remote segment reports only a lower bound for the offset of its
+ * max timestamp.
  */
 export type SearchedSegment = Pick<Segment, 'largestTimestamp' | 'withIndexes' | 'startFor' | 'scan'>;
 
@@ -35,7 +35,7 @@ export interface TieredLeader {
   readonly endOfEpoch: (epoch: number) => Promise<{ readonly leaderEpoch: number; readonly endOffset: number }>;
 }
 
-/** The log state that summarizes the records before the first local segment. */
+/** The state that a log needs in place of the records before its first local segment. */
 export interface LocalStart {
   /** The base offset of the first segment. */
   readonly offset: number;

@@ -10,11 +10,11 @@ import { cutBatches } from './segments/batch-walk.ts';
 const OVERHEAD_BYTES_PER_APPEND = 256;
 /** A read that spans more buffers than this is copied into one, which is faster than a vectored write. */
 const MAX_BUFFERS = 16;
-/** The slab shared by small appends grows with the tail, up to this size. */
+/** The maximum size of the slab that small appends are copied into. Slabs start small and grow with the cache. */
 const MAX_SLAB_BYTES = 4096;
 /**
- * Limits the unread coordinator appends cached per log. Only followers read them, so without followers they would
- * slowly fill the whole budget across the 150 coordinator partitions.
+ * The maximum number of unread coordinator appends cached per log. Only followers read these appends, so on a broker
+ * without followers, the 150 coordinator partitions would slowly fill the whole budget.
  */
 const MAX_UNREAD_COORDINATOR_APPENDS = 64;
 const NO_SLAB = Buffer.alloc(0);
@@ -25,7 +25,7 @@ export class TailBudget {
   readonly maxBytesPerLog: number;
   readonly buffers: BufferPool;
   #usedBytes = 0;
-  /** Ordered by the time of the last append. */
+  /** The non-empty caches, least recently written first. */
   readonly #caches = new Set<TailCache>();
 
   constructor(maxBytes = 64 * 1024 ** 2, maxBytesPerLog = 1024 ** 2, buffers = new BufferPool()) {
@@ -162,8 +162,8 @@ export class TailCache {
   }
 
   /**
-   * Returns whole batches from the one that contains `from` up to `bound`, within `maxBytes`. With `minOneMessage` the
-   * first batch may exceed `maxBytes`. Returns `undefined` if `from` is before the tail.
+   * Returns complete batches, from the one that contains `from` up to `bound`, within `maxBytes`. With `minOneMessage`,
+   * the first batch may exceed `maxBytes`. Returns `undefined` if `from` precedes the cached batches.
    */
   read(from: number, bound: number, maxBytes: number, minOneMessage: boolean): TailRead | undefined {
     this.#unreadBytes = 0;

@@ -1,7 +1,7 @@
 /** Limits the combined average rate of several callers. */
 import type { Clock } from '../../common/platform/clock.ts';
 
-/** The longest idle time whose unused capacity may be spent in a burst, as in Kafka's `Throttler`. */
+/** The maximum idle time that can be saved up for a burst, as in Kafka's `Throttler`. */
 const PERIOD_MS = 300;
 
 export class Throttle {

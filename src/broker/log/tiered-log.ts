@@ -125,7 +125,7 @@ export class TieredLog {
     const written = state.snapshots.has(offset) ? await storage.fs.readFile(path()).catch(() => null) : null;
     if (written !== null && decodeProducerSnapshot(written) !== undefined) return written;
     check();
-    // Crash recovery does not rewrite the snapshots at segment boundaries.
+    // Rebuild the missing snapshot, since crash recovery does not write snapshots at segment boundaries.
     const snapshot = await this.#rebuildSnapshot(offset);
     check();
     state.snapshots.add(offset);
@@ -177,8 +177,8 @@ export class TieredLog {
   }
 
   /**
-   * Only the roll and the deletion run in the log's queue. Otherwise producers would wait for a whole segment to be
-   * flushed.
+   * Deletes local segments that were copied to remote storage. Only the roll and the deletion run in the log's queue,
+   * so that producers do not wait for a whole segment to be flushed.
    */
   async #deleteCopied(mayRoll: boolean): Promise<number> {
     const state = this.#state;

@@ -1,6 +1,5 @@
 /**
- * `samsa.auto.voters`: while this node is the quorum leader, it applies the voter changes that `nextVoterChange`
- * proposes (ADR 0061).
+ * Implements `samsa.auto.voters`: the quorum leader applies the voter changes proposed by `nextVoterChange` (ADR 0061).
  */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Clock } from '../../common/platform/clock.ts';

@@ -1,6 +1,6 @@
 /**
- * The broker's side of its lifecycle (KIP-631). It registers, sends heartbeats, is unfenced once it has caught up on
- * metadata, and may shut down once other brokers lead its partitions. Corresponds to Kafka's `BrokerLifecycleManager`.
+ * Manages the broker's lifecycle (KIP-631): the broker registers, sends heartbeats, is unfenced once it has caught up
+ * on metadata, and may shut down once other brokers lead its partitions. See Kafka's `BrokerLifecycleManager`.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -105,8 +105,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Registers the broker as fenced, and resolves when the local metadata contains the registration. By then its former
-   * partitions have new leaders, or stay leaderless until `unfence`.
+   * Registers the broker as fenced, and resolves when the local metadata contains the registration. By then, the
+   * partitions it used to lead either have new leaders or remain leaderless until `unfence`.
    */
   async register({ endpoints, rack, logDirs, logEnds }: BrokerIdentity): Promise<void> {
     const { metadata, random } = this.#options;
@@ -125,7 +125,7 @@ export class BrokerLifecycle {
     this.#registration = registration;
     this.#logEnds = logEnds;
     this.#beatLater();
-    // A new controller does not know which brokers are alive.
+    // Send a heartbeat immediately, because a new controller does not know which brokers are alive.
     metadata.onControllerChange(() => this.#beatLater(0));
     await metadata.addListener((image) => {
       this.#registerDirectories(image);
@@ -169,7 +169,6 @@ export class BrokerLifecycle {
     await metadata.caughtUp();
   }
 
-  /** Stops the heartbeats. */
   close(): void {
     this.#isOver = true;
     this.#timer?.cancel();
@@ -293,7 +292,7 @@ export class BrokerLifecycle {
     this.#timer?.cancel();
     const beat = (): void =>
       void this.#beat().catch((err: unknown) => {
-        // The controller may be shutting down as well.
+        // Failures are expected during shutdown, because the controller may be stopping too.
         const level = this.#wantShutDown ? 'debug' : 'warn';
         logger[level]({ err }, 'heartbeat to the controller failed; will retry');
       });

@@ -27,7 +27,7 @@ export interface BrokerSessionsOptions {
 }
 
 interface Session {
-  /** The monotonic time of the last heartbeat; undefined before the first. */
+  /** The monotonic time of the last heartbeat; undefined if none was received yet. */
   lastContactMs?: number;
   /** The metadata offset reported in the last heartbeat. */
   metadataOffset: number;

@@ -6,9 +6,9 @@ import type { LogEnd } from './log-ends.ts';
 
 export interface CreatableTopic {
   readonly name: string;
-  /** −1 to use the default, or when `assignments` are given. */
+  /** −1 to use the default. Must be −1 if `assignments` are given. */
   readonly numPartitions: number;
-  /** −1 to use the default, or when `assignments` are given. */
+  /** −1 to use the default. Must be −1 if `assignments` are given. */
   readonly replicationFactor: number;
   readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly number[] }[];
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
@@ -65,7 +65,7 @@ export interface AlteredConfigs {
 
 export interface QuotaAlteration {
   readonly entity: QuotaEntity;
-  /** Null removes a quota. */
+  /** A null `value` removes the quota. */
   readonly ops: readonly { readonly key: string; readonly value: number | null }[];
 }
 

@@ -14,7 +14,6 @@ export interface Controller {
   write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T>;
   /** Rejects with INVALID_UPDATE_VERSION and changes nothing if any update is invalid. */
   updateFeatures(updates: FeatureUpdates): Promise<null>;
-  /** Rejects with BROKER_ID_NOT_REGISTERED for an unknown broker. */
   unregisterBroker(brokerId: number): Promise<null>;
   registerBroker(request: BrokerRegistrationRequest): Promise<{ readonly brokerEpoch: number }>;
   /** @param connection lets the controller detect early that the broker's process has exited */

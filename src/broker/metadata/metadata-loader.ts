@@ -33,8 +33,8 @@ export class MetadataLoader {
   /** The last image that all listeners have handled. */
   #applied: MetadataImage;
   /**
-   * The image that the builder started with: `#image`, a newer one that listeners have not received yet, or an empty
-   * one for a snapshot.
+   * The builder's base image. This is `#image`, a newer image that listeners have not received yet, or an empty image
+   * while a snapshot is loaded.
    */
   #base: MetadataImage;
   #builder: ImageBuilder;
@@ -211,7 +211,7 @@ export class MetadataLoader {
           await next.listener(image, deltaBetween(emptyImage(image.clusterId), image));
           this.#listeners.push(next.listener);
           next.resolve();
-          // The listener also needs batches that were committed meanwhile.
+          // Publish any batches committed in the meantime before adding the next listener.
           if (image.offset < this.#offset) break;
         }
       }
@@ -222,7 +222,6 @@ export class MetadataLoader {
     }
   }
 
-  /** Creates the next image for the listeners. */
   #nextImage(): ReturnType<ImageBuilder['build']> {
     const before = this.#image;
     const isNext = this.#base === before;

@@ -97,7 +97,7 @@ export class MetadataNode {
   readonly directoryIds: ReadonlyMap<string, string>;
   /** The broker epoch at the last shutdown, or −1 if the shutdown was unclean. */
   readonly previousBrokerEpoch: number;
-  /** Its methods reject with NOT_CONTROLLER unless this node is the quorum leader. */
+  /** The controller's methods reject with NOT_CONTROLLER unless this node is the quorum leader. */
   readonly controller: QuorumController;
   /** This node's quorum member, which handles Raft requests from other nodes. */
   readonly quorum: KRaftNode;
@@ -120,8 +120,8 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves when this node participates in the quorum. It then accepts requests from other nodes, which may be
-   * necessary for it to become `ready`.
+   * Resolves when this node participates in the quorum. From then on it accepts requests from other nodes, which it may
+   * need to do before `ready` can resolve.
    */
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
     const { nodeId, fs, clock, random, logger, config, metadataLogDir, quorum } = options;
@@ -241,8 +241,8 @@ export class MetadataNode {
   }
 
   /**
-   * The last image applied to this node's logs before the restart, which lists the partitions that they should contain.
-   * Undefined if unknown. Call it once, after the node is ready.
+   * The last image applied to this node's logs before the restart, or undefined if unknown. It lists the partitions
+   * that should exist on disk. Call this only once, after the node is ready.
    */
   takeFollowedImage(): MetadataImage | undefined {
     return this.#listener.takeFollowedImage();
@@ -293,8 +293,8 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves when this node's listeners have handled everything that it knows to be committed. Listeners must not await
-   * this.
+   * Resolves when the listeners have handled every record that this node knows to be committed. Listeners must not
+   * await this.
    */
   caughtUp(): Promise<void> {
     const endOffset = this.quorum.highWatermark ?? 0;

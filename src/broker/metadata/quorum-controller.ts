@@ -1,7 +1,7 @@
 /**
- * The active controller. It makes decisions from its in-memory state, appends and replays the records in the same event
- * loop turn, and responds once they are committed. Each decision therefore sees all earlier ones, committed or not. It
- * never waits for image listeners. If an append fails, it reverts to the committed image and stops.
+ * The active controller. It decides based on its in-memory state, appends and replays the resulting records in the same
+ * event loop turn, and responds once they are committed. Each decision therefore sees all earlier ones, committed or
+ * not. The controller never waits for image listeners. If an append fails, it reverts to the committed image and stops.
  */
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -126,8 +126,8 @@ export class QuorumController implements Controller {
   }
 
   /**
-   * This controller's registration if `image` lacks it. Undefined if it is already registered or metadata.version does
-   * not support controller registration.
+   * Returns the request to register this controller, or undefined if `image` already contains the registration or
+   * metadata.version does not support it.
    */
   missingRegistration({ features, controllers }: MetadataImage): ControllerRegistrationRequest | undefined {
     const { nodeId } = this.#raft;
@@ -188,7 +188,7 @@ export class QuorumController implements Controller {
     const silent = [...this.#state.brokers.values()].filter(
       ({ id, fenced }) => !fenced && id !== this.#raft.nodeId && !this.#sessions.isValid(id),
     );
-    // Fence them one at a time, so that no partition is left with a leader that is also being fenced.
+    // Fence brokers one at a time, so that no partition ends up with a fenced leader.
     const fencing = silent.map(({ id, epoch }) =>
       this.write((state) => {
         this.#options.logger.warn({ brokerId: id, brokerEpoch: epoch }, 'fencing a broker: its session timed out');
@@ -271,7 +271,7 @@ export class QuorumController implements Controller {
     return this.write((state) => {
       let { nextOffset } = this.#raft;
       const existing = state.brokers.get(brokerId);
-      // A process locks its log directories, so if a new process has them, the previous one has exited.
+      // Log directories are locked while in use, so if a new process registers them, the previous process has exited.
       const hasPassed = existing?.directories.some((id) => request.directories.includes(id)) === true;
       const hasSession = this.#sessions.isValid(brokerId) && (this.#sessions.isConnected(brokerId) || !hasPassed);
       const isNewIncarnation = existing?.incarnationId !== incarnationId;
@@ -346,7 +346,9 @@ export class QuorumController implements Controller {
     this.#state = this.#loader.committedImage();
   }
 
-  /** Uses the published image if it equals the state, so that there is only one copy in memory. */
+  /**
+   * Replaces the state with the published image if both are at the same offset, so that only one copy stays in memory.
+   */
   published(image: MetadataImage): void {
     if (this.#state.offset === image.offset) this.#state = image;
   }

@@ -17,7 +17,10 @@ export interface ConnectionPorts {
   readonly unauthenticatedMemory: RequestMemory;
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
-  /** The shared buffer for all reads except the remainder of a large frame. Data is copied out before the next read. */
+  /**
+   * The read buffer shared by all connections, except while reading the rest of a large frame. Data is copied out
+   * before the next read.
+   */
   readonly readBuffer: Buffer;
   readonly clock: Clock;
   readonly logger: Logger;

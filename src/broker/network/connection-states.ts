@@ -22,7 +22,7 @@ export const connectionTransitions: Readonly<Record<ConnectionState, readonly Co
 export type ReadingState =
   /** All received requests have started, and the socket is being read. */
   | 'reading'
-  /** No request may start until another completes, the client reads its responses, or throttling ends. */
+  /** No request may start until an in-flight one completes, the client reads its responses, or throttling ends. */
   | 'blocked'
   /** Requests are waiting for the connection's next time slice on the event loop. */
   | 'yielding'

@@ -2,13 +2,13 @@ import type { FrameResponse, ResponseTurn } from '../../common/net/connection.ts
 
 /** The connection as seen by its in-flight requests. */
 export interface InFlightRequests {
-  /** See `ResponseTurn.pause`. */
+  /** Whether responses may contain file regions. */
   readonly acceptsFileRegions: boolean;
   /** Whether all earlier requests have completed and the client has read enough of their responses. */
   hasTurn(request: InFlightRequest): boolean;
-  /** Called when a request starts waiting for its turn, which `InFlightRequest.notifyTurn` later signals. */
+  /** Called when a request starts waiting for its turn to respond. `InFlightRequest.notifyTurn` ends the wait. */
   awaited(): void;
-  /** See `ResponseTurn.pause`. */
+  /** Whether responses may contain file regions. */
   pause(request: InFlightRequest, ms: number): void;
   /** The handler produced a response. */
   responded(request: InFlightRequest, response: FrameResponse): void;

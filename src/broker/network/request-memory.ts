@@ -7,7 +7,10 @@ export interface MemoryWaiter {
   readonly client: string;
   /** Bytes still missing from its partially received request; 0 if there is none. */
   readonly missingBytes: number;
-  /** Resumes reading. With an overdraft, the connection may only finish its partial request. */
+  /**
+   * Resumes reading. If granted an overdraft beyond the memory limit, the connection may only finish its partial
+   * request.
+   */
   memoryGranted(overdraftBytes: number): void;
 }
 
@@ -20,19 +23,22 @@ const ORDINARY_OVERDRAFT_BYTES = 16 * 1024 * 1024;
 
 export interface RequestMemoryOptions {
   readonly limitBytes: number;
-  /** The maximum request size, so that any request can be received in full. */
+  /**
+   * The most that may be read beyond the limit. It equals the maximum request size, so any request can be received in
+   * full.
+   */
   readonly overdraftLimitBytes: number;
   readonly clock: Clock;
 }
 
 /**
  * Tracks the bytes of fully and partially received requests that have not completed, across all connections
- * (`queued.max.request.bytes`). When a client has exhausted its share (`FairMemory`), its connections are queued.
+ * (`queued.max.request.bytes`). When a client has exhausted its share (`FairMemory`), its connections wait for memory.
  *
- * Partial requests could fill the memory and deadlock. Some may therefore be read beyond the limit, as long as their
- * missing bytes total no more than the maximum request size. Ordinary requests get an extra `ORDINARY_OVERDRAFT_BYTES`,
- * so that a few large, slow requests do not block them. The effective maximum is the limit, plus the maximum request
- * size, plus that reserve, plus one read per connection.
+ * Partial requests could fill the memory and cause a deadlock. Some may therefore be read beyond the limit (an
+ * overdraft), as long as their missing bytes total no more than the maximum request size. Requests of ordinary size get
+ * an extra `ORDINARY_OVERDRAFT_BYTES`, so that a few large, slow requests do not block them. The effective maximum is
+ * the limit, plus both overdrafts, plus one read per connection.
  */
 export class RequestMemory {
   readonly #clock: Clock;

@@ -16,8 +16,8 @@ const AUTHENTICATION_TIMEOUT_MS = 60_000;
 /** While memory is exhausted, a connection with a partial request is closed after this long without data. */
 const STALL_MS = 5_000;
 /**
- * The time limit for receiving a request that exceeds the memory limit. By then, Kafka clients have timed out
- * (`request.timeout.ms`).
+ * The time limit for receiving a request that was allowed to exceed the memory limit. It matches the default
+ * `request.timeout.ms` of Kafka clients.
  */
 const OVERDRAFT_MS = 30_000;
 
@@ -55,9 +55,9 @@ export class RequestReader implements Receiver, MemoryWaiter {
   #beginning: Buffer | null = NO_BYTES;
   /** The unfilled part of the partial frame's buffer, if the next read goes directly into it. */
   #writableBuffer: Buffer | null = null;
-  /** Runs while a large request is being received. */
+  /** Detects a stall while a large request is being received. */
   #arrivalTimer: Timer | null = null;
-  /** Runs until the client has authenticated. */
+  /** Closes the connection if the client does not authenticate in time. */
   #authenticationTimer: Timer | null = null;
 
   /** @param open starts reading and returns the socket */
@@ -192,8 +192,8 @@ export class RequestReader implements Receiver, MemoryWaiter {
   }
 
   /**
-   * Waits for memory, unless this connection holds very little. Unauthenticated clients never wait, because a
-   * disconnect would go unnoticed on a paused socket.
+   * Waits for memory, unless this connection holds very little. Unauthenticated clients are disconnected instead of
+   * waiting, because the broker would not notice if they closed a paused socket.
    */
   #awaitMemory(): void {
     const isAuthenticated = this.#memory !== this.#ports.unauthenticatedMemory;

@@ -12,7 +12,8 @@ const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 /** Keeps a connection's responses in request order, and prepares them for the socket. */
 export class ResponseQueue {
   /**
-   * A ring buffer, because in a linked list a finished request in V8's old generation would keep all later ones alive.
+   * The in-flight requests. A ring buffer is used because, in a linked list, a finished request in V8's old generation
+   * would keep all later ones alive.
    */
   readonly #requests = new Ring<InFlightRequest>();
   /** Responses that are ready to send. */

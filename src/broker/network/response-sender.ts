@@ -10,7 +10,10 @@ import { ResponseWriter, type WriterListener } from './response-writer.ts';
 export interface ResponseSenderListener {
   /** Called when the request's memory is no longer in use. */
   released(request: InFlightRequest): void;
-  /** Called when a request completes while uncorked. If no others are in flight, its response has been sent. */
+  /**
+   * Called when a request completes while responses are not corked. If no other request is in flight, the response has
+   * already been sent.
+   */
   responded(): void;
   /** Schedules a turn, because waiting requests may now be able to proceed. */
   scheduleTurn(): void;
@@ -27,7 +30,10 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   readonly #pause: QuotaPause;
   readonly #limits: ConnectionPorts['limits'];
   readonly #listener: ResponseSenderListener;
-  /** At least the socket's own high-water mark; otherwise the socket would never emit `drain`. */
+  /**
+   * The limit on unsent bytes. It must be at least the socket's high-water mark, or the socket would never emit
+   * `drain`.
+   */
   readonly #highWaterBytes: number;
   #requestCount = 0;
   #requestBytes = 0;
@@ -171,7 +177,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
 
 /**
  * Stops a connection from starting requests while its client exceeds a quota, like muting the channel in Kafka. The
- * response is sent immediately, and clients that ignore its `throttle_time_ms` are still throttled. Overlapping pauses
+ * response is sent immediately, so the pause also throttles clients that ignore `throttle_time_ms`. Overlapping pauses
  * last until the latest one ends.
  */
 class QuotaPause {

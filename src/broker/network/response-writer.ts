@@ -1,7 +1,7 @@
 /**
- * Writes responses to a socket. File regions use zero-copy transfer where possible. Otherwise they are read in chunks,
- * each after the client has consumed the previous one, so the first bytes go out early and a 50 MB response needs
- * memory for only one chunk. Large in-memory parts are sent in turns, like file regions.
+ * Writes responses to a socket. File regions use zero-copy transfer where possible. Otherwise they are read one chunk
+ * at a time as the client consumes them, so the first bytes go out early and a 50 MB response needs memory for only one
+ * chunk. Large in-memory parts are also spread over several event loop turns.
  */
 import type { FileRegion, MessagePart } from '../../../protocol/wire/message-part.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -13,10 +13,7 @@ import { descriptorOf } from '../../common/platform/network/node-internals.ts';
 
 /** The maximum file bytes sent per connection per turn. A higher limit is no faster and delays small responses. */
 const TURN_BYTES = 512 * 1024;
-/**
- * The maximum bytes of an in-memory part sent per turn. The kernel copies them; 4 MB would block the event loop for 1.4
- * ms.
- */
+/** The maximum bytes of an in-memory part sent per turn. The kernel copies them, which takes 1.4 ms for 4 MB. */
 const COPIED_BYTES = 256 * 1024;
 /** The size of the chunk written once the socket is full. Its write callback signals when sending can resume. */
 const NEXT_BYTES = 64 * 1024;
@@ -40,7 +37,7 @@ export class ResponseWriter {
   readonly #buffers: BufferPool;
   readonly #scheduler: Scheduler;
   readonly #listener: WriterListener;
-  /** The first region that has not been fully sent, and everything after it. */
+  /** The queued parts, starting with the first one that has not been fully sent. */
   readonly #waiting = new Ring<Waiting>();
   #waitingBytes = 0;
   /** Bytes already sent from the first region. */
@@ -58,7 +55,7 @@ export class ResponseWriter {
     this.#listener = listener;
   }
 
-  /** Bytes that the client has not consumed yet. A chunk being written counts twice. */
+  /** Bytes that the client has not consumed yet. A chunk is counted twice while it is being written. */
   get unsentBytes(): number {
     return this.#waitingBytes + this.#socket.writableLength;
   }
@@ -100,7 +97,7 @@ export class ResponseWriter {
 
   /** Sends data until it must wait for the client, the disk or the next turn. */
   readonly #send = (): void => {
-    // Node never sends the data of a destroyed socket. The close event follows.
+    // Node never sends data written to a destroyed socket, and a close event will follow.
     if (this.#isClosed || this.#socket.destroyed) return;
     let leftBytes = TURN_BYTES;
     for (let region = this.#nextRegion(); region !== undefined; region = this.#nextRegion()) {

@@ -47,13 +47,13 @@ export class ListenError extends Error {
 }
 
 /**
- * The maximum size of one read, except for the remainder of a large frame. Several 64 KB batches fit, so they cost a
- * single system call.
+ * The maximum size of one read, except for the rest of a large frame. It holds several 64 KB batches, so that they take
+ * a single system call.
  */
 const READ_BUFFER_BYTES = 512 * 1024;
 /** The minimum interval between checks for idle connections. */
 const MIN_IDLE_CHECK_MS = 10;
-/** Attempts to find a port that is free on all addresses of `localhost`. */
+/** The maximum number of attempts to find a port that is free on all addresses of `localhost`. */
 const PORT_ATTEMPTS = 10;
 /** Bind errors for an address that no interface has, such as `::1` in a container without IPv6. */
 const ABSENT_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
@@ -194,7 +194,7 @@ export class SocketServer {
     }
     const late = this.#connectionsOf(listener);
     if (late.length > 0) {
-      // Other nodes always have long polls pending on a controller listener.
+      // Do not warn for controller listeners, where other nodes always have long polls pending.
       const level = late.every(({ isPrivileged }) => isPrivileged) ? 'debug' : 'warn';
       this.#options.logger[level](
         { listener, connections: late.length },
@@ -272,7 +272,9 @@ export class SocketServer {
     });
   }
 
-  /** The addresses to bind for a host. `localhost` binds all of its addresses, as some clients try only one. */
+  /**
+   * The addresses to bind for a host. For `localhost`, all its addresses are bound, because some clients try only one.
+   */
   async #addressesOf(host: string | null): Promise<(string | undefined)[]> {
     if (host === null || host === '') return [undefined];
     return host === 'localhost' ? this.#options.network.lookup(host) : [host];

@@ -151,7 +151,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     const endMs = this.#lastActiveMs + TURN_MS;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
-      // Check for more data first, which usually saves reading the clock.
+      // Check for more data first, which usually avoids reading the clock.
       const hasMore = !isFirst && this.#reader.hasMore;
       if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
       let frame: Buffer | null;

@@ -127,7 +127,7 @@ export class Broker {
     return brokerMetrics({ ...parts, stats, loopHolds, sockets, logins, slices: this.scheduler.slices() });
   }
 
-  /** Problems that impair the broker, each with its fix. */
+  /** Problems that impair the broker, each with advice on how to fix it. */
   problems(): string[] {
     const { node, parts } = this.#opened;
     return [

@@ -7,7 +7,10 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WARNING_PERIOD_MS = 30 * DAY_MS;
-/** The warning period's maximum share of the certificate lifetime. Tools typically renew when a third is left. */
+/**
+ * The maximum warning period as a fraction of the certificate's lifetime. Renewal tools typically act when a third
+ * remains.
+ */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const ADVICE = 'Renew it, then alter ssl.keystore.* of the node or restart it.';
 

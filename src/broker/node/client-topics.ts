@@ -1,7 +1,7 @@
 /**
- * Creates the internal topics of streams groups in the background, as the client's principal. Members repeat the
- * request in every heartbeat, so each topic has at most one creation in flight, and failures are cached for a while and
- * reported.
+ * Creates the internal topics of streams groups in the background, on behalf of the client's principal. Members trigger
+ * this with every heartbeat, so each topic has at most one creation in flight, and recent failures are served from a
+ * cache.
  */
 import { LRUCache } from 'lru-cache';
 import { ErrorCode, errorName, toKafkaError } from '../../../protocol/errors.ts';

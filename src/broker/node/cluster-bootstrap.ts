@@ -1,7 +1,7 @@
 /**
- * New controllers with the same `controller.quorum.bootstrap.servers` bootstrap a cluster together (ADR 0039). Each
- * queries all the others. If any of them belongs to a cluster, the node joins that cluster. If all are new, the one
- * with the lowest node ID bootstraps a cluster with all of them as voters, and the others join it.
+ * New controllers with the same `controller.quorum.bootstrap.servers` bootstrap a cluster together (ADR 0039). Each one
+ * queries the others, and joins an existing cluster if any of them belongs to one. If all are new, the controller with
+ * the lowest node ID bootstraps a cluster with all of them as voters.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { EndpointType } from '../../../protocol/constants.ts';
@@ -25,7 +25,7 @@ import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
 import { isVoter } from '../raft/voter-set.ts';
 
 export const RETRY_MS = 500;
-/** The delay before the first warning. Nodes usually start concurrently, so early attempts may fail. */
+/** Warn only in the second round. Nodes usually start concurrently, so the first attempts often fail. */
 const TIMEOUT_MS = 5000;
 
 export interface NewController {
@@ -208,7 +208,7 @@ function nameOf({ host, port }: ControllerAddress): string {
   return hostAndPort(host, port);
 }
 
-/** A canonical form that does not depend on the order of the list. */
+/** Formats a controller list in a canonical form that does not depend on its order. */
 function namesOf(list: readonly ControllerAddress[]): string {
   return list
     .map((each) => nameOf(each).toLowerCase())

@@ -105,7 +105,7 @@ export class ControllerNode {
     });
   }
 
-  /** Problems that will impair the controller, each with its fix. */
+  /** Problems that will impair the controller, each with advice on how to fix it. */
   problems(): string[] {
     const { parts, ports } = this.#node;
     return [...quorumProblems(parts.metadata.quorum), ...controllerDiskProblems(ports.diskSpaces)];

@@ -1,7 +1,7 @@
 /**
- * The node's interface for `src/services`, and the only broker module that services may import. They read and write
- * data through `localClient()`, so ACLs, quotas and validation apply as for Kafka clients. Add members only for what
- * the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
+ * The node's interface for `src/services`, and the only broker module that services may import. Services read and write
+ * data through `localClient()`, so the same ACLs, quotas and validation apply as for Kafka clients. Add members only
+ * for what the Kafka protocol cannot provide. Implemented by `create-facade.ts`.
  */
 import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';

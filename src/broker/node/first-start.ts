@@ -1,7 +1,7 @@
 /**
- * Handles a node's first start, with empty directories. The node bootstraps a standalone cluster only if no other
- * controller is configured. Controllers that are all new bootstrap a cluster together. Otherwise the node joins the
- * existing cluster, so a second one is never created (ADR 0035).
+ * Handles a node's first start, when its directories are empty. The node bootstraps a standalone cluster only if no
+ * other controller is configured. If all configured controllers are new, they bootstrap a cluster together. Otherwise
+ * the node joins the existing cluster, so that a second cluster is never created (ADR 0035).
  */
 import { createHash } from 'node:crypto';
 import { EndpointType } from '../../../protocol/constants.ts';
@@ -60,8 +60,8 @@ export async function firstStart(
 }
 
 /**
- * `controller.quorum.bootstrap.servers` without this node. If an entry matches an `own` address exactly, all other
- * entries are other nodes, even on this machine. Otherwise host names are resolved to find this node.
+ * `controller.quorum.bootstrap.servers` without this node. If an entry exactly matches an `own` address, all remaining
+ * entries count as other nodes, even those on this machine. Otherwise host names are resolved to find this node.
  */
 export async function otherControllers(
   { quorumBootstrapServers }: Pick<BrokerConfig, 'quorumBootstrapServers'>,
@@ -108,7 +108,7 @@ async function discoverClusterId(
           link.close();
         }
       } catch (err) {
-        // The delay before the first warning. Nodes usually start concurrently, so early attempts may fail.
+        // Warn only in the second round. Nodes usually start concurrently, so the first attempts often fail.
         const level = round === 1 ? 'warn' : 'debug';
         const name = hostAndPort(address.host, address.port);
         logger[level]({ err }, `the controller at ${name} is not responding yet; waiting to join its cluster`);

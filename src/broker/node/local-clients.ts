@@ -48,7 +48,10 @@ export class LocalClients {
   readonly #options: LocalClientsOptions;
   readonly #newestVersions = new Map(servedApis(brokerHandlers).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
   readonly #open = new Set<LocalClient>();
-  /** Throttles are shared per user and client ID, since HTTP clients often reconnect for each request. */
+  /**
+   * Throttles are shared by all clients with the same user and client ID, since HTTP clients often reconnect for each
+   * request.
+   */
   readonly throttles: Throttles;
   #isClosed = false;
 

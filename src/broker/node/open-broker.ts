@@ -47,7 +47,10 @@ export interface BrokerOptions extends NodeOptions {
   readonly intercept?: Interceptor | undefined;
   /** Receives spans from clients in this process. */
   readonly tracing?: Tracing | undefined;
-  /** Overrides the tiered storage factory. Simulations supply their own store and cannot wait for a module to load. */
+  /**
+   * Overrides the tiered storage factory. Used by simulations, which supply their own store and cannot wait for a
+   * module to load.
+   */
   readonly makeTier?: TierFactory | undefined;
 }
 
@@ -256,8 +259,9 @@ function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): 
 }
 
 /**
- * Hands partition leadership to other brokers. This broker keeps serving clients until the handover is confirmed, and
- * leaders wait for its fetches until it leaves their ISR. A sole broker remains leader until its last response.
+ * Hands partition leadership over to other brokers, and keeps serving clients until the handover is confirmed. This
+ * broker also keeps fetching until it leaves each ISR, since leaders wait for it. A sole broker remains leader until
+ * its last response.
  */
 async function handOverLeadership({ config, metadata, life }: Parts, fetchers: { leave(): void }): Promise<void> {
   fetchers.leave();
@@ -266,7 +270,7 @@ async function handOverLeadership({ config, metadata, life }: Parts, fetchers: {
   if (others.some(({ fenced }) => !fenced)) await life.shutDown();
 }
 
-/** Returns a function that takes all altered keys and warns once about each that has no effect. */
+/** Returns a function that is called with all altered config keys, and warns once about each key that has no effect. */
 function idleWarnings(logger: Pick<Logger, 'warn'>): (altered: ReadonlySet<string>) => void {
   const warned = new Set<string>();
   return (altered) => {

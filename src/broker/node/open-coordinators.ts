@@ -55,7 +55,7 @@ interface Dependencies {
   readonly createInternalTopic: (name: string) => Promise<void>;
 }
 
-/** Creates the broker's coordinators. Each serves a partition of its topic while the broker leads it. */
+/** Creates the broker's coordinators. Each serves the partitions of its internal topic that this broker leads. */
 export function openCoordinators(
   ports: BrokerPorts,
   metadata: MetadataNode,
@@ -66,7 +66,7 @@ export function openCoordinators(
   const image = () => metadata.image();
   const verifications = new VerificationStats();
   const stopping = new AbortController();
-  // Each in-flight transaction verification adds an abort listener.
+  // Lift the listener limit, because each in-flight transaction verification adds an abort listener.
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);

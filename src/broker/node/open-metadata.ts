@@ -168,7 +168,7 @@ const CONNECT_TIMEOUT_MS = 1_000;
  * Returns a function that checks whether a broker process has exited: its host is reachable, but its inter-broker port
  * is closed. An unreachable host proves nothing (ADR 0034).
  *
- * @param listenerName the inter-broker listener. A controller-only node may not know it, in which case every listener
+ * @param listenerName the inter-broker listener. If a controller-only node does not know it, all of the broker's ports
  * must be closed
  */
 function endedBrokers(

@@ -53,7 +53,10 @@ import type { RunningParts } from './running-parts.ts';
 
 export interface NodeOptions {
   readonly config: BrokerConfig;
-  /** Must not filter by level: `samsa.log.level` and the broker's logger levels decide what is logged. */
+  /**
+   * This logger must not filter by level, because `samsa.log.level` and the broker's logger levels decide what is
+   * logged.
+   */
   readonly logger: Logger;
   readonly fs?: FileSystem;
   readonly clock?: Clock;
@@ -186,7 +189,7 @@ export async function openNode(
   });
   const directories = [...config.logDirs, config.metadataLogDir];
   refuseForeignContent(fs, directories);
-  // Lock first: two nodes would destroy each other's data.
+  // Lock the directories first: two nodes sharing one would destroy each other's data.
   const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());
   const usableDirs = usableLogDirs(config, locked.failed, logger);

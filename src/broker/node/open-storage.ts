@@ -174,8 +174,8 @@ function openLogs(
 
 // Hands over partitions that this broker should not lead, because their disk is nearly full or their log has lost
 // records to corruption. These replicas are reported to the controller as offline (KIP-858), so that another replica
-// becomes leader, and are brought back online afterwards. A replica that lost records fetches them from the new leader.
-// A partition with no other in-sync replica stays here, where it can still be read and deleted.
+// becomes leader, and are brought back online afterwards. A replica that lost records refetches them from the new
+// leader. A partition with no other in-sync replica stays on this broker, so that it can still be read and deleted.
 
 interface ReplicaHandoverOptions {
   readonly nodeId: number;

@@ -29,7 +29,6 @@ export class RunningParts {
     }
   }
 
-  /** Adds a part. Parts are stopped in reverse order of addition. */
   add(name: string, stop: () => unknown): void {
     this.#parts.push({ name, stop });
   }

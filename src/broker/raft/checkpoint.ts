@@ -12,10 +12,7 @@ import { type LoggedBatch, readBatch } from './logged-batch.ts';
 /** The checkpoint that precedes a log's first record. It holds a new cluster's initial voters and bootstrap records. */
 export const FIRST_CHECKPOINT = checkpointName(0, 0);
 
-/**
- * The file name, such as `00000000000000000000-0000000000.checkpoint`. It consists of the snapshot's end offset and
- * last epoch.
- */
+/** A checkpoint's file name, made up of its end offset and last epoch: `00000000000000000000-0000000000.checkpoint`. */
 export function checkpointName(endOffset: number, epoch: number): string {
   return `${String(endOffset).padStart(20, '0')}-${String(epoch).padStart(10, '0')}.checkpoint`;
 }
@@ -68,7 +65,7 @@ export class CheckpointBuilder {
   }
 }
 
-/** The batches of a checkpoint. Throws unless it is complete, from header to footer. */
+/** Parses the batches of a checkpoint. Throws if it is corrupt or lacks its header or footer. */
 export function parseCheckpoint(data: Buffer, path: string): LoggedBatch[] {
   const content: LoggedBatch[] = [];
   let size = 0;
@@ -85,7 +82,6 @@ export function parseCheckpoint(data: Buffer, path: string): LoggedBatch[] {
   return content;
 }
 
-/** Undefined if the file does not exist. */
 export function readCheckpoint(fs: FileSystem, directory: string, name: string): LoggedBatch[] | undefined {
   const path = join(directory, name);
   const data = fs.startup.readFile(path);

@@ -39,7 +39,8 @@ export interface Leader extends Common {
   /** Whether the epoch's first record was written. Nothing may be appended before that. */
   hasBegun: boolean;
   /**
-   * Whether the listener has been notified of the leadership. By then it has received all records of earlier epochs.
+   * Whether the listener has been notified that this replica is the leader. That happens after it has received all
+   * records of earlier epochs.
    */
   isAnnounced: boolean;
   mustResign: boolean;

@@ -247,12 +247,12 @@ export class KRaftNode {
 
   // Snapshots
 
-  /** Runs `work` exclusively. Used for changes to the snapshots or the log start offset. */
+  /** Runs `work` while no other task is running. Used to change the snapshots or the log start offset. */
   alone<T>(work: () => Promise<T> | T): Promise<T> {
     return this.#alone(work);
   }
 
-  /** Deletes the part of the log that the existing snapshot `id` covers. */
+  /** Deletes the log records that are covered by snapshot `id`. */
   async trimBefore(id: OffsetAndEpoch): Promise<void> {
     const { log, history } = this.#core;
     log.incrementLogStartOffset(Math.min(id.endOffset, this.highWatermark ?? 0));
@@ -295,7 +295,7 @@ export class KRaftNode {
     await this.#core.log.close();
   }
 
-  /** Simulates a crash: the node stops writing and sending. Used in simulations. */
+  /** Simulates a crash: the node stops writing and sending. */
   kill(): void {
     this.#failure ??= new Error('killed');
     this.#timer?.cancel();
@@ -315,7 +315,7 @@ export class KRaftNode {
       }
       this.#pending.add(reject);
       this.#enqueue(async () => {
-        // An invalid request fails for its caller only. The node continues.
+        // An invalid request is rejected without stopping the node.
         try {
           const result = await work();
           this.#core.outbox.push(() => {

@@ -49,7 +49,7 @@ export class LeaderProgress {
     this.#quorumDeadlineMs = options.nowMs + this.#checkQuorumMs;
   }
 
-  /** Undefined until a majority has a record of this epoch. */
+  /** Undefined until a majority of voters has replicated a record from this epoch. */
   get highWatermark(): number | undefined {
     return this.#highWatermark;
   }
@@ -89,8 +89,8 @@ export class LeaderProgress {
       this.#lastContactMs.set(key.id, nowMs);
       this.#fetched.add(key.id);
     }
-    // The leader counts towards the majority if it is a voter. A sole voter also extends its deadline, because this
-    // replica may become the second voter.
+    // The leader counts towards the majority if it is a voter. The deadline is extended even for a sole voter, because
+    // the fetching replica may become a second voter.
     const needed = majorityOf(voters) - (isVoter(voters, this.#local) ? 1 : 0);
     if (this.#fetched.size < needed) return;
     this.#fetched = new Set();
@@ -112,7 +112,7 @@ export class LeaderProgress {
   }
 
   /**
-   * Voters that need a BeginQuorumEpoch request because they have not fetched for `periodMs`. Each gets one request per
+   * The voters that have not fetched for `periodMs` and so need a BeginQuorumEpoch request, sent at most once per
    * period.
    */
   needingBeginEpoch(voters: Voters, nowMs: number, periodMs: number): Voters {
@@ -172,8 +172,8 @@ export class LeaderProgress {
   }
 
   /**
-   * Advances the high watermark to the largest offset replicated on a majority of voters, if it belongs to this epoch
-   * (Raft, 5.4.2).
+   * Advances the high watermark to the largest offset replicated on a majority of voters, provided that the offset is
+   * in the current epoch (Raft paper, section 5.4.2).
    */
   #advance(voters: Voters): boolean {
     const ends = voters.map((voter) => this.#endOffset(voterKey(voter)));

@@ -70,7 +70,7 @@ export interface FetchRequest extends ClusterRequest {
   readonly lastFetchedEpoch: number;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
-  /** The replica's high watermark; undefined before version 18. */
+  /** The replica's high watermark; undefined before Fetch version 18. */
   readonly highWatermark: number | undefined;
 }
 
@@ -78,9 +78,9 @@ export interface FetchResponse extends LeaderView {
   /** −1 if unknown. */
   readonly highWatermark: number;
   readonly logStartOffset: number;
-  /** The replica's log diverges at this point and must be truncated. */
+  /** If set, the replica's log diverges from the leader's at this point and must be truncated. */
   readonly divergingEpoch: OffsetAndEpoch | undefined;
-  /** The replica must fetch this snapshot first. */
+  /** If set, the replica must fetch this snapshot before it can fetch records. */
   readonly snapshotId: OffsetAndEpoch | undefined;
   readonly records: readonly Buffer[];
 }

@@ -40,7 +40,7 @@ export class OwnMembership {
       self === voterWithId(voters, core.local.id) &&
       minSupportedVersion === KRAFT_VERSIONS.minVersion &&
       maxSupportedVersion === KRAFT_VERSIONS.maxVersion;
-    // With kraft.version 0, updates are kept only in the leader's memory, for its epoch.
+    // With kraft.version 0, the leader keeps voter updates only in memory, so they must be resent in every epoch.
     if (kraftVersion > 0 ? isKnown : state.hasUpdated) return undefined;
     const request = {
       clusterId: core.options.clusterId,

@@ -57,7 +57,7 @@ export class PendingAppends {
     return { endOffset: lastOffset + 1, epoch };
   }
 
-  /** Waits for and flushes this replica's writes from an earlier epoch, which may still be pending. */
+  /** Waits for any pending writes that this replica made in an earlier epoch, and flushes them. */
   async settle(): Promise<void> {
     if (this.#lastWritten === undefined) return;
     await this.#lastWritten;

@@ -37,8 +37,8 @@ export class QuorumMember {
   #written: QuorumState | undefined;
 
   /**
-   * Resumes from the stored state, provided that it is consistent with the log. `lastEpoch` returns the epoch of the
-   * log's last batch, or 0 if the log is empty.
+   * Resumes from the stored state if it is consistent with the log. `lastEpoch` returns the epoch of the log's last
+   * batch, or 0 if the log is empty.
    */
   constructor(
     options: QuorumMemberOptions,
@@ -62,7 +62,7 @@ export class QuorumMember {
     return this.#options.clock.now();
   }
 
-  /** Used for a higher epoch whose leader is unknown or unreachable, and after losing an election. */
+  /** Called on discovering a higher epoch whose leader is unknown or unreachable, and after losing an election. */
   becomeUnattached(epoch: number, leaderId = -1): void {
     const { state } = this;
     const isSameEpoch = epoch === state.epoch;
@@ -205,7 +205,7 @@ export class QuorumMember {
     }
     const state = { name: 'unattached', epoch: leaderEpoch, leaderId, votedKey } as const;
     if (leaderEpoch > 0) return { ...state, deadlineMs };
-    // There has never been a leader, so the first election need not wait for one to appear.
+    // There has never been a leader, so the first election can start without waiting for the election timeout.
     const turnMs = electionTurnMs(this.#history.voters, this.#local.id, this.#options.config);
     return { ...state, deadlineMs: this.#nowMs + turnMs };
   }

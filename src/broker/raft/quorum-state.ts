@@ -1,6 +1,6 @@
 /**
- * The `quorum-state` file: a node's epoch, vote and leader. It is written before the node acts on it, so that no node
- * leads or votes twice in an epoch.
+ * The `quorum-state` file stores a node's epoch, vote and leader. Each change is persisted before the node acts on it,
+ * so that no node leads or votes twice in an epoch.
  */
 import { join } from 'node:path';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
@@ -25,8 +25,8 @@ export const initialQuorumState: QuorumState = {
 };
 
 /**
- * The file's version depends on kraft.version. With 0 the voters are static and listed in the file; with 1 they are in
- * the log.
+ * The file format depends on kraft.version. At level 0, the voters are static and listed in the file; at level 1, they
+ * are stored in the log.
  */
 export type QuorumStateForm =
   | { readonly kraftVersion: 0; readonly voters: readonly number[] }

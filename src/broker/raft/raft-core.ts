@@ -54,7 +54,6 @@ export interface Appended {
   readonly committed: Promise<void>;
 }
 
-/** A fetch that waits for records. */
 export interface ParkedFetch {
   readonly deadlineMs: number;
   readonly isDue: () => boolean;
@@ -83,7 +82,7 @@ export class RaftCore {
   /** Whether the node is preparing to shut down; see `KRaftNode.leave`. */
   isLeaving = false;
   isShuttingDown = false;
-  /** The endpoints that this node advertises to other voters. Empty to keep those in the voter set. */
+  /** The endpoints that this node advertises to other voters. If empty, its endpoints in the voter set are kept. */
   endpoints: readonly VoterEndpoint[] = [];
   /** The batches that this replica has appended as leader. */
   readonly pending: PendingAppends;
@@ -218,8 +217,8 @@ export class RaftCore {
   // Leader
 
   /**
-   * Appends the first batch of an epoch, once the epoch is persisted. It contains LeaderChange, plus the voter set if
-   * the log has none yet or has outdated endpoints for this voter.
+   * Appends the first batch of an epoch, once the epoch is persisted. The batch contains a LeaderChange record. It also
+   * contains the voter set if the log has none yet or if this voter's endpoints have changed.
    */
   async beginEpoch(): Promise<void> {
     const { state } = this;
@@ -342,10 +341,7 @@ export class RaftCore {
     await this.deliver();
   }
 
-  /**
-   * Delivers committed records to the listener: first a snapshot if the log does not reach back far enough, then
-   * batches.
-   */
+  /** Delivers committed batches to the listener, preceded by a snapshot if the log no longer starts early enough. */
   async deliver(): Promise<void> {
     const { listener, snapshots } = this.options;
     const snapshot = snapshots.ids.at(-1);
@@ -443,8 +439,8 @@ export class RaftCore {
   }
 
   /**
-   * The end offset of the largest epoch that is at most `epoch`. Falls back to the snapshot's end offset if the log has
-   * no such epoch.
+   * The end offset of the largest epoch less than or equal to `epoch`. Falls back to the snapshot's end offset if the
+   * log has no such epoch.
    */
   endOffsetForEpoch(epoch: number): OffsetAndEpoch {
     const first = this.earliestSnapshot;

@@ -11,7 +11,7 @@ export interface RaftListener {
    * covers.
    */
   onSnapshot(content: readonly LoggedBatch[], id: OffsetAndEpoch): void;
-  /** Called after each fetch once this follower has delivered everything up to the leader's high watermark. */
+  /** Called after each fetch that leaves the listener caught up with the leader's high watermark. */
   onCaughtUp(): void;
   /** Called when the leader changes or becomes unknown. */
   onLeaderChange(): void;

@@ -20,7 +20,9 @@ export interface RaftLog {
   updateHighWatermark(offset: number): void;
   /** The epoch of the latest batch; undefined if the log is empty. */
   latestEpoch(): number | undefined;
-  /** The end offset of the largest epoch that is at most `epoch`; null if `epoch` is newer than the latest epoch. */
+  /**
+   * The end offset of the largest epoch less than or equal to `epoch`; null if `epoch` is newer than the latest epoch.
+   */
   endOffsetForEpoch(epoch: number): { readonly leaderEpoch: number; readonly endOffset: number } | null;
   /** Removes all records at or after `offset`. */
   truncateTo(offset: number): Promise<void>;

@@ -75,8 +75,9 @@ export class RaftPoller {
   }
 
   /**
-   * Whether this replica is the sole voter and must become leader. If the leader has just removed itself from the voter
-   * set, this replica waits for that change to commit, so that the leader can respond to the request.
+   * Whether this replica is the sole voter and must become leader. If the previous leader has just removed itself from
+   * the voter set, this replica waits for the removal to commit, so that the leader can still respond to the
+   * RemoveRaftVoter request.
    */
   get #electsItself(): boolean {
     const { state, isOnlyVoter, isShuttingDown, history, highWatermark = 0 } = this.#core;
@@ -269,8 +270,8 @@ export class RaftPoller {
   #voted({ id }: Peer, asked: Candidate | Prospective, response: VoteResponse): void {
     this.#learn(response);
     const { state } = this.#core;
-    // Accept only responses for the current election. Compare the tallies, because casting a vote replaces the state
-    // object.
+    // Ignore responses from earlier elections. Compare `votes` rather than the state, which is replaced when a vote is
+    // cast.
     const isSame = state.name === asked.name && state.epoch === asked.epoch && state.votes === asked.votes;
     if (!isSame) return;
     // Voters that do not support pre-vote count as granting it (KIP-996).
@@ -282,7 +283,7 @@ export class RaftPoller {
     this.#learn(response);
     const { state } = this.#core;
     if (state.name === 'leader') state.progress.recordBeginEpochResponse(id, this.#core.nowMs);
-    // The node is running with a different directory, so this voter can no longer vote.
+    // The node now has a different directory ID, so it can no longer vote as this voter.
     if (response.error === 'INVALID_VOTER_KEY') this.#down.add(id);
   }
 
@@ -310,7 +311,7 @@ export class RaftPoller {
     if (!EXPECTED.includes(error)) return;
     if (leaderEpoch > this.#core.epoch || (leaderEpoch === this.#core.epoch && leaderId >= 0)) {
       if (leaderId === this.#core.local.id) {
-        // This node led that epoch before it restarted.
+        // This node was the leader of `leaderEpoch` before it restarted.
         if (leaderEpoch > this.#core.epoch) this.#core.member.becomeUnattached(leaderEpoch);
         return;
       }
@@ -337,8 +338,8 @@ export class RaftPoller {
   }
 
   /**
-   * Handles a request that got no response. If the peer is the leader, this replica need not wait for the fetch timeout
-   * (ADR 0034).
+   * Handles a request that got no response. If the peer is the leader and is down, this replica starts an election
+   * without waiting for the fetch timeout (ADR 0034).
    *
    * @param isDown whether the peer's process has exited
    */

@@ -121,7 +121,7 @@ export class RaftRequests {
     return mayWait ? undefined : response;
   }
 
-  /** Whether there are new records for the replica, or a higher high watermark than the one it reported (KIP-1166). */
+  /** Whether the leader has new records for the replica, or its high watermark is ahead of the replica's (KIP-1166). */
   hasNews({ fetchOffset, highWatermark }: FetchRequest): boolean {
     const { log } = this.#core;
     return (

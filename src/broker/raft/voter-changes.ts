@@ -22,7 +22,7 @@ import type { RaftPoller } from './raft-poller.ts';
 import { describeReplica, NO_DIRECTORY } from './replica-key.ts';
 import { describeVoters, isVoter, voterWithId, withoutVoter, withUpdatedVoter } from './voter-set.ts';
 
-/** Runs work exclusively. */
+/** Runs `work` while no other Raft task is running. */
 type Alone = <T>(work: () => Promise<T> | T) => Promise<T>;
 
 const KRAFT_VERSION = 'kraft.version';

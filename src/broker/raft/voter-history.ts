@@ -36,7 +36,7 @@ export class VoterHistory {
     return offset === undefined || offset === BEFORE_LOG ? undefined : offset;
   }
 
-  /** The values in effect just before `endOffset`. */
+  /** The kraft.version and voters in effect just before `endOffset`. */
   at(endOffset: number): { readonly kraftVersion: number; readonly voters: Voters } {
     const last = <T>(entries: readonly Entry<T>[]) => entries.findLast(({ offset }) => offset < endOffset)?.value;
     return { kraftVersion: last(this.#versions) ?? 0, voters: last(this.#voters) ?? this.#static };
@@ -49,7 +49,7 @@ export class VoterHistory {
     });
   }
 
-  /** Replaces everything with the values of a snapshot. */
+  /** Replaces the history with the values from a snapshot. */
   loadSnapshot(controls: readonly LoggedControl[]): void {
     this.#versions = [];
     this.#voters = [];

@@ -6,7 +6,7 @@ import type { Partition } from './partition.ts';
 export interface ConsumerLocation {
   /** `client.rack` */
   readonly rack: string;
-  /** Brokers without this listener are unreachable for the consumer. */
+  /** The consumer's listener. It cannot reach brokers that lack this listener. */
   readonly listenerName: string;
 }
 

@@ -9,8 +9,8 @@ const FOLLOWERS_RESERVE = 1 / 8;
 
 /**
  * Tracks the bytes of fetch responses that were read but not yet sent, across all connections. Once a client has
- * exhausted its share, each of its fetches returns one batch, so that it still makes progress. The true maximum is the
- * limit, plus the follower reserve, plus one batch per connection.
+ * exhausted its share, each of its fetches returns only one batch, so that it still makes progress. Total usage can
+ * therefore exceed the limit by the follower reserve plus one batch per connection.
  */
 export class FetchMemory {
   readonly #limitBytes: number;

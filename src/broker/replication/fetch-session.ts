@@ -52,8 +52,8 @@ export interface FetchContext {
    */
   waits(end: () => void): void;
   /**
-   * Updates the session with the results, in the order of `partitions`. Returns the session ID and which results to
-   * send.
+   * Updates the session with `outcomes`, which must be in the order of `partitions`. Returns the session ID and which
+   * results to send.
    */
   settle(outcomes: readonly FetchPartitionOutcome[]): { errorCode: number; sessionId: number; send: boolean[] };
 }
@@ -62,7 +62,10 @@ export interface FetchContext {
  * A session idle for this long can be evicted by any new session (Kafka's MIN_INCREMENTAL_FETCH_SESSION_EVICTION_MS).
  */
 const STALE_AFTER_MS = 120_000;
-/** The memory limit for consumer sessions. It is needed because they can list any partition, even nonexistent ones. */
+/**
+ * The memory limit for consumer fetch sessions, needed because a session can list any partitions, even nonexistent
+ * ones.
+ */
 const MAX_BYTES = 128 * 1024 * 1024;
 /** The size of a cached partition with its last request and result, excluding the topic name. */
 const PARTITION_BYTES = 500;
@@ -216,7 +219,9 @@ export class FetchSessionCache {
     }
   }
 
-  /** Evicts an idle session, or a session with lower priority than the new one. Returns false if there is none. */
+  /**
+   * Makes room for a new session, evicting an idle or lower-priority session if necessary. Returns false if it cannot.
+   */
   #ensureCapacity(owner: string, numPartitions: number, bytes: number): boolean {
     const isFollower = owner === FOLLOWERS;
     const hasSlot = this.#slots.used < this.#slots.capacity;
@@ -229,7 +234,7 @@ export class FetchSessionCache {
       if (oldest === undefined || session.lastUsedMs < oldest.lastUsedMs) oldest = session;
       const settled = now - session.createdMs > STALE_AFTER_MS;
       const ofConsumer = session.owner !== FOLLOWERS;
-      // A slot is free but the client has exceeded its share, so it may evict only its own sessions.
+      // If a slot is free but the client has exceeded its share, the client may evict only its own sessions.
       const evictable = isFollower
         ? ofConsumer || settled
         : settled && ofConsumer && (!hasSlot || session.owner === owner);

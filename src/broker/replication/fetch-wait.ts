@@ -58,7 +58,7 @@ export class FetchWait {
     return [...this.#found.keys()];
   }
 
-  /** Whether the wait is over. With `key` only that partition is checked, otherwise all. */
+  /** Whether the wait is over. Checks only the partition named `key`, or all partitions if `key` is omitted. */
   isOver(key?: string): boolean {
     if (key !== undefined) {
       const found = this.#found.get(key);

@@ -32,9 +32,9 @@ export interface FetchOptions {
   readonly minBytes: number;
   readonly maxBytes: number;
   readonly isolation: Isolation;
-  /** Set for follower fetches. The broker epoch is −1 if the follower did not send one. */
+  /** Set for follower fetches. `brokerEpoch` is −1 if the follower did not send its epoch. */
   readonly follower: { readonly brokerId: number; readonly brokerEpoch: number } | undefined;
-  /** Applies only to follower fetches. */
+  /** The replication throttle. Applies only to follower fetches. */
   readonly throttle: ReplicationThrottle | undefined;
   /** Whether a follower replica may serve the fetch too. */
   readonly readsAnyReplica: boolean;
@@ -63,13 +63,12 @@ export interface FetchOutcome {
   hasRecords: boolean;
 }
 
-/** Null if the client has disconnected. */
+/** The result for each partition; null if the client has disconnected. */
 export type FetchReads = readonly PartitionRead[] | null;
 
 /** Responses smaller than this release their memory immediately instead of after they are sent. */
 const UNCOUNTED_BYTES = 1024;
 
-/** The results so far. */
 interface Progress {
   readonly reads: PartitionRead[];
   bytesLeft: number;
@@ -117,7 +116,10 @@ export class Fetch extends SyncPromise<FetchReads> {
     return this;
   }
 
-  /** Calls `goOn` with the results, immediately if they are available. Never throws, because appends call it. */
+  /**
+   * Calls `goOn` with the results, immediately if they are available. Must not throw, because it runs on the append
+   * path.
+   */
   #when(reads: FetchReads | Promise<FetchReads>, goOn: (reads: FetchReads) => void): void {
     const tryOn = (read: FetchReads): void => {
       try {
@@ -170,9 +172,9 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Parks the fetch and reads again when it is satisfied, times out or loses its connection. A single partition is read
-   * synchronously, so that the consumer gets new records before the producer gets its acknowledgement. Several
-   * partitions are read in a microtask, after all have been updated.
+   * Parks the fetch until it is satisfied, times out or loses its connection, and then reads again. A single-partition
+   * fetch is re-read synchronously, so that the consumer gets new records before the producer gets its acknowledgement.
+   * Other fetches are re-read in a microtask, after all their partitions have been updated.
    */
   #park(reads: readonly PartitionRead[]): void {
     const pending = reads.find((read) => read.pending !== undefined)?.pending;
@@ -255,7 +257,7 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   // Reading
 
-  /** Reads when it is this fetch's turn to respond. */
+  /** Waits until this fetch may use the connection's response buffer, then reads all partitions. */
   #read(): FetchReads | Promise<FetchReads> {
     const turn = this.#response.responseTurn();
     if (turn instanceof Promise) return turn.then((isHere) => (isHere ? this.#readAll() : null));

@@ -1,9 +1,9 @@
-/** A follower's fetch, as the leader sees it. Corresponds to Kafka's `Replica`. */
+/** A follower's fetch, as seen by the leader. The leader tracks follower progress like Kafka's `Replica` class. */
 
 export interface FollowerFetch {
   readonly fetchOffset: number;
   readonly logStartOffset: number;
-  /** −1 if the follower did not send one. */
+  /** The follower's broker epoch; −1 if it did not send one. */
   readonly brokerEpoch: number;
   readonly leaderEndOffset: number;
 }
@@ -30,8 +30,8 @@ export class FollowerProgress {
   }
 
   /**
-   * Records a fetch. The follower counts as caught up if it has reached the log end offset that the leader had at its
-   * previous fetch. Under a steady stream of appends it might never reach the current one.
+   * Records a fetch. The follower counts as caught up once it reaches the leader's log end offset as of its previous
+   * fetch, because under steady appends it might never reach the current log end offset.
    */
   fetched({ fetchOffset, logStartOffset, brokerEpoch, leaderEndOffset }: FollowerFetch, nowMs: number): void {
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, nowMs);

@@ -8,7 +8,7 @@ import type { LocalStart } from '../log/remote-part.ts';
 
 /** The leader's response for the partition. */
 export interface FetchedFromLeader {
-  /** The offset in the request. */
+  /** The fetch offset that was requested. */
   readonly fetchOffset: number;
   /** Record batches, the last of which may be partial. The log takes ownership of the buffer. */
   readonly records: Buffer;
@@ -53,8 +53,8 @@ export class Follower {
    * If the log has no leader epochs, the leader cannot detect divergence, so the log is truncated to the high
    * watermark.
    *
-   * A corrupt log is truncated at the damage and refetched. The log of an electable replica must not shrink, so its
-   * repair is deferred.
+   * A corrupt log is truncated at the first corrupt batch and refetched. The repair is deferred while the replica is
+   * eligible for election, because its log must not shrink.
    */
   async begin(): Promise<void> {
     const { log, mayBeElected } = this.#replica;
@@ -100,8 +100,8 @@ export class Follower {
     const isOutdated = fetchOffset < log.logEndOffset;
     if (divergingEpoch !== undefined) {
       if (isOutdated) return;
-      // The logs diverge no later than the end of that epoch in either log. If the epoch is unknown locally, use the
-      // end of the previous epoch; the next fetch may then require further truncation (KIP-279).
+      // Truncate to the lower of the two logs' end offsets for the diverging epoch. If the epoch is unknown locally,
+      // the end of the previous epoch is used, and the next fetch may require further truncation (KIP-279).
       const { epoch, endOffset } = divergingEpoch;
       const offset = Math.min(endOffset, log.endOffsetForEpoch(epoch)?.endOffset ?? endOffset);
       await this.#truncate(offset, `it diverges from the leader of epoch ${this.leaderEpoch}`);

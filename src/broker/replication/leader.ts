@@ -23,7 +23,7 @@ export interface IsrChange {
   readonly partitionIndex: number;
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
-  /** A broker epoch of −1 is not checked. */
+  /** A `brokerEpoch` of −1 skips the epoch check for that replica. */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
   /** The partition name and the previous ISR, for logging. */
   readonly name: string;
@@ -63,7 +63,7 @@ export interface UncommittedAppend {
   refused(error: KafkaError): void;
 }
 
-/** Errors meaning that the controller did not apply the change and that this leader's state is still current. */
+/** Errors meaning that the controller did not apply the ISR change, so this leader's state is still current. */
 const NOT_APPLIED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
 
 export class Leader {
@@ -113,7 +113,7 @@ export class Leader {
 
   /** Called when a leader epoch has started in the log. */
   begin(epoch: number, startOffset: number): void {
-    // The epoch is unchanged; only the log was replaced.
+    // The epoch has already begun if only the log was replaced, as in a move to another log directory.
     if (this.#begun?.epoch === epoch) return;
     const { isr } = this.#registration;
     const nowMs = this.#ports.clock.now();
@@ -137,7 +137,7 @@ export class Leader {
    */
   checkFollower(brokerId: number, hasEpoch: boolean): void {
     if (this.#find(brokerId) !== undefined) return;
-    // The follower may have newer metadata.
+    // If the follower sent an epoch, its metadata may be newer than this leader's.
     const error = hasEpoch ? 'UNKNOWN_LEADER_EPOCH' : 'NOT_LEADER_OR_FOLLOWER';
     throw new KafkaError(
       error,
@@ -233,10 +233,7 @@ export class Leader {
     if (logEndOffset >= this.#replica.log.highWatermark) this.#propose([...isr, follower.brokerId]);
   }
 
-  /**
-   * Proposes removing lagging followers from the ISR. Lag is counted from the start of the leader epoch at the
-   * earliest.
-   */
+  /** Proposes removing lagging followers from the ISR. Lag from before the current leader epoch does not count. */
   shrinkIsr(): void {
     if (this.#proposed !== undefined || this.#followers.length === 0 || !this.hasBegun) return;
     const { isr } = this.#registration;
@@ -277,8 +274,8 @@ export class Leader {
 
   /**
    * Advances the high watermark to the lowest log end offset in the ISR, and returns whether it advanced. Replicas
-   * about to join count too, or they might never catch up. It does not advance while the ISR is below
-   * `min.insync.replicas`.
+   * about to join the ISR also count, because otherwise they might never catch up. The high watermark does not advance
+   * while the ISR is below `min.insync.replicas`.
    */
   advanceHighWatermark(): boolean {
     const { log } = this.#replica;
@@ -315,7 +312,7 @@ export class Leader {
     );
   }
 
-  /** Notifies the append when it is committed, immediately if it already is. */
+  /** Calls back `append` once its records are committed, or immediately if they already are. */
   whenCommitted(append: UncommittedAppend): void {
     if (this.#ended !== undefined) append.refused(this.#ended);
     else if (append.endOffset > this.#replica.log.highWatermark) this.#uncommitted.add(append);
@@ -327,7 +324,7 @@ export class Leader {
     this.#uncommitted.delete(append);
   }
 
-  /** Notifies the appends below the high watermark. */
+  /** Acknowledges the waiting appends that are below the high watermark. */
   acknowledgeCommitted(): void {
     for (const append of this.#uncommitted) {
       if (append.endOffset > this.#replica.log.highWatermark) return;

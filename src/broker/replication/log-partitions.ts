@@ -4,8 +4,7 @@ import type { Logger } from '../../common/platform/logging/logger.ts';
 const MAX_NAMED = 10;
 
 /**
- * Logs one line for an event that affects several partitions, because a broker starting, stopping or joining affects
- * hundreds.
+ * Logs a single line for an event that affects several partitions, since a broker start or stop can affect hundreds.
  * @param message receives the partition name, or a count such as "140 partitions"
  */
 export function logPartitions(logger: Logger, names: readonly string[], message: (where: string) => string): void {

@@ -25,7 +25,10 @@ interface Entry {
 /** Kafka's purgatory: requests that wait for an event on a key or for their timeout. Each completes exactly once. */
 export class ParkedRequests {
   readonly #clock: Clock;
-  /** Most keys have a single request, stored without a set. This matters for fetches of thousands of partitions. */
+  /**
+   * Most keys have only one waiting request, which is stored without a `Set` to keep fetches of thousands of partitions
+   * cheap.
+   */
   readonly #byKey = new Map<string, Entry | Set<Entry>>();
   readonly sizes = { Fetch: 0, Produce: 0, DeleteRecords: 0, ShareFetch: 0 };
   #isClosed = false;

@@ -34,7 +34,7 @@ export interface PartitionRead extends FetchPartitionOutcome, Found {
   readonly lastStableOffset: number;
   /** The point where the reader's log diverges from the leader's (KIP-595). The reader must truncate there. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | undefined;
-  /** The reader should fetch from this broker. */
+  /** The broker from which the consumer should fetch instead (KIP-392). */
   readonly preferredReadReplica: number | undefined;
   /** The records, which stay valid until the response is sent. */
   readonly data: ReadRecords;
@@ -46,7 +46,6 @@ export type ReadRecords = Pick<FetchData, 'records' | 'region' | 'abortedTransac
 
 export const NO_RECORDS: ReadRecords = { records: [], abortedTransactions: null };
 
-/** Builds the result of a successful partition read. */
 export function readOf(
   standing: Standing,
   data: ReadRecords,

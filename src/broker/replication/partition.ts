@@ -56,7 +56,7 @@ export class Partition {
   #leader: Leader | undefined;
   #follower: Follower | undefined;
   #appendedBytes = 0;
-  /** The appended bytes below the high watermark. Exact if all are committed, otherwise a proportional estimate. */
+  /** How many of the appended bytes are below the high watermark. A proportional estimate unless all are committed. */
   #committedBytes = 0;
   #isDeleted = false;
 
@@ -226,8 +226,8 @@ export class Partition {
   }
 
   /**
-   * Applies the controller's response to an ISR change. A response for another leader epoch is left to the metadata
-   * update.
+   * Applies the controller's response to an ISR change. A response for another leader epoch is ignored, because the
+   * metadata update will deliver that state.
    */
   readonly #onIsr = ({ leaderEpoch, partitionEpoch, isr }: AlteredIsr): void => {
     if (leaderEpoch === this.leaderEpoch) this.update({ ...this.#registration, partitionEpoch, isr });
@@ -299,8 +299,8 @@ export class Partition {
   }
 
   /**
-   * Like `checkLeader`, but also accepts a follower that has the offset. Later offsets get NOT_LEADER_OR_FOLLOWER,
-   * because OFFSET_OUT_OF_RANGE would make a consumer with stale metadata reset its position.
+   * Like `checkLeader`, but also accepts a follower whose log reaches `fetchOffset`. Offsets beyond its log end get
+   * NOT_LEADER_OR_FOLLOWER, because OFFSET_OUT_OF_RANGE would make a consumer with stale metadata reset its position.
    */
   checkReplica(currentLeaderEpoch: number, fetchOffset: number): void {
     this.#checkEpoch(currentLeaderEpoch);
@@ -342,7 +342,7 @@ export class Partition {
     this.#log.startAppend(records, { leaderEpoch: this.leaderEpoch, origin, ...rules }, listener);
   }
 
-  /** `startAppend` as a promise. */
+  /** The promise-based version of `startAppend`. */
   append(records: Buffer, origin: AppendOrigin, rules?: TransactionRules): Promise<AppendInfo> {
     return new Promise((appended, refused) => this.startAppend(records, origin, { appended, refused }, rules));
   }
@@ -385,7 +385,7 @@ export class Partition {
   };
 
   /**
-   * Called for a follower's fetch, which implies that it has all records before the fetch offset.
+   * Handles a follower's fetch, which implies that the follower has all records before the fetch offset.
    * @throws NOT_LEADER_OR_FOLLOWER for a fetch with a stale broker epoch
    */
   followerFetched(brokerId: number, fetch: FollowerFetch): void {
@@ -407,8 +407,8 @@ export class Partition {
   }
 
   /**
-   * Reads from `offset`, synchronously if possible. Throws OFFSET_OUT_OF_RANGE outside of the log or above the high
-   * watermark.
+   * Reads from `offset`, synchronously if possible. Throws OFFSET_OUT_OF_RANGE if `offset` is outside the log or above
+   * the high watermark.
    */
   read(offset: number, limits: ReadLimits): FetchData | Promise<FetchData> {
     return this.log.readNow(offset, limits) ?? this.log.read(offset, limits);

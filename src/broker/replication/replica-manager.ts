@@ -54,10 +54,15 @@ interface ChangedTopics {
   readonly deleted: readonly string[];
 }
 
-/** Each log being created holds an open file, and the thread pool runs only four operations at a time. */
+/**
+ * How many logs are created at once. Each holds an open file, and the thread pool runs only four operations at a time.
+ */
 const LOG_CREATION_CONCURRENCY = 16;
 
-/** The partitions on this broker. Follows the metadata image. Corresponds to Kafka's `ReplicaManager`. */
+/**
+ * Manages this broker's replicas and keeps them in line with the metadata image. Corresponds to Kafka's
+ * `ReplicaManager`.
+ */
 export class ReplicaManager {
   readonly isrCounts: IsrCounts = { shrinks: 0, expands: 0, refused: 0 };
   readonly totalTraffic: TotalTraffic = new Traffic();
@@ -177,8 +182,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Creates, updates and deletes replicas of the given topics, so that they match `image`. Resolves when the new ones can
-   * be used. Logs are deleted in the background.
+   * Creates, updates and deletes replicas of the given topics to match `image`. Resolves when the new replicas are
+   * usable. Logs are deleted in the background.
    */
   async apply(image: MetadataImage, { changed, deleted }: ChangedTopics): Promise<void> {
     if (this.#isStopped) return;
@@ -200,8 +205,8 @@ export class ReplicaManager {
   }
 
   /**
-   * The logs of partitions that were deleted or reassigned while this broker was down. The image includes everything
-   * committed before startup, so other brokers have all their records.
+   * Finds the logs of partitions that were deleted or reassigned while this broker was down. They are safe to remove,
+   * because the image includes everything committed before startup.
    */
   async #leftovers({ topicsById, topicsByName }: MetadataImage): Promise<TopicPartition[]> {
     const leftovers: TopicPartition[] = [];
@@ -292,7 +297,7 @@ export class ReplicaManager {
       if (this.#hadLog(topicId, registration, assigned)) this.#missing.set(name, { topicId, directoryId: assigned });
     }
     if (this.#missing.get(name)?.topicId === topicId) {
-      // An unclean election may have chosen a leader that has records, which this replica can then replicate.
+      // The replica stays offline unless an unclean election has chosen another leader from which it can replicate.
       if (registration.isr.length === 0 || registration.isr.includes(this.#localBrokerId)) {
         this.#offline.add(name);
         return undefined;
@@ -318,8 +323,8 @@ export class ReplicaManager {
   }
 
   /**
-   * Whether a replica's missing log existed before the restart, so that an empty one would hide data loss. False if
-   * other replicas are in sync or electable, because the records can be copied from them.
+   * Whether a replica's missing log existed before the restart, in which case recreating it empty would hide data loss.
+   * Returns false if other replicas are in sync or electable, because the records can be copied from them.
    */
   #hadLog(topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);

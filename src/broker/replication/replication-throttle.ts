@@ -38,7 +38,7 @@ export class ReplicationThrottle {
     return replicas.includes('*') || replicas.includes(`${topicPartition.partition}:${localBrokerId}`);
   }
 
-  /** Counts bytes of a throttled replica. */
+  /** Records bytes transferred for a throttled replica. */
   record(bytes: number): void {
     const { clock, windowMs } = this.#options;
     const nowMs = clock.monotonic();

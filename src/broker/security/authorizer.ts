@@ -16,8 +16,8 @@ import { type Principal, principalName } from '../../common/security/principal.t
 
 export interface AuthorizerOptions {
   /**
-   * The current ACLs: a new map after each change, or undefined until the metadata is loaded. Until then only super
-   * users are served, since others may be subject to a DENY.
+   * Returns the current ACLs (a new map after each change), or undefined until the metadata is loaded. Until then, only
+   * super users are served, because a DENY might apply to anyone else.
    */
   readonly acls: () => ReadonlyMap<string, Acl> | undefined;
   /** `super.users`, as in `User:admin`. */
@@ -108,8 +108,8 @@ export class Authorizer {
 
   #follow(): void {
     const acls = this.#options.acls();
-    // As in Kafka, there is no specific error code for this case. CLUSTER_AUTHORIZATION_FAILED would make the calling
-    // node shut down.
+    // As in Kafka, there is no specific error code for ACLs that are not loaded yet. CLUSTER_AUTHORIZATION_FAILED would
+    // make the calling node shut down.
     if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
     if (acls === this.#acls) return;
     this.#acls = acls;
@@ -181,7 +181,7 @@ class TypeIndex {
   }
 }
 
-/** The ACLs of one resource type by resource name: literal, prefixed and wildcard. */
+/** Indexes ACLs by resource type and resource name (literal, prefixed or wildcard). */
 class AclIndex {
   readonly #types = new Map<number, TypeIndex>();
   /** Address ranges, keyed by the ACL's host string. A malformed range matches no address. */

@@ -3,7 +3,7 @@ import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { OffsetRange } from './window.ts';
 
-/** The wire format: either one type for all offsets, or one type per offset. */
+/** An acknowledgement batch as sent by clients. It has either one type for all offsets or one type per offset. */
 export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[];
 }

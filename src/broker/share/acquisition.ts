@@ -4,11 +4,16 @@ import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { ReadRecords } from '../replication/partition-read.ts';
 import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
 
-/** A log batch is split only if it would exceed the window's limit by more than this many records. */
+/**
+ * A log batch is split only if acquiring all of it would exceed the in-flight record limit by more than this many
+ * records.
+ */
 const MAX_RECORDS_BEYOND_LIMIT = 16_384;
 /** The minimum number of failed deliveries before records are delivered in smaller subsets. */
 const MIN_FAILURES_FOR_SUBSETS = 2;
-/** The delivery count is an int16, and WriteShareGroupState may have stored any value in that range. */
+/**
+ * The delivery count is capped at the int16 maximum, because WriteShareGroupState can store any count up to that value.
+ */
 const MAX_DELIVERIES = 0x7fff;
 
 /** A member's acquisition request. */
@@ -17,7 +22,10 @@ export interface Demand {
   readonly maxRecords: number;
   /** The member's preferred size for ranges of newly acquired records. */
   readonly batchSize: number;
-  /** True in `record_limit` mode (KIP-1206). Otherwise `maxRecords` may be exceeded up to a batch boundary. */
+  /**
+   * Whether `maxRecords` is a hard limit (`record_limit` mode, KIP-1206). If not, it may be exceeded to reach a batch
+   * boundary.
+   */
   readonly isStrict: boolean;
 }
 
@@ -139,9 +147,9 @@ function gapsIn(range: OffsetRange, batches: readonly OffsetRange[]): OffsetRang
 }
 
 /**
- * Selects the first acquirable records in `read`. To isolate a poison record, records that keep failing are redelivered
- * in subsets that halve each time, and one at a time on the last attempt (Kafka's
- * `SharePartition.acquireSubsetBatchRecords`).
+ * Selects the first acquirable records in `read`. To isolate a poison record, failing records are redelivered in
+ * subsets that halve in size with each attempt, and individually on the last attempt. See Kafka's
+ * `SharePartition.acquireSubsetBatchRecords`.
  */
 function choose(
   window: Window,

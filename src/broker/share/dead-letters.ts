@@ -30,7 +30,10 @@ const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
 /** Per-batch limits, so that building a batch does not block the event loop. */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
-/** Upper bounds for a record's length, offset and timestamp fields, and for a header's length fields. */
+/**
+ * Upper bounds on the encoding overhead of a record (length, offset and timestamp fields) and of a header (length
+ * fields).
+ */
 const RECORD_OVERHEAD_BYTES = 36;
 const HEADER_OVERHEAD_BYTES = 4;
 
@@ -105,7 +108,7 @@ async function prepareTopic(topic: string, { image, settings, createTopic }: Dea
 }
 
 function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: Run, offset: number) {
-  // The cause is not persisted, so a later leader infers it from the delivery count.
+  // The reason for dead-lettering is not persisted, so a new leader infers it from the delivery count.
   const isRejected = run.isRejected || run.deliveryCount < group.settings().deliveryCountLimit;
   return Object.entries({
     topic: topicPartition.topic,
@@ -145,13 +148,16 @@ function awaitOriginals(
   });
 }
 
-/** Reads from the batch at `offset`. Unreadable records are dead-lettered without key and value. */
+/**
+ * Reads the original records from the batch that contains `offset`. Unreadable records are dead-lettered without a key
+ * or value.
+ */
 async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
   // Yield first, because each batch may take a millisecond to decompress.
   await new Promise<void>((resolve) => ports.clock.nextTurn(resolve));
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);
-  // Read up to the log end, because a new leader's high watermark may still be behind.
+  // Read up to the log end offset, because a new leader's high watermark may not have caught up yet.
   const limits = { client: THIS_BROKER, maxBytes: 1, isolation: 'logEnd' } as const;
   const { reads, release } = await readLogs([{ partition, fetchOffset, maxBytes: 1 }], limits, ports);
   if (reads[0]!.pending !== undefined) {
@@ -206,7 +212,6 @@ async function send(dead: DeadRecords, name: string, letters: NewRecord[], ports
   counts.records += letters.length;
 }
 
-/** Retries `work` after retriable errors. */
 function withRetries<T>(work: () => Promise<T>, signal: AbortSignal, clock: Clock): Promise<T> {
   const delayMs = (thrown: unknown, retries: number): number => {
     const ms = RETRY_DELAYS_MS[retries];

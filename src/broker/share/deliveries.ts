@@ -7,8 +7,8 @@ const { AVAILABLE, ACQUIRED } = RecordState;
 const MAX_LISTED = 20;
 
 /**
- * Builds the `deliveries` field of DescribeShareGroupOffsets, from the persisted state if the group has no sessions.
- * Rejects with share coordinator errors.
+ * Builds the `deliveries` field of DescribeShareGroupOffsets. Uses the persisted state if the group has no sessions.
+ * Rejects if the share coordinator returns an error.
  * @param partition must be led by this broker
  */
 export async function deliveriesIn(shares: SharePartitions, groupId: string, partition: Partition) {

@@ -11,13 +11,16 @@ export interface WantedRead {
 }
 
 export interface LogRead {
-  /** In the order of the requested partitions. The first partition with records has at least one batch. */
+  /**
+   * One result per requested partition, in request order. The first partition that has records returns at least one
+   * batch.
+   */
   readonly reads: readonly PartitionRead[];
   /** Frees the records' memory. Call it once. */
   release(): void;
 }
 
-/** Returns a promise only if a file must be read. */
+/** Completes synchronously unless a file must be read. */
 export function readLogs(
   wanted: readonly WantedRead[],
   { client, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'maxBytes' | 'isolation'>,

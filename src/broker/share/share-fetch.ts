@@ -1,4 +1,7 @@
-/** A member's fetch: acquires records of its share partitions, and waits if there are none. Kafka's `DelayedShareFetch`. */
+/**
+ * Handles one ShareFetch request: acquires records from the member's share partitions, or waits if none are available.
+ * Corresponds to Kafka's `DelayedShareFetch`.
+ */
 import type { KafkaError } from '../../../protocol/errors.ts';
 import { isPromise, SyncPromise } from '../../common/async/sync-promise.ts';
 import type { FetchOutcome } from '../replication/fetch.ts';
@@ -9,10 +12,14 @@ import type { SharePartition } from './share-partition.ts';
 import type { SharePorts } from './share-ports.ts';
 import { sizeOf } from './window.ts';
 
-/** How long a fetch waits for a busy partition, even past its deadline, so that short fetches do not miss records. */
+/**
+ * How long a fetch may wait for a busy share partition, even past its deadline, so that fetches with short timeouts do
+ * not miss records.
+ */
 const BUSY_WAIT_MS = 500;
 /**
- * Caps the bytes read per partition (except for a larger first batch), because batches are inspected on the event loop.
+ * The maximum bytes read per partition, because batches are inspected on the event loop. The first batch may exceed
+ * this limit.
  */
 const MAX_READ_BYTES = 4 * 1024 * 1024;
 
@@ -88,7 +95,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   #attempt(): void {
     const read = (isHere: boolean): void =>
       this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
-    // Records are locked only when they can be sent.
+    // Lock records only once the response is ready to be sent.
     const turn = this.#response.responseTurn();
     if (turn instanceof Promise) void turn.then(read);
     else read(turn);
@@ -147,7 +154,8 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         const read = reads[i]!;
         // OFFSET_OUT_OF_RANGE means that the log start offset advanced during the read. The next attempt catches up.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
-        // Once other partitions have returned data, an empty read may only mean that memory ran out.
+        // If other partitions have already returned data, an empty read may just mean that the fetch ran out of buffer
+        // space.
         const wasEmpty = read.recordsBytes === 0 && !hasBytes;
         hasBytes ||= read.recordsBytes > 0;
         // Do not mark pending remote reads as tried: the next attempt waits for them.

@@ -22,7 +22,7 @@ const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   FENCED_LEADER_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
   FENCED_STATE_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
   UNKNOWN_TOPIC_OR_PARTITION: 'UNKNOWN_TOPIC_OR_PARTITION',
-  // The group has no state for the partition.
+  // Returned if the group has no share state for the partition.
   INVALID_REQUEST: 'UNKNOWN_SERVER_ERROR',
 };
 
@@ -65,7 +65,7 @@ export class SharePartition {
     this.#leaderEpoch = partition.leaderEpoch;
   }
 
-  /** Why the share partition was closed; undefined while it is open. */
+  /** The error that closed the share partition; undefined while it is open. */
   get failure(): KafkaError | undefined {
     return this.#failure;
   }
@@ -111,8 +111,8 @@ export class SharePartition {
   }
 
   /**
-   * Call when the group has no more sessions on this broker. Closes once all writes and redelivery delays have
-   * finished.
+   * Call when the group has no more sessions on this broker. The share partition closes once all writes and redelivery
+   * delays have finished.
    */
   abandon(): void {
     this.#isWanted = false;
@@ -218,8 +218,8 @@ export class SharePartition {
   /**
    * Applies the acknowledgements atomically and resolves when they are persisted. Offsets before the window are
    * ignored.
-   * @throws INVALID_RECORD_STATE if the member does not hold a record; INVALID_REQUEST; NOT_LEADER_OR_FOLLOWER;
-   * COORDINATOR_NOT_AVAILABLE, after which the member still holds the records
+   * @throws INVALID_RECORD_STATE if the member does not hold a record, COORDINATOR_NOT_AVAILABLE (the member keeps its
+   * records), INVALID_REQUEST, NOT_LEADER_OR_FOLLOWER
    */
   async acknowledge(memberId: string, acknowledgements: readonly Acknowledgement[]): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure;
@@ -241,7 +241,7 @@ export class SharePartition {
     }
   }
 
-  /** Renews locks, and marks the other records with their next state. */
+  /** Extends the locks of renewed records, and marks all other acknowledged records with their next state. */
   #begin(memberId: string, acknowledgements: readonly Acknowledgement[]): Run[] {
     const { lockDurationMs, mayRenew } = this.group.settings();
     const { lastOffset } = acknowledgements.at(-1)!;
@@ -323,7 +323,10 @@ export class SharePartition {
     };
   }
 
-  /** Dead-letters the records and then archives them, even if the write failed, as Kafka does. */
+  /**
+   * Writes the records to the dead-letter topic and then archives them. As in Kafka, they are archived even if that
+   * write fails.
+   */
   async #archive(runs: readonly Run[], archiving: AbortController): Promise<void> {
     const { group, partition } = this;
     const window = this.#window;
@@ -401,8 +404,8 @@ export class SharePartition {
   }
 
   /**
-   * Sets the single timer for all locks and delays. Releasing a lock does not cancel it, because that would happen for
-   * almost every lock.
+   * Schedules the single timer that serves all locks and delays. It is not cancelled when a lock is released, because
+   * nearly every lock is released before it expires.
    */
   #setTimer(): void {
     const { nextDueMs } = this.#window;

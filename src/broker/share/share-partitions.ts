@@ -49,7 +49,7 @@ export class SharePartitions {
     return this.#groups.get(groupId)?.settings() ?? this.#settingsIn(this.#options.image(), groupId);
   }
 
-  /** Undefined unless a session has fetched from the partition. */
+  /** Returns the share partition, or undefined if no session has fetched from it. */
   find(groupId: string, partition: Partition): SharePartition | undefined {
     return this.#groups.get(groupId)?.partitions.get(partition);
   }
@@ -117,8 +117,8 @@ export class SharePartitions {
   }
 
   /**
-   * Marks the group's state as stale: its offsets may have been altered while an unresponsive member's session was
-   * still open.
+   * Marks the group's state as stale, because an administrator may have altered its offsets while an unresponsive
+   * member still had an open session.
    */
   #sessionOpened({ groupId }: ShareMember): void {
     for (const share of this.#groups.get(groupId)?.partitions.values() ?? []) share.markStale();

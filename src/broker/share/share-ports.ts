@@ -21,7 +21,7 @@ export interface SharePorts extends FetchPorts {
   readonly clock: Clock;
   readonly random: Pick<Random, 'float'>;
   readonly persister: Pick<Persister, 'read' | 'write'>;
-  /** Resolves when the records are in the group's dead-letter topic. Rejects after the last attempt. */
+  /** Resolves when the records are in the group's dead-letter topic. Rejects if all attempts fail. */
   readonly writeDeadLetters: (dead: DeadRecords) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;

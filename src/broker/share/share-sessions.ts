@@ -9,8 +9,8 @@ import { type PartitionId, partitionKey } from '../../../protocol/topic-partitio
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
 /**
- * Bounds session size, because clients can request nonexistent partitions. No broker leads more than the per-session
- * limit.
+ * Limits the partitions per session and across all sessions, because clients can request nonexistent partitions. The
+ * per-session limit exceeds the number of partitions that any broker leads.
  */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
@@ -33,7 +33,7 @@ export interface ShareSession extends ShareMember {
   isOpen: boolean;
   /** Makes the session's latest fetch stop waiting. */
   endWait: (() => void) | undefined;
-  /** Stops watching the connection. */
+  /** Removes the disconnect listener. */
   readonly forget: () => void;
 }
 
@@ -70,7 +70,7 @@ export class ShareSessions {
   }
 
   /**
-   * Opens an empty session. It replaces the member's previous session, whose locks are kept.
+   * Opens an empty session, replacing the member's previous session. The member keeps its locks.
    * @param client see `poolClient`
    * @param onDisconnect registers a disconnect listener and returns a function that removes it
    * @throws SHARE_SESSION_LIMIT_REACHED
@@ -122,7 +122,7 @@ export class ShareSessions {
     return session;
   }
 
-  /** @throws SHARE_SESSION_LIMIT_REACHED, after closing the session, if there are too many partitions */
+  /** @throws SHARE_SESSION_LIMIT_REACHED if there are too many partitions, in which case the session is closed */
   update(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
     const { partitions } = session;
     const before = partitions.size;

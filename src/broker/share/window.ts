@@ -26,11 +26,11 @@ export interface OffsetRange {
 export interface Run extends StateBatch {
   /** The member that holds the lock; empty unless the records are acquired. */
   readonly memberId: string;
-  /** When the lock expires or the redelivery delay ends, in monotonic time. Otherwise `NEVER`. */
+  /** The monotonic time at which the lock or redelivery delay expires; `NEVER` if there is neither. */
   readonly dueMs: number;
-  /** The state that a pending acknowledgement is persisting. The records stay acquired until the write completes. */
+  /** The state that the records will enter once their acknowledgement is persisted. Until then, they stay acquired. */
   readonly nextState: number | undefined;
-  /** The offset range that was added to the window together with this run. */
+  /** The offset range in which this run's records were originally added to the window. */
   readonly batch: OffsetRange;
   /** Whether a member rejected the records. Not persisted. */
   readonly isRejected: boolean;
@@ -102,7 +102,7 @@ export class Window {
     return this.#startOffset;
   }
 
-  /** The offset after the window. */
+  /** The first offset after the window. */
   get endOffset(): number {
     return (this.#runs.at(-1)?.lastOffset ?? this.#startOffset - 1) + 1;
   }
@@ -121,7 +121,6 @@ export class Window {
     return this.#nextDueMs;
   }
 
-  /** The number of records in the runs for which `isCounted` returns true. */
   count(isCounted: (run: Run) => boolean): number {
     let count = 0;
     for (const run of this.#runs) if (isCounted(run)) count += sizeOf(run);

@@ -35,7 +35,7 @@ export interface MetadataTopicPorts {
   readonly image: () => MetadataImage;
   /** Resolves when the topic is in the metadata image. */
   readonly createTopic: () => Promise<void>;
-  /** Sends a request to a broker, which may be this one. Responses on the same `connection` arrive in order. */
+  /** Sends a request to any broker, including this one. Responses on the same `connection` arrive in order. */
   readonly send: <Req extends Message, Res extends Message>(
     brokerId: number,
     api: readonly [Req, Res],
@@ -95,8 +95,8 @@ export class MetadataTopic {
   }
 
   /**
-   * Reads the metadata partitions that this broker leads or has read before, skipping unavailable ones. Returns the
-   * tiered partitions described by the metadata partitions that it leads.
+   * Catches up on the metadata partitions that this broker leads or has read before, skipping unavailable ones. Returns
+   * the tiered partitions whose metadata partition this broker leads.
    */
   async catchUpWithOwn(): Promise<TopicIdPartition[]> {
     const own = new Set<number>();

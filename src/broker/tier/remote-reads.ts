@@ -12,7 +12,7 @@ import { type FetchMemory, THIS_BROKER } from '../replication/fetch-memory.ts';
 
 /** How long an unclaimed result is kept. */
 const KEPT_MS = 10_000;
-/** How many keys of expired reads are kept. */
+/** How many expired reads are remembered, to detect repeated fetches. */
 const REMEMBERED_READS = 4096;
 
 export interface RemoteReadsPorts {
@@ -85,7 +85,7 @@ export class RemoteReads {
     for (const key of [...this.#reads.keys()]) this.#drop(key);
   }
 
-  /** Half of the fetch memory is reserved for local reads. */
+  /** Remote reads may use half of the fetch memory. The other half is reserved for local reads. */
   get #limitBytes(): number {
     return this.#ports.config().samsaFetchMaxInFlightBytes / 2;
   }

@@ -20,7 +20,7 @@ export class Rounds {
   #failures = 0;
   #isStopped = false;
 
-  /** @param run must log its own errors before it rejects; it is first run after `wake` */
+  /** @param run the task, which must log its own errors before rejecting. It does not run until `wake` is called. */
   constructor(ports: RoundsPorts, run: () => Promise<void>) {
     this.#ports = ports;
     this.#run = run;

@@ -36,7 +36,9 @@ export class SegmentDeletion {
     return this.#waiting.has(segment) && !this.#isSettled(segment);
   }
 
-  /** Advances the deletion. The segment may remain in the `deleteStarted` state, so call this again later. */
+  /**
+   * Performs the next step of the deletion. If the segment remains in the `deleteStarted` state, call this again later.
+   */
   delete(segment: RemoteSegment, signal: AbortSignal): Promise<void> {
     const { metadata, storage, slots, logger } = this.#ports;
     return slots.run(signal, async () => {

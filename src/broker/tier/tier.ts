@@ -49,7 +49,7 @@ export interface TierOptions
   readonly store?: Store | undefined;
 }
 
-/** Failures shorter than this are not reported as problems. */
+/** Failures that last less than this long are not reported as problems. */
 const PROBLEM_AFTER_MS = 60_000;
 
 export class Tier {
@@ -117,7 +117,10 @@ export class Tier {
     return this.#ports.storage.stats;
   }
 
-  /** Call this once the broker is unfenced, when its metadata image is no older than before the restart. */
+  /**
+   * Call this once the broker is unfenced, which guarantees that its metadata image is at least as recent as before the
+   * restart.
+   */
   start(): void {
     this.#hasStarted = true;
     this.update();
@@ -169,7 +172,7 @@ interface StoragePorts extends StorePorts, Pick<SegmentStorageOptions, 'logger' 
   readonly store?: Store | undefined;
 }
 
-/** The cache is in the first log directory. Throws a `StoreError` for invalid settings. */
+/** Opens the segment storage, with its cache in the first log directory. Throws a `StoreError` for invalid settings. */
 async function openSegmentStorage(config: BrokerConfig, ports: StoragePorts): Promise<SegmentStorage> {
   return new SegmentStorage({
     ...ports,
@@ -183,7 +186,7 @@ async function openSegmentStorage(config: BrokerConfig, ports: StoragePorts): Pr
 function paced(clock: Clock, maxBytesPerSecond: () => number) {
   const throttle = new Throttle(clock);
   return async (bytes: number, signal: AbortSignal): Promise<void> => {
-    // Process at most one second of bytes at a time, so that a raised limit takes effect quickly.
+    // Wait for at most one second's worth of bytes at a time, so that raising the limit takes effect quickly.
     for (let left = bytes; left > 0; ) {
       const rate = maxBytesPerSecond();
       const some = Math.min(left, rate);
@@ -196,7 +199,7 @@ function paced(clock: Clock, maxBytesPerSecond: () => number) {
 
 // The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console.
 
-/** These limits and the topic limit keep a report below the Kafka protocol's 32 KB string limit. */
+/** Together with `MAX_FAILING_TOPICS`, these limits keep a report below the Kafka protocol's 32 KB string limit. */
 const MAX_SIZES_CHARS = 20_000;
 const MAX_REASON_CHARS = 1000;
 
@@ -255,8 +258,8 @@ async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Prom
     .flatMap((partition) => metadata.segmentsOf(partition))
     .filter((segment) => !deletion.isWaiting(segment));
   if (segments.length === 0) return;
-  // With stale metadata, a new topic looks deleted. So catch up with the controller first, after waiting long enough
-  // for a replaced controller to step down.
+  // With stale metadata, a new topic would look deleted. So wait long enough for a deposed controller to step down,
+  // then catch up with the active one.
   await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
   await ports.catchUpWithController();
   const results = await Promise.allSettled(

@@ -154,7 +154,7 @@ async function alter(
   { validateOnly = false, force = false }: SetConfigFlags,
 ): Promise<void> {
   if (wanted.type === ConfigResourceType.TOPIC && !force) {
-    // With SUBTRACT, the given value is not the resulting value.
+    // With SUBTRACT, the argument lists the items to remove, so the resulting value is unknown.
     const results = changes.map(({ name, value, configOperation }) => ({
       name,
       value: configOperation === AlterConfigOp.SUBTRACT ? null : value,

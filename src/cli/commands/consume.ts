@@ -19,7 +19,10 @@ export interface ConsumeFlags {
   readonly exitAtEnd?: boolean;
   readonly format?: string;
   readonly values?: ValueFormat;
-  /** Defaults to true, except for JSON output, which `samsa produce` must be able to copy byte for byte. */
+  /**
+   * Whether to decode schema-encoded data. Defaults to true, except for JSON output, which must round-trip through
+   * `samsa produce` byte for byte.
+   */
   readonly decode?: boolean;
   readonly schemasTopic?: string;
   readonly group?: string;

@@ -179,7 +179,7 @@ async function* examineCluster(
   }
 }
 
-/** Checks an advertised address. Most misconfigurations surface here. */
+/** Checks that a broker is reachable at its advertised address. Most misconfigurations surface here. */
 async function* examineBroker(
   given: Address,
   broker: { readonly nodeId: number; readonly host: string; readonly port: number },

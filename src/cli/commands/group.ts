@@ -125,7 +125,7 @@ export async function deleteGroups({ cluster, output }: Session, groupIds: reado
 }
 
 export interface ResetFlags {
-  /** earliest, latest, an offset, −N from the end, or a time. */
+  /** The reset target: `earliest`, `latest`, an offset, `-N` (N records before the end), or a time. */
   readonly to: string;
   readonly topic?: readonly string[];
   readonly dryRun?: boolean;

@@ -1,4 +1,4 @@
-/** kcat's format strings. */
+/** Formats messages using kcat-style format strings. */
 import type { ConsumedMessage } from '../../client/messages.ts';
 import { UsageError } from './session.ts';
 
@@ -7,7 +7,9 @@ type Part = (message: ConsumedMessage) => Buffer;
 const NULL = Buffer.from('NULL');
 const EMPTY = Buffer.alloc(0);
 
-/** kcat's tokens. `%S` and `%K` are −1 for null; `%R` is `%S` as a big-endian int32. */
+/**
+ * kcat's format tokens. `%S` and `%K` print the value and key length (−1 for null); `%R` is `%S` as a big-endian int32.
+ */
 const TOKENS: Readonly<Record<string, Part>> = {
   s: ({ value }) => value ?? NULL,
   S: ({ value }) => Buffer.from(String(value?.length ?? -1)),

@@ -22,8 +22,8 @@ export class Output {
   readonly #stream: OutputStream;
   readonly #hasColors: boolean;
   /**
-   * Stands in for ESC in our own colour codes, so that `line` does not escape them. It is random so that data cannot
-   * forge it.
+   * Placeholder for ESC in our own colour codes, so that `line` does not escape them. It is random so that printed data
+   * cannot forge it.
    */
   readonly #ownEscape = systemRandom.bytes(16).toString('hex');
 
@@ -50,14 +50,14 @@ export class Output {
     if (advice !== undefined) this.line(`  → ${advice}`);
   }
 
-  /** Prints a value, only in JSON mode. */
+  /** Prints a value as JSON. Does nothing outside JSON mode. */
   json(value: unknown): void {
     if (this.isJson) this.#stream.write(`${printable(JSON.stringify(value, null, 2))}\n`);
   }
 
   /**
-   * Writes bytes in either mode, escaping them only for a terminal. Resolves to false if standard output has been
-   * closed.
+   * Writes bytes in both text and JSON mode, escaping control characters only on a terminal. Resolves to false if
+   * standard output has been closed.
    */
   raw(bytes: string | Uint8Array): Promise<boolean> {
     const shown = this.#stream.isTTY === true ? printable(Buffer.from(bytes).toString()) : bytes;

@@ -81,7 +81,7 @@ function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
   };
 }
 
-/** Ignores the message's partition and offset, which refer to its source cluster. */
+/** Returns a parser for JSON lines. It ignores their `partition` and `offset`, which refer to the source cluster. */
 function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Message {
   const { partition, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
   if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
@@ -99,7 +99,8 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
 }
 
 /**
- * The error for a decoded line without a schema flag. Producing it would replace Avro or Protobuf data with JSON text.
+ * The error for a line that was decoded with a schema when no schema flag is given. Producing it would write JSON text
+ * instead of Avro or Protobuf.
  */
 function lacksSchema(where: string, part: string, flag: string): UsageError {
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;

@@ -53,7 +53,7 @@ export async function withCluster(
   work: (session: Session) => Promise<unknown>,
 ): Promise<number> {
   let cluster: Cluster | undefined;
-  // Escape errors too: they quote names and messages from the cluster.
+  // Escape control characters in errors too, since they quote names and messages from the cluster.
   const stderr = { write: (text: string) => environment.stderr.write(printable(text)) };
   try {
     cluster = new Cluster(await loadClientConfig(flags, environment.env), {
@@ -80,7 +80,7 @@ export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEn
   return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
 }
 
-/** Precedence: flags, then the environment, then the file. */
+/** Merges the client properties. Flags override the environment, which overrides the properties file. */
 function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
   const file = flags.commandConfig;
   const properties = new Map(file === undefined ? [] : parsePropertiesFile(readBytes(file), file).entries);
@@ -144,7 +144,7 @@ async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise
   return changed;
 }
 
-/** Returns undefined if the store is not configured or is already PEM. */
+/** Reads a Java keystore or truststore. Returns undefined if it is not configured or is already in PEM format. */
 async function readStore(properties: ReadonlyMap<string, string>, store: string) {
   const location = properties.get(`${store}.location`);
   if (location === undefined || properties.get(`${store}.type`)?.toUpperCase() === 'PEM') return undefined;

@@ -9,11 +9,11 @@ import type { ByteSource } from './byte-source.ts';
 export interface FoundBatch {
   readonly batch: BatchView;
   readonly position: number;
-  /** The batch's framing error, worded to follow "the batch has". Kafka's tool ignores such errors. */
+  /** The batch's framing error, as a phrase that completes "the batch has …". Kafka's tool ignores framing errors. */
   readonly fault?: string;
 }
 
-/** Where iteration stopped, and why if it stopped early. */
+/** The position where iteration stopped, and the reason if it stopped early. */
 export interface WalkEnd {
   readonly position: number;
   readonly fault?: string;

@@ -10,7 +10,7 @@ export class ByteSource {
   #window: Buffer = Buffer.alloc(0);
   #windowStart = 0;
 
-  /** Throws Node.js system errors such as ENOENT, EACCES and EISDIR. */
+  /** Opens the file. Throws Node.js system errors such as ENOENT, EACCES and EISDIR. */
   constructor(path: string) {
     this.path = path;
     this.#descriptor = openSync(path, 'r');

@@ -21,7 +21,7 @@ export interface DecodedRecord {
   readonly payload?: string | undefined;
 }
 
-/** Returns an error text instead of throwing if a record cannot be decoded. */
+/** Formats a record. If it cannot be decoded, returns an error message instead of throwing. */
 export type Decoder = (record: LogRecord) => DecodedRecord;
 
 export type BytesDecoder = (bytes: Buffer) => string;

@@ -1,6 +1,6 @@
 /**
- * `samsa dump-log`. Standard output matches Kafka's `DumpLogSegments` and also covers small files that Kafka's tool
- * does not support. Each file's verdict and Kafka's final report go to standard error.
+ * `samsa dump-log`. Standard output matches Kafka's `DumpLogSegments`; some small files that Kafka's tool does not
+ * support are dumped too. Each file's verdict and the final mismatch report go to standard error.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';

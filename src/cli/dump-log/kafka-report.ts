@@ -4,7 +4,7 @@ import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 
 type Pairs = Map<string, string>;
 
-/** Per-file limit; a compacted log can have millions of offset gaps. */
+/** Maximum number of mismatches kept per file; a compacted log can have millions of offset gaps. */
 const MAX_PAIRS = 100_000;
 
 export class KafkaReport {
@@ -34,7 +34,7 @@ export class KafkaReport {
     put(this.#gaps, path, offset, next);
   }
 
-  /** Yields the sections in Kafka's order, and the files in command-line order. */
+  /** Yields the report's lines, with sections in the same order as Kafka's tool and files in command-line order. */
   *lines(): Generator<string> {
     for (const [path, pairs] of this.#indexMismatches) {
       yield `Mismatches in :${path}`;

@@ -23,7 +23,7 @@ export class LineWriter {
   }
 
   async flush(): Promise<void> {
-    // Escape only for a terminal: piped output must match Kafka's tool exactly.
+    // Escape control characters only on a terminal: piped output must match Kafka's tool exactly.
     const text = 'isTTY' in this.#stream && this.#stream.isTTY === true ? printable(this.#pending) : this.#pending;
     this.#pending = '';
     if (text === '' || this.#isClosed) return;

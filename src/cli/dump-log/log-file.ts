@@ -177,7 +177,7 @@ class LogDump {
   }
 }
 
-/** The records with exact 64-bit offsets, added with overflow as in Java. */
+/** Yields the records with their exact 64-bit offsets, which wrap around on overflow as in Java. */
 function* recordsAtOffsets(batch: BatchView): Generator<[Record, bigint]> {
   if (Number.isSafeInteger(batch.lastOffset) || batch.magic < 2) {
     for (const record of records(batch)) yield [record, BigInt(record.offset)];
@@ -236,7 +236,7 @@ function metadataOf(batch: BatchView, record: Record, offset: string): string {
 }
 
 const KRAFT_NAMES = {
-  // Kafka prints a colon only after this name.
+  // Kafka prints a colon after this name, but not after the others.
   leaderChange: 'LeaderChange:',
   snapshotHeader: 'SnapshotHeader',
   snapshotFooter: 'SnapshotFooter',

@@ -49,7 +49,7 @@ function faultOf(bytes: Buffer): string | undefined {
   return undefined;
 }
 
-/** Sequences wrap from 0 to 2^31 − 1. */
+/** Decrements a sequence number, wrapping around from 0 to 2^31 − 1. */
 function decrementSequence(sequence: number, decrement: number): number {
   return sequence >= decrement ? (sequence - decrement) | 0 : (0x7fffffff - (decrement - sequence) + 1) | 0;
 }

@@ -101,7 +101,7 @@ function epochLines(entries: readonly EpochEntry[]): Parsed {
   return { lines, content: counted(entries.length, 'epoch') };
 }
 
-/** Before Kafka 4.0 the marker file was empty, so it may have no broker epoch. */
+/** Dumps a clean shutdown marker. Before Kafka 4.0 the file was empty, so it may have no broker epoch. */
 function cleanShutdown(text: string): Parsed {
   const content = 'a clean shutdown marker';
   if (text.trim() === '') return { lines: ['no broker epoch'], content };

@@ -63,7 +63,8 @@ export class Controllers {
   }
 
   /**
-   * Rejects with `ConfigError` if the address is a client listener, and with `ConnectionError` if there is no response.
+   * Describes the cluster at a controller address. Rejects with `ConfigError` if the address is a client listener, and
+   * with `ConnectionError` if there is no response.
    */
   async describe(address: Address): Promise<FoundCluster> {
     const response = await this.#nodes.send(this.#peer(address), DESCRIBE_CLUSTER, {

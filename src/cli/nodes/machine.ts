@@ -27,9 +27,7 @@ import {
 } from './node-settings.ts';
 
 export interface MachineOptions {
-  /** `--host` */
   readonly host?: string | undefined;
-  /** `--join` */
   readonly join?: string | undefined;
   /** Loads the configuration with additional defaults. */
   readonly load: (defaults: readonly string[]) => BrokerConfig;
@@ -48,9 +46,9 @@ interface MachineState {
 }
 
 /**
- * Resolves to undefined for a local-only cluster. A new machine started with `--join` obtains its node IDs from the
- * cluster. Rejects with a user-facing message: a `ConfigError`, a `DirectoryError`, or an `Error` if the cluster does
- * not respond.
+ * Determines this machine's identity, or resolves to undefined for a local-only cluster. A new machine started with
+ * `--join` obtains its node IDs from the cluster. Rejects with a user-facing `ConfigError` or `DirectoryError`, or with
+ * an `Error` if the cluster does not respond.
  */
 export async function findMachine(options: MachineOptions, ports: MachinePorts): Promise<Machine | undefined> {
   const { fs } = ports;
@@ -94,8 +92,8 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
           `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --set log.dirs=…`,
         );
       }
-      // Only warn: the operator probably reran the original join command, and this machine's cluster may need it for
-      // quorum.
+      // Only warn: the operator probably reran the original join command, and this machine may be needed for its own
+      // cluster's quorum.
       ports.logger.warn(
         {},
         `${conflict}. This machine stays in its cluster. If the other one has lost its disk, empty its directory, and ` +
@@ -206,7 +204,7 @@ function brokerEndpoint({ advertisedListeners, interBrokerListenerName }: Broker
   return endpoint;
 }
 
-/** The port defaults to this machine's controller port. */
+/** Parses the `--join` address. The port defaults to this machine's controller port. */
 function joinAddress(text: string, config: BrokerConfig): Address {
   try {
     return parseAddress(/:\d+$/.test(text) ? text : `${text}:${controllerListener(config).port}`);

@@ -63,8 +63,7 @@ export function checkNodeDirectories(fs: FileSystem, config: BrokerConfig, nodes
 }
 
 /**
- * For a standalone broker: throws a `DirectoryError` if the directory holds a cluster's data, which the broker would
- * silently ignore.
+ * Throws a `DirectoryError` if the directory holds a cluster's data, which a standalone broker would silently ignore.
  */
 export function checkForNodes(fs: FileSystem, config: BrokerConfig): void {
   const { logDirs } = config;

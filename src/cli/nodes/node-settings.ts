@@ -22,7 +22,7 @@ const IDS_PER_MACHINE = MAX_NODES + 1;
 
 /** A machine that other machines can reach. */
 export interface Machine {
-  /** 1 for the machine that bootstrapped the cluster. */
+  /** The machine number, starting at 1 for the machine that bootstrapped the cluster. */
   readonly number: number;
   /** The host name or address that other machines use to reach it. */
   readonly host: string;
@@ -48,7 +48,7 @@ export interface NodePlan {
   readonly controllerEndpoint: VoterEndpoint;
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
-  /** `key=value`, for `--set`. */
+  /** The node's settings as `key=value` pairs, passed with `--set`. */
   readonly settings: readonly string[];
 }
 
@@ -77,7 +77,8 @@ function portsOf({ listeners, httpListeners, schemaRegistryListeners }: BrokerCo
 }
 
 /**
- * @param config a single-broker configuration. It applies to every node, except for ports and directories.
+ * Plans the ports, directories and settings of this machine's nodes.
+ * @param config a single-broker configuration, applied to every node except for its ports and directories
  * @param machine undefined for a single-machine cluster
  */
 export function planNodes(config: BrokerConfig, brokers: number, machine?: Machine): NodePlan[] {

@@ -58,7 +58,8 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {
       const { settings } = nodes.find((node) => node.nodeId === nodeId)!;
-      // Pass an implicit HTTP listener as a default, so that the node still starts if its port is in use.
+      // Pass the HTTP listener with `--default` unless the user set it, so that the node still starts if the port is in
+      // use.
       const isDefault = (setting: string): boolean => hasDefaultHttp && setting.startsWith(HTTP_LISTENERS);
       return startNode({
         args: [
@@ -136,7 +137,7 @@ interface NodesOptions extends Pick<MachineOptions, 'host' | 'join'> {
 }
 
 interface PreparedNodes {
-  /** The base configuration, in single-broker form. */
+  /** The single-broker configuration from which each node's settings are derived. */
   readonly config: BrokerConfig;
   /** `key=value` pairs, passed to each node with `--default`. */
   readonly defaults: readonly string[];

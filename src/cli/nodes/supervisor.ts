@@ -104,8 +104,8 @@ export class Supervisor {
   }
 
   /**
-   * Tolerates a minority of failed nodes, whose disks may be full or damaged. A configuration error is fatal, since all
-   * nodes share the configuration.
+   * Whether the cluster can keep running. A minority of nodes may fail to start, e.g. because of a full disk, but a
+   * configuration error is fatal, since all nodes share the configuration.
    */
   #isTolerable({ code }: End): boolean {
     const { nodeIds } = this.#options;

@@ -201,7 +201,7 @@ export class ClassicMember implements MemberProtocol {
     if (this.#options.onJoinDue !== undefined && (await this.isJoinDue())) this.#options.onJoinDue();
   }
 
-  /** Ignores connection failures: the next heartbeat or poll detects whether the broker is back. */
+  /** Sends a heartbeat, ignoring connection failures: the next heartbeat or poll detects whether the broker is back. */
   async #sendHeartbeat(): Promise<KafkaError | null> {
     const { groupId } = this.#options;
     const body = { groupId, generationId: this.#generationId, memberId: this.#memberId };

@@ -7,11 +7,11 @@ import type { Cluster } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
 import { throwIfFailed } from '../errors.ts';
 
-/** The last OffsetFetch version that identifies topics by name. */
+/** The last OffsetCommit version that identifies topics by name. */
 const OFFSET_COMMIT_VERSION = 9;
 /** The last OffsetFetch version that takes a single group. */
 const OFFSET_FETCH_VERSION = 7;
-/** The last OffsetFetch version that identifies topics by name. */
+/** The last OffsetCommit version that identifies topics by name. */
 const LAST_VERSION_WITH_NAMES = 9;
 
 export interface CommittedOffset extends TopicPartition {
@@ -20,8 +20,8 @@ export interface CommittedOffset extends TopicPartition {
 }
 
 /**
- * A group's committed offsets, keyed by `topic-partition`; null `partitions` means all. Unless `isStable` is false,
- * waits for open transactions to complete, as a resuming consumer must.
+ * A group's committed offsets, keyed by `topic-partition`. If `partitions` is null, returns all of them. Unless
+ * `isStable` is false, waits for pending transactional offset commits to complete.
  */
 export async function committedOffsets(
   cluster: Cluster,
@@ -94,7 +94,7 @@ export function topicsToCommit(offsets: readonly OffsetToCommit[]) {
 export interface Committer {
   readonly generationId: number;
   readonly memberId: string;
-  /** Only for static members. */
+  /** Set only for static members. */
   readonly groupInstanceId?: string | null;
 }
 

@@ -23,7 +23,7 @@ import {
 /** The initial backoff before retrying a heartbeat that did not reach the coordinator. Doubles with each failure. */
 const RETRY_MS = 200;
 
-/** Keyed by topic ID and index, because a recreated topic has the same name but different partitions. */
+/** Keyed by topic ID and partition index, because a recreated topic has the same name but different partitions. */
 type Partitions = ReadonlyMap<string, TopicPartition & { readonly topicId: string }>;
 
 const NONE: Partitions = new Map();
@@ -92,7 +92,7 @@ export class ConsumerMember implements MemberProtocol {
     const kept = this.#kept ?? NONE;
     const hasRevoked = kept.size < this.#owned.size;
     this.#owned = kept;
-    // A member fenced after `beginJoin` must first revoke its remaining partitions. It then rejoins immediately.
+    // A member that was fenced after `beginJoin` must revoke its remaining partitions before it can rejoin.
     if (!this.hasId && kept.size === 0) {
       await this.#heartbeats.retrying(async () => (this.#isStopped ? undefined : this.#beat()));
       this.#schedule(this.#intervalMs);
@@ -226,7 +226,10 @@ export class ConsumerMember implements MemberProtocol {
     this.#assigned = assigned;
   }
 
-  /** Omits topics whose names are not known yet. The next response includes them again. */
+  /**
+   * Resolves an assignment's topic IDs to names. Omits topics whose names are not known yet; the next heartbeat
+   * response includes them again.
+   */
   async #withNames(
     assignment: readonly { readonly topicId: string; readonly partitions: readonly number[] }[] | undefined,
     topics: readonly string[],

@@ -9,7 +9,7 @@ import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 
-/** The first subscription version with owned partitions. The list is always empty under eager rebalancing. */
+/** The first subscription version that lists owned partitions. The list is always empty under eager rebalancing. */
 const VERSION = 1;
 
 export function writeSubscription(topics: readonly string[]): Buffer {
@@ -17,7 +17,8 @@ export function writeSubscription(topics: readonly string[]): Buffer {
 }
 
 /**
- * Each member's subscribed topics. Members with invalid metadata get none, so that the rest of the group can proceed.
+ * Each member's subscribed topics. Invalid metadata counts as an empty subscription, so that the rest of the group can
+ * proceed.
  */
 export function subscriptionsOf(
   members: readonly { readonly memberId: string; readonly metadata: Buffer }[],

@@ -40,13 +40,13 @@ export interface Member {
   readonly partitions: readonly TopicPartition[];
   /** The target assignment. Null if the broker does not report it. */
   readonly target: readonly TopicPartition[] | null;
-  /** Only in streams groups. */
+  /** Null except in streams groups. */
   readonly tasks: Tasks | null;
 }
 
 export interface Description {
   readonly groupId: string;
-  /** `classic`, `consumer`, `streams` …, in lower case. */
+  /** The group type in lower case, such as `classic`, `consumer` or `streams`. */
   readonly type: string;
   readonly state: string;
   /** Null in classic groups. */
@@ -77,7 +77,9 @@ const DESCRIBERS: ReadonlyMap<string, Describer> = new Map([
 
 export const DESCRIBED_TYPES: readonly string[] = [...DESCRIBERS.keys()];
 
-/** UNSUPPORTED_VERSION means that the group type is disabled. */
+/**
+ * Errors meaning that no group of the requested type exists. UNSUPPORTED_VERSION indicates that the type is disabled.
+ */
 const NO_SUCH_GROUP: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION];
 
 /**

@@ -7,13 +7,13 @@ import { GroupMember } from './group-member.ts';
 import { isMembershipLost } from './member-protocol.ts';
 import { Subscription, type WantedTopics } from './subscription.ts';
 
-/** The Java consumer's default. */
+/** The Java consumer's default `auto.commit.interval.ms`. */
 const AUTO_COMMIT_INTERVAL_MS = 5000;
 /** The delay between polls when the member has no partitions. */
 const IDLE_PAUSE_MS = 300;
 /**
- * How long a poll waits for a join. It must not block, since the group may be waiting for other members polled in the
- * same loop.
+ * How long a poll waits for a join to complete. The wait must be bounded, since the group may be waiting for other
+ * members that are polled in the same loop.
  */
 const MAX_JOIN_WAIT_MS = 500;
 
@@ -65,8 +65,8 @@ export class GroupConsumer {
 
   /**
    * Joins the group if necessary and returns new messages. Returns an empty result if none arrive within 500 ms, or if
-   * the join is still running in the background. Rejects on fatal join, fetch and commit errors, and on transient
-   * errors after `default.api.timeout.ms`. Polling can continue after a rejection.
+   * the join is still in progress. Rejects on fatal errors, and on transient errors that outlast
+   * `default.api.timeout.ms`. Polling can continue after a rejection.
    */
   async poll(): Promise<ReadBatch[]> {
     if (this.#member.failure !== undefined) throw this.#member.failure;
@@ -89,8 +89,8 @@ export class GroupConsumer {
   }
 
   /**
-   * Commits the polled messages or the given offsets. If the group has rebalanced without this member, rejects with an
-   * error that satisfies `isMembershipLost`, and the next poll rejoins.
+   * Commits the given offsets, or by default the current positions. If the group has rebalanced without this member,
+   * rejects with an error that satisfies `isMembershipLost`, and the next poll rejoins.
    */
   async commit(
     offsets: readonly (TopicPartition & { readonly offset: number })[] = this.assignment(),
@@ -164,7 +164,7 @@ export class GroupConsumer {
     const kept = new Set(this.#member.beginJoin().map(partitionName));
     this.#commitBeforeJoin = this.#autoCommit();
     await this.#commitBeforeJoin;
-    // Revoked partitions may be assigned to other members, so stop committing them.
+    // Revoked partitions may be assigned to other members, so stop committing their offsets.
     this.#reader.assign(this.assignment().filter((each) => kept.has(partitionName(each))));
     const assigned = await this.#member.join();
     try {

@@ -15,8 +15,8 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A group member that picks its protocol whenever it joins as a new member (ADR 0048): KIP-848, unless the broker lacks
- * it or the group has classic members. The `group.protocol` config overrides the choice.
+ * A group member that picks its protocol each time it joins as a new member (ADR 0048). It uses KIP-848 unless the
+ * broker does not support it or the group has classic members. `group.protocol` overrides the choice.
  */
 export class GroupMember implements MemberProtocol {
   readonly #groupId: string;
@@ -90,7 +90,7 @@ export class GroupMember implements MemberProtocol {
     return (await this.#hasClassicMembers()) ? [classic, consumer] : [consumer, classic];
   }
 
-  /** Ignores non-retriable errors; the join reports them more clearly. */
+  /** Whether the group has classic members. Ignores non-retriable errors, which the join reports more clearly. */
   #hasClassicMembers(): Promise<boolean> {
     return this.#cluster.retrying(async () => {
       if (this.#isStopped) return false;

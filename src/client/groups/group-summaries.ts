@@ -9,7 +9,7 @@ import { describeGroups, type Member } from './descriptions.ts';
 import { consumerLags, type ListedGroup, listGroups, totalLag } from './groups.ts';
 
 export interface GroupSummary extends ListedGroup {
-  /** Null if the group cannot be described because of its type or missing permissions. */
+  /** The member count. Null if the group cannot be described because of its type or missing permissions. */
   readonly members: number | null;
   /** See `totalLag`. */
   readonly lag: number | null;

@@ -17,7 +17,7 @@ import { DESCRIBED_TYPES, type Description, describeGroups, type Member } from '
 
 export interface ListedGroup {
   readonly groupId: string;
-  /** `classic`, `consumer` …, in lower case. */
+  /** The group type in lower case, such as `classic` or `consumer`. */
   readonly type: string;
   readonly protocolType: string;
   readonly state: string;
@@ -97,7 +97,9 @@ async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   });
 }
 
-/** The lag of each partition, sorted, for all topics that the group has offsets for or is assigned. */
+/**
+ * The group's lag per partition, sorted. Covers every topic for which it has committed offsets or assigned partitions.
+ */
 export async function lagsOf(
   cluster: Cluster,
   { groupId, type, members }: Pick<Group, 'groupId' | 'type' | 'members'>,
@@ -117,8 +119,8 @@ export interface Progress {
 }
 
 /**
- * Batch version of `lagsOf` for consumer groups. As in franz-go's kadm, a partition without a committed offset counts
- * from its log start offset, so that unread partitions show up as lag.
+ * Batch version of `lagsOf` for consumer groups. As in franz-go's kadm, the lag of a partition without a committed
+ * offset is measured from its log start offset.
  * @param offsetsAt `listOffsets`, with or without retries
  */
 export async function consumerLags(
@@ -176,7 +178,7 @@ export async function consumerLags(
   });
 }
 
-/** Null if there are no partitions or any partition's lag is unknown. */
+/** The sum of the lags. Null if there are no partitions or any partition's lag is unknown. */
 export function totalLag(lags: readonly { readonly lag: number | null }[]): number | null {
   return totalOf(lags.map(({ lag }) => lag));
 }

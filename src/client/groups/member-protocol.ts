@@ -9,15 +9,15 @@ export interface GroupMemberOptions {
   readonly groupId: string;
   /** The member's current subscription. Must return the same array instance as long as it is unchanged. */
   readonly topics: () => Promise<readonly string[]>;
-  /** Classic protocol only; with KIP-848 the broker sets it. Default: `session.timeout.ms`. */
+  /** The session timeout for the classic protocol; with KIP-848 the broker sets it. Default: `session.timeout.ms`. */
   readonly sessionTimeoutMs?: number;
   /** Called after a heartbeat if the member must rejoin or has hit a fatal error (`failure`). */
   readonly onJoinDue?: () => void;
 }
 
 /**
- * A group member in either protocol. When `isJoinDue` is true, the caller calls `beginJoin`, commits and stops
- * consuming the revoked partitions, and then calls `join`.
+ * A group member in either protocol. When `isJoinDue` is true, call `beginJoin`, commit and stop consuming the revoked
+ * partitions, and then call `join`.
  */
 export interface MemberProtocol {
   /** Whether the coordinator has registered the member. */

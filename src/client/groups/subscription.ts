@@ -22,8 +22,8 @@ export class Subscription {
   }
 
   /**
-   * Returns the same array instance unless the topics have changed. Refreshes only periodically, like the Java consumer
-   * (`metadata.max.age.ms`).
+   * The subscribed topics, as the same array instance unless they have changed. Refreshed only periodically, as in the
+   * Java consumer (`metadata.max.age.ms`).
    */
   async topics(): Promise<readonly string[]> {
     const wanted = this.#wanted;

@@ -53,9 +53,9 @@ export interface LocalClientOptions extends LocalRequestsOptions {
 }
 
 /**
- * A cluster client for code that runs inside a broker process, including the HTTP API. Requests to the local broker are
- * handled like network requests (`LocalRequests`); partitions on other brokers are reached over sockets. Errors are
- * `KafkaError`s.
+ * A cluster client for code that runs inside a broker process, including the HTTP API. Requests to the local broker go
+ * through the same handler as network requests (`LocalRequests`); other brokers are reached over sockets. Failures are
+ * reported as `KafkaError`s.
  */
 export class LocalClient {
   readonly #options: LocalClientOptions;
@@ -103,7 +103,7 @@ export class LocalClient {
     return openOther(...broker);
   }
 
-  /** Sends any Kafka request, given by an entry of `apis`. See `LocalRequests.send`. */
+  /** Sends any Kafka request; `api` is an entry of `apis`. See `LocalRequests.send`. */
   request<Req extends MessageTable, Res extends MessageTable>(
     api: LocalApi<Req, Res>,
     version: number,
@@ -130,7 +130,9 @@ export class LocalClient {
     return this.#producer.prepare(topic, messages, options);
   }
 
-  /** Like `produce`, but idempotent: retrying an unsettled delivery with the same producer creates no duplicates. */
+  /**
+   * Like `produce`, but idempotent: if the outcome is unknown, retrying with the same producer creates no duplicates.
+   */
   deliver(delivery: Delivery, producer: IdempotentProducer): Promise<ProduceOutcome[]> {
     return this.#tracedSend(delivery.topic, delivery.recordCount, () => this.#producer.deliver(delivery, {}, producer));
   }

@@ -43,9 +43,9 @@ export class LocalRequests {
   }
 
   /**
-   * Sends a request and returns the response. Rejects with MESSAGE_TOO_LARGE; with NETWORK_EXCEPTION if the broker
-   * would have closed a socket; with an `EncodeError` for a value that the version cannot represent; or with the
-   * signal's reason, which also cancels a pending request.
+   * Sends a request and returns the response. Rejects with MESSAGE_TOO_LARGE for an oversized request,
+   * NETWORK_EXCEPTION if the broker would have closed the socket, or an `EncodeError` if the version cannot represent a
+   * value. Aborting the signal cancels the request.
    * @param opensSession keep the request's connection open after the response, until the signal is aborted or the
    * client closes
    */

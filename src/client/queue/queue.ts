@@ -178,8 +178,8 @@ class Sender {
 
   /** See `Producer.send`. */
   send(topic: string, given: readonly Message[]): Promise<readonly ProduceOutcome[]> {
-    // Validate now, so that an invalid message cannot fail other calls, and copy it in case the caller mutates it
-    // later.
+    // Validate each message now, so that an invalid one cannot fail other calls, and copy it in case the caller mutates
+    // it later.
     const messages = given.map((message): Message => {
       const { timestamp, ...record } = toRecord(message, 0);
       return {

@@ -16,7 +16,7 @@ const REPEAT_MS = 60_000;
 const MAX_CONCURRENCY = 10_000;
 
 /**
- * Return to accept the message, throw to have it retried, or throw `Reject` to reject it permanently.
+ * Processes a message. Return to accept it, throw to have it retried, or throw `Reject` to reject it permanently.
  * @example const handler: Handler<{ to: string }> = (message) => console.log(message.json().to);
  */
 export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
@@ -273,7 +273,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     if (!this.#awaitsReady || this.listenerCount('error') > 0) this.#safeEmit(() => this.emit('error', error));
   }
 
-  /** Falls back to a process warning if there is no listener. Each `kind` is emitted at most once per minute. */
+  /** Emits `warning`, or a process warning if there is no listener. Each `kind` is emitted at most once per minute. */
   #warn(warning: Error, kind = warning.message): void {
     const nowMs = this.#cluster.ports.clock.monotonic();
     for (const [earlier, atMs] of this.#warnedMs) if (nowMs - atMs >= REPEAT_MS) this.#warnedMs.delete(earlier);
@@ -285,8 +285,8 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   }
 
   /**
-   * Returns whether the event had a listener. As with Node's own emitters, an error thrown by a listener is an uncaught
-   * exception.
+   * Emits an event and returns whether it had a listener. As with Node's own emitters, an error thrown by a listener
+   * becomes an uncaught exception.
    */
   #safeEmit(emit: () => boolean): boolean {
     try {

@@ -9,9 +9,9 @@ import type { Unpacker } from '../unpacker.ts';
 const EXCERPT_BYTES = 1024 * 1024;
 
 export interface AcquiredRecords {
-  /** Keyed by offset. Control markers and records removed by compaction are absent. */
+  /** The records by offset. Control markers and records removed by compaction are absent. */
   readonly found: ReadonlyMap<number, Record | 'too large' | 'corrupt'>;
-  /** How many of the offsets were looked up before the budget ran out. */
+  /** How many of the requested offsets were looked up before the decompression budget ran out. */
   readonly count: number;
 }
 

@@ -22,7 +22,7 @@ export class Backoff {
     this.#maxMs = maxMs;
   }
 
-  /** Whether failures have repeated for longer than a typical leader election. */
+  /** Whether the failures have lasted longer than a typical leader election. */
   get isLong(): boolean {
     return this.#count > 1 && this.#lastMs - this.#firstMs >= TROUBLE_AFTER_MS;
   }

@@ -1,20 +1,20 @@
 /**
- * Assigns waiting receivers to brokers and decides how long each fetch may wait. Every fetch is made for specific
- * receivers, so that no message is locked without a receiver to process it (ADR 0053).
+ * Assigns pending `receive` calls (receivers) to brokers and decides how long each fetch may wait. Every fetch is made
+ * for specific receivers, so that no message is locked without a receiver to process it (ADR 0053).
  */
 import type { Receiver } from './receivers.ts';
 
-/** The fetch wait with a single broker. A graceful shutdown waits for the fetch to complete. */
+/** The maximum fetch wait time with a single broker. A graceful shutdown waits for the fetch to complete. */
 const LONG_WAIT_MS = 500;
-/** The fetch wait with multiple brokers and at least one receiver per broker. */
+/** The maximum fetch wait time with multiple brokers and at least one receiver per broker. */
 const SHARED_WAIT_MS = 100;
-/** The fetch wait when there are fewer receivers than brokers, so receivers rotate between brokers. */
+/** The maximum fetch wait time when there are fewer receivers than brokers, so receivers rotate between brokers. */
 const TURN_WAIT_MS = 25;
-/** How often to poll an empty broker while another broker has messages. */
+/** How often to poll a broker that had no messages while another broker has some. */
 const PROBE_MS = 50;
 /**
- * The maximum fetch wait while locks are held. Acknowledgements queue behind the fetch, so the wait starts short after
- * a delivery and grows to this limit.
+ * The maximum fetch wait time while locks are held. Acknowledgements queue behind the fetch, so the wait is short right
+ * after a delivery and then grows to this limit.
  */
 const HOLDING_WAIT_MS = 100;
 const MIN_HOLDING_WAIT_MS = 5;

@@ -18,7 +18,7 @@ export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
-  /** Keyed by `partitionKey`. */
+  /** The most recent known leader of each partition, keyed by `partitionKey`. */
   #newest = new Map<string, { readonly leaderId: number; readonly leaderEpoch: number }>();
   /** The brokers not yet queried in this round. */
   #nextIds: number[] = [];
@@ -30,7 +30,9 @@ export class LeaderSearch {
     this.#createsTopics = createsTopics;
   }
 
-  /** Safe to call concurrently. Rejects if the broker does not respond, or on non-retriable topic errors. */
+  /**
+   * Looks up the leaders; safe to call concurrently. Rejects if no broker responds, or on non-retriable topic errors.
+   */
   async find(): Promise<FoundLeaders> {
     const { brokers, topics } = await this.#metadata();
     this.#allIds = brokers.map(({ nodeId }) => nodeId);

@@ -36,7 +36,7 @@ export class Lock {
   #durationMs = 0;
   #expiresMs = 0;
   #timer: Timer | undefined;
-  /** Undefined while the lock is held; null after an outcome was confirmed. */
+  /** Why the lock was lost. Undefined while it is held; null once an outcome has been confirmed. */
   #lostBecause: KafkaError | null | undefined;
 
   constructor({ partition, offset, durationMs, clock, send }: LockOptions) {

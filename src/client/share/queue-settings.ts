@@ -46,7 +46,10 @@ export interface QueueSettings {
    * start with `dlq.`. Default: none; such messages are skipped. Requires Samsa or Apache Kafka 4.4.
    */
   readonly deadLetterTopic?: string | undefined;
-  /** `share.isolation.level`. A queue created by a worker uses `read_committed`, which skips aborted transactions. */
+  /**
+   * The isolation level (`share.isolation.level`). A queue created by a worker uses `read_committed`, which skips
+   * aborted transactions.
+   */
   readonly isolation?: Isolation | undefined;
 }
 
@@ -62,8 +65,8 @@ export const CONFIG_OF = {
 } as const satisfies Record<keyof QueueSettings, string>;
 
 /**
- * Defaults for new queues. Kafka's own would skip messages sent before the first worker starts, and deliver aborted
- * messages.
+ * Defaults for new queues. Kafka's defaults would skip messages sent before the first worker starts, and deliver
+ * messages from aborted transactions.
  */
 const OF_NEW_QUEUES = [
   [CONFIG_OF.startAt, 'earliest'],
@@ -124,9 +127,9 @@ export async function prepareQueue(
 }
 
 /**
- * Removes the configs written by `prepareQueue`, which outlive the group. Does nothing if the user lacks permission, or
- * if the configs do not look like a queue's: other clients would not set `share.auto.offset.reset` again and would skip
- * records.
+ * Removes the configs written by `prepareQueue`, which outlive the group. Does nothing if the user lacks permission or
+ * the configs do not look like a queue's, since other clients would skip records once `share.auto.offset.reset` is
+ * gone.
  */
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
@@ -151,7 +154,7 @@ function configsOf(settings: QueueSettings): Map<string, string> {
   if (settings.retryDelayMs !== undefined)
     configs.set(BACKOFF_MODE, settings.retryDelayMs === 0 ? 'off' : 'exponential');
   if (settings.retryDelayMs === 0) configs.delete(CONFIG_OF.retryDelayMs);
-  // Without this config, a dead letter has only headers.
+  // Without this config, a dead letter contains only headers, not the original key and value.
   if (settings.deadLetterTopic) configs.set(COPY_DEAD_LETTERS, 'true');
   return configs;
 }
@@ -195,8 +198,8 @@ async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
 }
 
 /**
- * Waits until all brokers have the configs. Otherwise a leader could serve the first fetch from the wrong start offset,
- * which is permanent.
+ * Waits until all brokers have the configs. Otherwise a leader could initialize a partition at the wrong start offset
+ * on the first fetch, and that offset would persist.
  */
 async function untilBrokersHave(
   cluster: Cluster,

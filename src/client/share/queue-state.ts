@@ -45,7 +45,7 @@ export interface RetryingMessage extends TopicPartition {
 export interface QueueState extends QueueCounts {
   readonly queue: string;
   readonly state: string;
-  /** The settings are null if the user may not read them. */
+  /** This and the other settings are null if the user is not authorized to read them. */
   readonly attempts: number | null;
   readonly lockMs: number | null;
   readonly deadLetterTopic: string | null;
@@ -62,7 +62,7 @@ export interface QueueState extends QueueCounts {
   readonly deliveredOften: readonly RetryingMessage[];
 }
 
-/** Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group. */
+/** Describes a queue. Rejects with GROUP_ID_NOT_FOUND if the group does not exist or is not a share group. */
 export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
@@ -136,7 +136,7 @@ async function messagesIn(cluster: Cluster, topic: string): Promise<number | nul
   return typeof start === 'number' && typeof end === 'number' ? end - start : null;
 }
 
-/** Keyed by partition name. Omits partitions whose leader does not report deliveries. */
+/** In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it. */
 async function deliveriesOf(
   cluster: Cluster,
   groupId: string,

@@ -13,7 +13,7 @@ import { type ReceiveOptions, Receivers } from './receivers.ts';
 import { isFinal, ShareMember } from './share-member.ts';
 import { ShareSession } from './share-session.ts';
 
-/** When a fetch is overdue by this long, its receivers try other brokers. */
+/** When a fetch response is overdue by this long, the `receive` calls waiting on it try other brokers. */
 const OVERDUE_MS = 2000;
 /** How often to refresh leaders and discover new partitions when there are no failures. */
 const LOOK_UP_MS = 2000;
@@ -27,7 +27,7 @@ const FINAL_FOR_PARTITION = ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESS
 export interface ShareConsumerOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
-  /** Written to the group before the consumer joins. */
+  /** Queue settings to write to the group config before the consumer joins. */
   readonly settings?: QueueSettings;
   /** Whether to create missing topics if `auto.create.topics.enable` allows it. Default: false. */
   readonly createsTopics?: boolean;
@@ -58,8 +58,8 @@ class Leader implements Source {
   }
 
   /**
-   * Whether the last long poll was empty. The next fetch then uses an upkeep timer, so that advancing a test clock by a
-   * day does not run a day's worth of fetches.
+   * Whether the last long poll was empty. The next fetch is then scheduled on an `upkeep` timer, so that advancing a
+   * test clock by a day does not run a day's worth of fetches.
    */
   get isIdle(): boolean {
     return this.hasWaited && !this.hasMessages;
@@ -143,9 +143,9 @@ export class ShareConsumer {
   }
 
   /**
-   * Resolves with the next messages, each with a lock. Resolves with none when the wait expires, or after `close` or
-   * `stopWaiting`. Rejects on fatal errors such as GROUP_AUTHORIZATION_FAILED, after which the consumer stops
-   * receiving. Also rejects if the wait expires before the consumer has joined.
+   * Resolves with the next messages, each with a lock. Resolves with an empty list when the wait expires, or after
+   * `close` or `stopWaiting`. Rejects on fatal errors such as GROUP_AUTHORIZATION_FAILED, which stop the consumer, or
+   * if the wait expires before the consumer has joined.
    */
   async receive(options: ReceiveOptions): Promise<readonly Delivery[]> {
     if (this.#ended) throw this.#ended.failure;

@@ -18,7 +18,10 @@ const UNASSIGNED_MIN_MS = 2;
 const UNASSIGNED_MAX_MS = 500;
 /** Errors after which the member rejoins. The group may have been deleted. */
 const FORGOTTEN = ['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND'];
-/** Errors to retry although Kafka does not mark them retriable. A full group frees up as dead members expire. */
+/**
+ * Errors that are retried even though Kafka does not mark them retriable. A full group accepts new members once dead
+ * ones expire.
+ */
 const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
 
 export interface ShareMemberOptions {
@@ -40,7 +43,10 @@ export class ShareMember {
   readonly #cluster: Cluster;
   readonly #options: ShareMemberOptions;
   readonly #backoff: Backoff;
-  /** Heartbeat backoff until the first assignment, which arrives only once the share partition state is initialized. */
+  /**
+   * The backoff between heartbeats until the first assignment, which arrives only once the share partition state is
+   * initialized.
+   */
   readonly #untilAssigned: Backoff;
   #epoch = JOIN_GROUP_MEMBER_EPOCH;
   #assignment: ReadonlySet<string> = new Set();
@@ -109,7 +115,8 @@ export class ShareMember {
       if (this.#isStopped) return;
       if (isFinal(failure)) return onFailure(failure);
       pauseMs = this.#backoff.failed(startedMs);
-      // Report connection errors immediately before the first join, since a wrong address is a common mistake.
+      // Until the first successful join, report connection errors immediately, since a wrong address is a common
+      // mistake.
       if (this.#backoff.isLong || (!this.#hasJoined && failure instanceof ConnectionError)) onTrouble(failure);
     }
     if (!this.#isStopped) this.#timer = clock.after(pauseMs, () => this.start(), 'upkeep');

@@ -19,9 +19,9 @@ export interface ShareOffset extends TopicPartition {
   readonly lag: number | null;
 }
 
-/** False if the group does not exist or has a different type. */
+/** Whether a share group with this ID exists. */
 export async function isShareGroup(cluster: Cluster, groupId: string): Promise<boolean> {
-  // Only classic groups can have an empty ID; the other group types reject it.
+  // Only classic groups can have an empty ID; the APIs for other group types reject it.
   if (groupId === '') return false;
   return cluster.retrying(async () => {
     const [found] = await describeGroups(await cluster.coordinator(groupId), 'share', [groupId]);

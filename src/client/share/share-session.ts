@@ -30,7 +30,7 @@ const BUDGET_BYTES = 32 * 1024 * 1024;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
 
-/** Errors which mean that the broker no longer holds any locks for the partition. */
+/** Errors indicating that the broker no longer holds any locks for the partition. */
 const NOT_LED = ['NOT_LEADER_OR_FOLLOWER', 'FENCED_LEADER_EPOCH', 'UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID'];
 
 type FetchedPartition = Decoded<typeof shareFetchResponse>['responses'][number]['partitions'][number];
@@ -48,7 +48,6 @@ interface Acknowledgement {
 interface Packed {
   readonly partition: TopicIdPartition;
   readonly batches: Buffer;
-  /** In offset order. */
   records: Omit<Delivery, 'message'>[];
 }
 
@@ -63,7 +62,7 @@ export interface ShareSessionOptions {
 
 export interface ShareFetched {
   readonly deliveries: readonly Delivery[];
-  /** Whether nothing was acquired, not even a gap. */
+  /** Whether the fetch acquired no offsets at all, not even offsets without a record (gaps). */
   readonly isEmpty: boolean;
   readonly errors: readonly (readonly [TopicIdPartition, KafkaError])[];
 }
@@ -79,14 +78,17 @@ export class ShareSession {
   #epoch = INITIAL_EPOCH;
   /** The partitions in the broker's session, keyed by `partitionKey`. */
   #partitions = new Map<string, TopicIdPartition>();
-  /** Keyed by `partitionKey` and offset. */
+  /** The locks currently held, keyed by `partitionKey` and offset. */
   readonly #locks = new Map<string, Lock>();
   #waiting: Acknowledgement[] = [];
-  /** Records that exceeded the budget, kept for the next `fetch`. Releasing them would use up a delivery attempt. */
+  /**
+   * Records that did not fit in the decompression budget, kept for the next `fetch`. Releasing them would use up a
+   * delivery attempt.
+   */
   #packed: Packed[] = [];
   /**
-   * The record limit per fetch, lowered to what fits in the decompression budget. Locks of records left over are not
-   * renewed.
+   * The record limit per fetch. It is lowered to what fits in the decompression budget, because the locks of leftover
+   * records are not renewed.
    */
   #fittingRecords = Number.POSITIVE_INFINITY;
 
@@ -191,7 +193,10 @@ export class ShareSession {
     return this.#unpack(Number.POSITIVE_INFINITY, errors);
   }
 
-  /** Extracts up to `maxRecords` from their batches, within the budget. Appends failures to `errors`. */
+  /**
+   * Extracts up to `maxRecords` records from the fetched batches, within the decompression budget. Appends failures to
+   * `errors`.
+   */
   async #unpack(maxRecords: number, errors: [TopicIdPartition, KafkaError][]): Promise<ShareFetched> {
     const isEmpty = this.#packed.length === 0;
     const unpacker = new Unpacker(this.#cluster.ports, BUDGET_BYTES);

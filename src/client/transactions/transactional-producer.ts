@@ -6,7 +6,7 @@ import { IdempotentProducer, TRANSACTION_TIMEOUT_MS } from '../idempotent-produc
 import { Transaction } from './transaction.ts';
 
 /**
- * A producer is replaced after this much idle time, well before brokers expire it (`transactional.id.expiration.ms`,
+ * A producer is replaced after being idle this long, well before brokers expire it (`transactional.id.expiration.ms`,
  * `producer.id.expiration.ms`).
  */
 const MAX_IDLE_MS = 3_600_000;
@@ -27,8 +27,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * Commits when `work` resolves, and resolves with its result once the messages are visible to consumers. If `work`
-   * rejects, aborts and rethrows its error.
+   * Runs `work` in a transaction. If it resolves, commits and returns its result once the messages are visible to
+   * consumers. If it rejects, aborts and rethrows the error.
    */
   async run<T>(cluster: Cluster, work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
     const identity = await this.#identify(cluster);
@@ -39,7 +39,7 @@ export class TransactionalProducer {
       await transaction.finish();
     } catch (reason) {
       await transaction.abandon(reason);
-      // If this fails, the next producer or the transaction timeout aborts the transaction.
+      // If the abort fails, the transaction is aborted when the next producer initializes or when it times out.
       if (transaction.hasBegun) await this.#end(cluster, identity, false).catch(() => {});
       throw reason;
     }

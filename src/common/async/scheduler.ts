@@ -12,7 +12,7 @@ import type { Clock } from '../platform/clock.ts';
 /** How long one client's requests may hold the event loop. Enough for a hundred small requests. */
 export const TURN_MS = 0.5;
 
-/** The classes of queued work, with the number of parts that run per event loop turn. */
+/** The classes of queued work, and how many items of each class run per event loop turn. */
 const PARTS_PER_TURN = {
   /** Slices of large requests, and requests from a connection with a backlog (`TURN_MS` each). */
   long: 1,
@@ -73,7 +73,7 @@ export class Slices {
     this.#onSlice = onSlice;
   }
 
-  /** Starts the first slice immediately. Without this call, the work yields before its first slice. */
+  /** Starts the first slice immediately. Without this call, the work yields to the event loop first. */
   begin(): this {
     this.#endMs = this.#scheduler.begin() + TURN_MS;
     this.#onSlice();
@@ -85,7 +85,7 @@ export class Slices {
     return this.#clock.monotonic() >= this.#endMs;
   }
 
-  /** Yields the event loop, then starts the next slice. */
+  /** Yields to the event loop, then starts the next slice. */
   async pause(): Promise<void> {
     await new Promise<void>((resolve) => this.#scheduler.wait('long', resolve));
     this.begin();

@@ -1,6 +1,6 @@
 /**
- * Binary search: counts the leading indexes below `length` for which `holds` is true. It must be false for all later
- * indexes.
+ * Uses binary search to count the leading indexes below `length` for which `holds` is true. Once `holds` is false, it
+ * must be false for all later indexes.
  */
 export function countWhile(length: number, holds: (index: number) => boolean): number {
   let low = 0;

@@ -1,8 +1,8 @@
 import { textKey } from './safe-keys.ts';
 
 /**
- * A client may hold this multiple of the remaining free capacity. A single client gets 80% of a pool, the next 80% of
- * the rest, and so on. Clients that keep releasing and acquiring converge on equal shares.
+ * A client may hold up to this multiple of the remaining free capacity. The first client can therefore get 80% of a
+ * pool, the second 80% of the rest, and so on. Clients that keep releasing and acquiring converge on equal shares.
  */
 const SHARE_OF_FREE = 4;
 
@@ -12,7 +12,7 @@ export function poolClient(principal: string | undefined, address: string): stri
 }
 
 /**
- * A capacity, in items or bytes, that clients share. A single client can use most of it, but cannot exhaust it
+ * A pool of items or bytes shared between clients. A single client can use most of the capacity, but cannot exhaust it
  * (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
  *
  * As an exception, a client that holds nothing may acquire all free capacity, so that no request is too large for its
@@ -68,7 +68,7 @@ export class FairPool {
  */
 export class FairMemory {
   readonly #pool: FairPool;
-  /** Bytes beyond the share, by client. Usually empty. */
+  /** The bytes by which each client exceeds its share. Usually empty. */
   readonly #excess = new Map<string, number>();
   #heldBytes = 0;
 

@@ -1,10 +1,13 @@
-/** Sizes in V8 without pointer compression, rounded up. */
+/** Object sizes in V8 without pointer compression, rounded up. */
 const STRING_BYTES = 24;
 const OBJECT_BYTES = 48;
 const FIELD_BYTES = 12;
 const BUFFER_BYTES = 200;
 const COLLECTION_BYTES = 200;
-/** Also charged per array element, because lists in requests and records are usually indexed in a map or set. */
+/**
+ * The overhead of a map or set entry. Also charged per array element, because lists in requests and records are usually
+ * indexed in a map or set.
+ */
 const ENTRY_BYTES = 64;
 
 /**

@@ -9,7 +9,7 @@ import { deserialize, serialize } from 'node:v8';
 import type { Wait } from '../platform/workers/executor.ts';
 import { RingReader, RingWriter } from './shared-ring.ts';
 
-/** The other side has closed the channel. */
+/** Thrown when the other side has closed the channel. */
 export class ChannelClosed extends Error {
   override readonly name = 'ChannelClosed';
   readonly code = 'CHANNEL_CLOSED';

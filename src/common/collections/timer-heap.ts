@@ -1,7 +1,7 @@
 /**
- * Multiplexes a heap of timers onto a single timer of the underlying clock. Parked fetches, sessions and writes each
- * have a timer, and nearly all are cancelled. A cancelled entry stays in the heap until half of the entries are dead,
- * so creating and cancelling take constant time (`bench/micro/timers.mjs`).
+ * Multiplexes a heap of timers onto a single timer of the underlying clock. Delayed fetches, sessions and writes each
+ * have a timer, and nearly all of these are cancelled. A cancelled entry stays in the heap until half of the entries
+ * are dead, so creating and cancelling a timer take constant time (`bench/micro/timers.mjs`).
  */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 import { Heap } from './heap.ts';

@@ -1,6 +1,6 @@
 /** Derives the cluster layout from the number of brokers. */
 
-/** More controllers would not make the cluster safer. */
+/** Limits the number of controllers, since a larger quorum would not make the cluster safer. */
 export const MAX_CONTROLLERS = 3;
 const MAX_REPLICAS = 3;
 /** The maximum for `--brokers`: the number of node IDs available per machine. */

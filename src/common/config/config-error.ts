@@ -8,7 +8,7 @@ export class ConfigError extends Error {
   readonly code: string = 'CONFIG_ERROR';
 }
 
-/** A value that the key's type or limits do not allow. */
+/** Thrown for a value that violates the key's type or limits. */
 export class InvalidValueError extends ConfigError {
   override readonly name = 'InvalidValueError';
   override readonly code = 'CONFIG_INVALID_VALUE';

@@ -10,7 +10,7 @@ export interface JaasEntry {
   readonly options: ReadonlyMap<string, string>;
 }
 
-/** Invalid JAAS configuration. The message contains no values, since they may be passwords. */
+/** Thrown for an invalid JAAS configuration. The message contains no values, since they may be passwords. */
 export class JaasError extends Error {
   override readonly name = 'JaasError';
 }

@@ -26,7 +26,7 @@ export interface ClientSocketOptions {
   readonly memory?: ReceivingMemory | undefined;
 }
 
-/** The connection failed or was closed. `cause` is the socket error, including its code. */
+/** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
   /** The first bytes received, if the server does not speak the Kafka protocol. */
@@ -137,7 +137,9 @@ export class ClientSocket implements Receiver {
     return this.#failure !== undefined;
   }
 
-  /** Calls back once when the connection closes, unless it is closed already. */
+  /**
+   * Registers a callback that runs once when the connection closes. It never runs if the connection is already closed.
+   */
   onClose(callback: (failure: ConnectionError) => void): void {
     this.#closeCallbacks.push(callback);
   }

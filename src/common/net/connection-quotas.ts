@@ -9,7 +9,7 @@ import { networkOf } from '../platform/network/ip-address.ts';
 import { isForNodes, type ListenerConfig } from './connection.ts';
 import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 
-/** A connection that the operating system has accepted but that is not being read yet. */
+/** A connection that the operating system has accepted, but from which nothing has been read yet. */
 export interface NewConnection {
   /** Same format as `Connection.clientHost`. */
   readonly ip: string;
@@ -94,7 +94,10 @@ export class ConnectionQuotas {
     for (const connection of waiting) connection.refuse('the listener is stopping');
   }
 
-  /** Above the broker or listener creation rate, connections are delayed one at a time, as in Kafka's acceptor. */
+  /**
+   * Serves the listener's wait queue. Above the broker or listener creation rate, connections are delayed one at a
+   * time, as in Kafka's acceptor.
+   */
   #serveLine(listener: Listener): void {
     const { line } = listener;
     while (line.length > 0) {
@@ -129,8 +132,8 @@ export class ConnectionQuotas {
     listener.waiting.release(networkOf(ip));
     const throttleMs = this.#options.addressThrottleMs(ip);
     if (throttleMs > 0) {
-      // Do not count this connection, so that one address cannot exhaust the shared rate. Delaying the close slows its
-      // next attempt.
+      // Do not count this connection, so that one address cannot exhaust the shared rate. Delaying the close slows down
+      // the client's next attempt.
       this.#record(listener, -1);
       const refuse = (): void => connection.refuse('its address has exceeded connection_creation_rate');
       if (this.#held.size >= MAX_WAITING) refuse();

@@ -72,8 +72,8 @@ export interface ResponseTurn {
   /** Calls back once when the response has been handed to the operating system or dropped. */
   onSent(callback: () => void): void;
   /**
-   * Holds back the connection's next request until this one completes. A request that is processed in slices calls this
-   * so that later requests cannot overtake it. Requests from in-process clients never need it.
+   * Delays the connection's next request until this one completes. A request that is processed in slices calls this so
+   * that later requests cannot overtake it. It is never needed for in-process clients.
    */
   holdNext(): void;
   /**

@@ -5,10 +5,10 @@ export interface NetLimits {
   /** `socket.request.max.bytes`: a larger request closes its connection. */
   readonly socketRequestMaxBytes: number;
   /**
-   * `queued.max.request.bytes`: the memory for received requests that have not completed. When it is exhausted, a
-   * connection is read only if it holds less than `ALWAYS_BYTES`, or to finish partially received requests, up to
-   * `socketRequestMaxBytes` in total. Each connection may exceed the limit by one read (512 KiB). A negative value
-   * means `DEFAULT_QUEUED_REQUEST_BYTES`, whereas in Kafka it means no limit.
+   * `queued.max.request.bytes`: the memory limit for requests that have been received but not completed. Once it is
+   * reached, a connection is read only if it holds less than `ALWAYS_BYTES`, or to finish partially received requests
+   * (up to `socketRequestMaxBytes` in total). Each connection may exceed the limit by one read (512 KiB). A negative
+   * value means `DEFAULT_QUEUED_REQUEST_BYTES`, whereas in Kafka it means no limit.
    */
   readonly queuedMaxRequestBytes: number;
   /** Maximum in-flight requests per connection. At the limit, the socket is no longer read. */

@@ -1,6 +1,6 @@
 /**
- * Detects non-Kafka clients from the first bytes of a connection. Read as a frame size, these bytes would mean hundreds
- * of megabytes, and logging that number would not help.
+ * Detects non-Kafka clients from the first bytes of a connection. Otherwise these bytes would be logged as a
+ * meaningless frame size of hundreds of megabytes.
  */
 import type { ListenerConfig } from './connection.ts';
 

@@ -7,7 +7,7 @@ import type { RE2JS } from 're2js';
 
 const require = createRequire(import.meta.url);
 
-/** Matching takes up to 30 ns per instruction and character. */
+/** Limits the size of a compiled pattern, since matching takes up to 30 ns per instruction for each input character. */
 const MAX_INSTRUCTIONS = 100_000;
 
 export class Re2Error extends SyntaxError {

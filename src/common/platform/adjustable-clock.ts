@@ -12,14 +12,14 @@ interface AdjustableTimer {
 }
 
 /**
- * How many deadlines `advance` fires at their exact time, one per event loop turn (25 µs). It then covers the remaining
- * time in up to the same number of coarser steps.
+ * The number of deadlines that `advance` fires at their exact time, one per event loop turn (25 µs). The remaining time
+ * is covered in at most as many coarser steps.
  */
 const EXACT_TURNS = 5_000;
 /**
- * `advance` runs upkeep timers at 1/64, 1/8 and so on of the interval, and at its end. When advancing by a day, for
- * example, a transaction times out early enough for its cleanup to finish. Firing every upkeep timer on time (3 per
- * second when idle) would cost 1 s of CPU time per simulated day.
+ * `advance` runs upkeep timers in rounds, at …, 1/64 and 1/8 of the interval and at its end. When advancing by a day,
+ * for example, a transaction thus times out early enough for its cleanup to finish. Firing every upkeep timer on time
+ * (3 per second when idle) would cost 1 s of CPU time per simulated day.
  */
 const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
@@ -71,10 +71,9 @@ export class AdjustableClock implements Clock {
   }
 
   /**
-   * Advances time by `ms` and fires all deadlines that become due, in order, including new ones. If there are very
-   * many, they may fire up to `ms` / 5,000 late (`EXACT_TURNS`). Upkeep runs a few times along the way and once at the
-   * end. Which timers fire does not depend on how long the call takes. Concurrent calls are serialized. Rejects if a
-   * timer throws.
+   * Advances time by `ms` and fires all deadlines that become due, in order, including new ones. Beyond `EXACT_TURNS`
+   * deadlines, they may fire up to `ms` / 5,000 late. Upkeep runs a few times along the way and once at the end. Which
+   * timers fire does not depend on how long the call takes. Concurrent calls are serialized. Rejects if a timer throws.
    */
   async advance(ms: number): Promise<void> {
     if (!(Number.isFinite(ms) && ms >= 0))

@@ -3,8 +3,9 @@ import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
 /**
- * When Node exits it restores the terminal's mode, and aborts if the terminal is gone (`ResetStdio`). It skips closed
- * descriptors. Call this last, because nothing can be written afterwards.
+ * Closes the standard descriptors that are no longer terminals. On exit, Node restores the terminal's mode and aborts
+ * if the terminal is gone (`ResetStdio`), but it skips closed descriptors. Call this last, because nothing can be
+ * written afterwards.
  */
 export function leaveClosedTerminals(): void {
   for (const descriptor of [0, 1, 2]) {

@@ -1,7 +1,9 @@
 import type { Clock, Timer } from './clock.ts';
 
 const TICK_MS = 10;
-/** The most that this clock advances between two ticks, so that a 750 ms timeout spans at least 30 event loop turns. */
+/**
+ * The maximum time by which this clock advances per tick, so that a 750 ms timeout spans at least 30 event loop turns.
+ */
 const MAX_STEP_MS = 25;
 
 interface PacedTimer {

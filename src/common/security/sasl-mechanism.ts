@@ -52,7 +52,7 @@ export interface HttpLogins {
   verify(credentials: string): Promise<Login>;
 }
 
-/** Authentication failed. The message is for the log: it contains no secrets and no client-supplied text. */
+/** Thrown if authentication fails. The message is for the log: it contains no secrets and no client-supplied text. */
 export class SaslFailure extends Error {
   override readonly name = 'SaslFailure';
   readonly code = 'SASL_FAILED';

@@ -10,7 +10,7 @@ export interface StoreConfig {
   readonly type: string;
   readonly location: string | null;
   readonly password: string | null;
-  /** The inline private key in PEM format. */
+  /** The inline certificates in PEM format. */
   readonly certificates: string | null;
 }
 

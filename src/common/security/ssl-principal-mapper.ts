@@ -9,7 +9,7 @@ const INT_MAX = 2 ** 31 - 1;
 
 type Rule = (name: string) => string | undefined;
 
-/** No rule matches the name, or the matching rule cannot be applied. */
+/** Thrown if no rule matches the name, or the matching rule cannot be applied. */
 export class NoMatchingRuleError extends Error {
   override readonly name = 'NoMatchingRuleError';
 }

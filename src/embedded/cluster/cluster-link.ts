@@ -62,7 +62,7 @@ export class ClusterLink implements EmbeddedLink {
     const delivery = await producer.prepare(topic, messages);
     const identity = this.#idleProducers.pop() ?? (await IdempotentProducer.init(this.cluster));
     const outcomes = await producer.settle(delivery, identity);
-    // Do not reuse a producer whose last batch may have been written: a new batch with the same sequence would be
+    // Do not reuse a producer whose last batch has an unknown outcome: a new batch with the same sequence could be
     // dropped as a duplicate.
     if (!delivery.isUnsettled) this.#idleProducers.push(identity);
     return outcomes;

@@ -43,8 +43,8 @@ export class BrokerNetwork implements Network {
   }
 
   /**
-   * Closes the real ports of a killed broker, which cannot close them itself. Connections close with their simulated
-   * links.
+   * Closes the real ports of a killed broker, which cannot close them itself. Open connections close together with
+   * their simulated links.
    */
   abandon(): void {
     for (const port of this.#ports) void port.close();

@@ -26,7 +26,10 @@ const BROKERS = 'BROKERS';
 const BROKER_PORT = 9094;
 const DEFAULT_PROTOCOLS = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL';
 const DIRECTORY = resolve('/samsa');
-/** The client ID of the cluster's and each broker's built-in client. Faults skip its requests by default. */
+/**
+ * The client ID used by the built-in clients of the cluster and its brokers. By default, faults do not affect their
+ * requests.
+ */
 export const OWN_CLIENT_ID = 'samsa-embedded';
 
 /** State shared by all brokers of a cluster. */
@@ -101,7 +104,10 @@ export class ClusterNode implements ClusterBroker {
   /** The ports bound at the first start, as settings to reuse on restart. */
   #addresses: Settings = {};
   #address = '';
-  /** Rejects when the simulated process is killed, because the process's own promises never settle after that. */
+  /**
+   * Rejects when the simulated process is killed. Callers race against it, since a killed process never settles its own
+   * promises.
+   */
   #killed: Promise<never> | undefined;
   #rejectKilled: (failure: Error) => void = () => {};
   /** Resolves when the HTTP ports of a killed broker are free. */

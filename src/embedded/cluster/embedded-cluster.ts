@@ -18,7 +18,7 @@ import { type ClusterBroker, type ClusterNode, type ClusterParts, OWN_CLIENT_ID 
 
 /** How long the cluster's built-in client retries a request. */
 const TIMEOUT_MS = 30_000;
-/** Retry backoff. It can be short, since tests have no thundering herd to spread out. */
+/** The retry backoff. It can be short, since tests have too few clients to overload a broker. */
 const RETRY_MS = 50;
 /** The startup timeout, generous enough for a busy machine. */
 const START_TIMEOUT_MS = 30_000;
@@ -37,7 +37,7 @@ type BrokerRef = number | Pick<ClusterBroker, 'nodeId'>;
 
 export interface EmbeddedClusterParts extends ClusterParts {
   readonly nodes: readonly ClusterNode[];
-  /** Created at startup and after each reset. */
+  /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
   /** The callbacks that `ClusterParts.changed` invokes. */
   readonly watchers: Set<() => void>;
@@ -106,7 +106,10 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return this.#link;
   }
 
-  /** @internal Connects through the client ports, so kills and isolation affect it like any other client. */
+  /**
+   * @internal Opens a client that connects through the client ports, so killing or isolating a broker affects it like
+   * any other client.
+   */
   protected openClient(clientId: string): { readonly cluster: Cluster; close(): void } {
     const { config, ports } = this.#link.cluster;
     const cluster = new Cluster({ ...config, clientId }, ports);
@@ -271,7 +274,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return newest;
   }
 
-  /** The built-in client avoids isolated brokers, since it would block waiting for their responses. */
+  /** Connects the built-in client to a broker. Fails for an isolated broker, whose responses could block the client. */
   async #connect(address: string): Promise<BrokerLink> {
     const node = this.#parts.nodes.find((each) => each.address === address);
     if (node !== undefined && !this.#isolated.has(node)) return node.connect();

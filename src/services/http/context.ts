@@ -31,11 +31,11 @@ export interface HttpContext {
   /** The authenticated user. Long-running requests must periodically check that the login is still valid. */
   loginOf(request: FastifyRequest): Login;
   /**
-   * The client that the request counts against in shared pools: the principal or, for an anonymous user, the client's
+   * Identifies the client to charge for shared resources: the principal or, for an anonymous user, the client's
    * network.
    */
   poolClientOf(request: FastifyRequest): string;
-  /** The local client for the request's user. It closes with the connection. */
+  /** The local client for the request's user. It is closed when the connection closes. */
   clientOf(request: FastifyRequest): LocalClient;
   /** Creates an additional local client, which the caller must close. */
   newClientOf(request: FastifyRequest): LocalClient;
@@ -64,7 +64,7 @@ export interface HttpContext {
    * pattern.
    */
   checkMayRead(request: FastifyRequest, type: 'TOPIC' | 'GROUP', name: string): void;
-  /** This broker's schema registry, loaded lazily on the first call. */
+  /** Returns this broker's schema registry, loading it on first use. */
   schemaRegistry(): Promise<SchemaRegistry>;
   /** Registers a callback that runs, and is awaited, when the broker is reset. */
   onReset(forget: () => Promise<void>): void;

@@ -1,6 +1,6 @@
 /**
- * Formats a token for a member and its generation. HTTP clients send it with a transaction (KIP-447), which is fenced
- * after a rebalance.
+ * Formats a token that identifies a group member and its generation. HTTP clients send it with a transaction, so that
+ * the transaction is fenced if the group has rebalanced (KIP-447).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Committer } from '../../client/groups/committed-offsets.ts';

@@ -1,4 +1,4 @@
-/** Requests with an `Idempotency-Key`, which are executed only once however often they are retried. */
+/** Handles requests with an `Idempotency-Key`, which run only once even if they are retried. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import { principalName } from '../../common/security/principal.ts';

@@ -1,6 +1,6 @@
 /**
- * Parses JSON bodies. Also accepts the form content type (`application/x-www-form-urlencoded`), which `curl -d` uses.
- * Cross-origin pages can send that type without a preflight request; `Origins` rejects them.
+ * Parses JSON bodies, including those sent as `application/x-www-form-urlencoded` (the `curl -d` default). Cross-origin
+ * pages can send that content type without a preflight, so `Origins` rejects their requests.
  */
 
 import { isUtf8 } from 'node:buffer';
@@ -37,8 +37,7 @@ export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyPa
 }
 
 /**
- * Time slices that abort when the connection closes, because the request's memory is no longer accounted for after
- * that.
+ * Returns time slices that abort the work when the connection closes, since its memory is then no longer accounted for.
  */
 export function slicesOf({ socket }: FastifyRequest, scheduler: Scheduler): Slices {
   return scheduler.slices(() => {

@@ -26,7 +26,7 @@ export function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): S
   const names = new Set<string>();
   const parts: string[] = [];
   let [depth, values, copied] = [0, 0, 0];
-  /** The depth of the kept value that is being skipped, or -1. */
+  /** The depth of the raw-text value currently being skipped, or -1. */
   let keptDepth = -1;
 
   const afterName = (start: number): number => {

@@ -154,7 +154,6 @@ function afterValue(json: string, start: number): number {
   }
 }
 
-/** @param start the position of the opening quote */
 function afterString(json: string, start: number): number {
   return closingQuote(json, start) + 1;
 }

@@ -19,11 +19,11 @@ export type ValueFormat = FromSchema<typeof valueFormat>;
 
 export type JsonHeaders = HeadersOf<JsonValue>;
 
-/** The pattern has no repeated groups: in V8, they take 0.4 s on 4 MB of input and overflow the stack on 16 MB. */
+/** This pattern avoids repeated groups, which in V8 take 0.4 s on 4 MB of input and overflow the stack on 16 MB. */
 const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
 /**
- * Many JSON parsers reject deeper nesting, including Jackson in Confluent's REST Proxy. Node parses any depth, but the
- * depth it can serialize depends on its version.
+ * The maximum JSON nesting depth. Many parsers, including Jackson in Confluent's REST Proxy, reject anything deeper.
+ * Node parses any depth, but its serialization limit varies by version.
  */
 const MAX_DEPTH = 1000;
 
@@ -77,7 +77,7 @@ function textBytes(text: string, what: string): Buffer {
   return Buffer.from(text);
 }
 
-/** Serialize the result with `stringify`. */
+/** Converts bytes to a JSON value, which must be serialized with `stringify`. */
 export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue {
   if (bytes === null) return null;
   if (format === 'base64' || !isUtf8(bytes)) return { base64: bytes.toString('base64') };

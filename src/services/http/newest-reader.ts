@@ -29,20 +29,20 @@ interface Tail {
   start: number;
   /** Offsets at or above this one have been read. */
   end: number;
-  /** The number of offsets that the next fetch covers; 0 before the first fetch. */
+  /** The window size: how many offsets the next fetch covers. 0 before the first fetch. */
   span: number;
   /** Fetched but not yet returned, in offset order. */
   messages: ConsumedMessage[];
 }
 
 /**
- * After this time, a read stops fetching as soon as it has made progress. It may return no messages, since aborted
- * transactions can span gigabytes.
+ * Once this much time has passed, a read that has made progress stops fetching. It may return no messages, since
+ * aborted transactions can span gigabytes.
  */
 const MAX_READ_MS = 5000;
 /** The minimum fetch size per partition. Most batches are smaller; larger batches are fetched one at a time. */
 const MIN_PARTITION_BYTES = 65_536;
-/** Half the limit on records and headers per excerpt (ADR 0064). */
+/** Half the number of records and headers at which a local fetch is cut short (ADR 0064). */
 const MANY_HEADERS = 10_000;
 
 /**
@@ -82,8 +82,8 @@ export class NewestReader implements MessageReader {
   }
 
   /**
-   * Returns the newest messages, merged by timestamp and in order within each partition. Returns early if it runs out
-   * of memory or time to fetch the next message of every partition.
+   * Returns the newest messages, merged by timestamp but preserving the order within each partition. Returns early if
+   * there is not enough memory or time to fetch the next message from every partition.
    */
   async read(limits: ReadLimits): Promise<ConsumedMessage[]> {
     try {
@@ -158,7 +158,7 @@ export class NewestReader implements MessageReader {
       signal,
       wants,
     });
-    // A fetch returns at least one batch, if there is any.
+    // A fetch returns at least one batch if any exists, so no progress means no data.
     const isNothingThere = fetched.every(
       ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,
     );
@@ -205,8 +205,8 @@ function isUnknown({ start, end, messages }: Tail): boolean {
 type FetchLimits = Pick<ReadLimits, 'maxMessages' | 'maxBytes'>;
 
 /**
- * Handles a fetch that reached the end of the tail. Returns the number of messages filtered out, which may be slightly
- * too high if the fetch read past the end.
+ * Handles a fetch that reached the end of the unread range. Returns the number of messages filtered out, which may be
+ * an overcount if the fetch read beyond that range.
  */
 function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): number {
   const { messages, leftOut, fetchOffset } = fetched;
@@ -238,14 +238,14 @@ function hasManyHeaders(messages: readonly ConsumedMessage[]): boolean {
 }
 
 /**
- * How many messages of this size safely fit in a fetch. Uses half the byte limit, because a fetch returns only whole
- * batches.
+ * Estimates how many messages fit in a fetch, based on their average size. Uses half the byte limit, because a fetch
+ * returns only whole batches.
  */
 function fittingMessages(
   { messages, leftOut, bytes, fetchOffset, nextOffset }: FetchedPartition,
   { maxMessages, maxBytes }: FetchLimits,
 ): number {
-  // Aborted messages are not counted.
+  // Aborted messages are not counted, so fall back to the offset range.
   const averageBytes = bytes / (messages.length + leftOut || nextOffset - fetchOffset);
   return Math.max(1, Math.min(maxMessages, Math.floor(maxBytes / 2 / averageBytes)));
 }

@@ -1,4 +1,4 @@
-/** Converts failures to RFC 9457 problems with Kafka's error name. */
+/** Converts failures to RFC 9457 problem details that include the Kafka error name. */
 import type { FastifyError } from 'fastify';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { requestError } from '../../client/errors.ts';

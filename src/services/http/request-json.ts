@@ -9,12 +9,12 @@ import { checkPropertyNames, PropertyNameTooLong } from '../../common/collection
 import { skeletonOf } from './json-skeleton.ts';
 import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
 
-/** JSON below this length needs no scan, because it always parses quickly. */
+/** Shorter JSON always parses quickly, so it is not checked against the limits first. */
 const MIN_SCANNED_LENGTH = 128 * 1024;
-/** Limits excluding record data: 20 values and two unique names for each of 10,000 records. */
+/** These limits exclude record data. They allow 10,000 records with 20 values and two unique property names each. */
 const MAX_VALUES = 200_000;
 const MAX_NAMES = 20_000;
-/** Above the default `http.request.max.bytes`, the limits scale with the input length. */
+/** The limits scale with the input length once it exceeds this size, the default `http.request.max.bytes`. */
 const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
 
 /** Properties that hold data, and so are exempt from the name length limit. */
@@ -35,7 +35,7 @@ export function parseRequestJson(text: string, isKept?: IsKept): unknown {
   return runSteps(parseSteps(text, isKept));
 }
 
-/** Like `parseRequestJson`, but parses long input in time slices. The caller resumes in a fresh slice. */
+/** Like `parseRequestJson`, but parses long input in time slices and yields to the event loop before returning. */
 export async function parseInSlices(text: string, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
   if (text.length < MIN_SCANNED_LENGTH) return parseRequestJson(text, isKept);
   const parsed = await slices.run(parseSteps(text, isKept));

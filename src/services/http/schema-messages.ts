@@ -19,7 +19,7 @@ export function holdingShare<T>(request: FastifyRequest, context: HttpContext, w
   return result;
 }
 
-/** Wraps a reader to decode keys and values that have a schema to JSON text. */
+/** Wraps a reader so that schema-encoded keys and values are decoded to JSON text. */
 export function decoding(reader: MessageReader, request: FastifyRequest, context: HttpContext): MessageReader {
   if (context.config.schemaRegistry === 'off') return reader;
   const [client, owner] = [context.clientOf(request), context.poolClientOf(request)];
@@ -62,8 +62,8 @@ function hasSchemas(bytes: Buffer): boolean {
 }
 
 /**
- * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED before doing any
- * work, with INVALID_REQUEST, or with MESSAGE_TOO_LARGE if the result would exceed the request size limit.
+ * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED (checked first),
+ * INVALID_REQUEST, or MESSAGE_TOO_LARGE if the result would exceed the request size limit.
  */
 export async function encoded(
   messages: readonly Message[],

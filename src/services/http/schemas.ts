@@ -27,8 +27,8 @@ export class Schemas {
   }
 
   /**
-   * Returns a function that accepts only what the schema describes, and throws INVALID_REQUEST for anything else.
-   * @param whole the name of the value in errors: `the frame`
+   * Returns a function that validates a value against the schema and returns it, or throws INVALID_REQUEST.
+   * @param whole the value's name in error messages, such as `the frame`
    */
   reader<const S extends object>(schema: S, whole: string): (value: unknown) => FromSchema<S> {
     const check = this.check(schema);

@@ -48,7 +48,7 @@ export interface MessageReader {
   hasMore(): Promise<boolean>;
 }
 
-/** How often a reader of all partitions checks for new ones. */
+/** How often to check for new partitions when reading all partitions of a topic. */
 const PARTITIONS_CHECK_MS = 30_000;
 
 export class TopicReader implements MessageReader {

@@ -77,7 +77,7 @@ function readRule(value: unknown): Rule {
   };
 }
 
-/** Throws INVALID_REQUEST if `readMetadata` would drop a part of a request's metadata. */
+/** Parses a request's metadata. Throws INVALID_REQUEST if `readMetadata` would drop any part of it. */
 export function checkedMetadata(value: unknown): Metadata | undefined {
   if (value === undefined) return undefined;
   if (isObject(value) && isMap(value.tags, isTexts) && isMap(value.properties, isText) && isTexts(value.sensitive)) {
@@ -132,7 +132,9 @@ export function mergedMetadata(...layers: (Metadata | undefined)[]): Metadata | 
   });
 }
 
-/** Rules run in the order of their layers. A rule replaces one with the same name in an earlier layer. */
+/**
+ * Merges rule sets, keeping the rules in layer order. A rule replaces any rule of the same name from an earlier layer.
+ */
 export function mergedRuleSet(...layers: (RuleSet | undefined)[]): RuleSet | undefined {
   const given = layers.filter((each) => each !== undefined);
   if (given.length === 0) return undefined;
@@ -175,14 +177,14 @@ export function digestParts(metadata: Metadata | undefined, ruleSet: RuleSet | u
     .join('');
 }
 
-/** Confluent's registry also reads numbers and booleans as strings. */
+/** Coerces numbers and booleans to strings, as Confluent's registry does. */
 function textOf(value: unknown): string | undefined {
   return ['string', 'number', 'boolean'].includes(typeof value) ? String(value) : undefined;
 }
 
 function setOf(value: unknown): string[] | undefined {
   if (!isList(value)) return undefined;
-  // Long strings would collide in a Set (ADR 0075).
+  // Deduplicate by sorting, because long strings cause hash collisions in a Set (ADR 0075).
   const sorted = value.flatMap((each) => textOf(each) ?? []).sort();
   return sorted.filter((each, at) => each !== sorted[at - 1]);
 }

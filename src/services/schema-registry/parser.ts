@@ -73,7 +73,8 @@ export class SchemaParser {
     const attempt = () => this.#sandbox.run(task, input, this.#options);
     try {
       return await attempt().catch((failure: unknown) => {
-        // Other clients' cached schemas may have filled the heap. They were discarded with the thread, so retry once.
+        // Other clients' cached schemas may have filled the heap. The failure discarded them along with the thread, so
+        // retry once.
         if (failure instanceof SandboxError && failure.code === 'OUT_OF_MEMORY') return attempt();
         throw failure;
       });
@@ -100,7 +101,7 @@ async function unlessInvalid<T>(work: () => T | Promise<T>): Promise<T | undefin
   }
 }
 
-/** @param isNew rejects references to soft-deleted versions */
+/** @param isNew whether to reject references to soft-deleted versions */
 function referencesOf(
   state: RegistryState,
   subject: string,

@@ -32,7 +32,7 @@ export interface SchemaRequest extends SchemaContent {
   readonly guid?: string | undefined;
   /**
    * Forces a new version even if the subject already has the schema. Must be the next version number, except in
-   * imports. `LATEST` forces one unless the schema is already the latest.
+   * imports. `LATEST` creates a new version unless the latest version already has this schema.
    */
   readonly version?: number | undefined;
   /** Skips the compatibility check. */
@@ -45,7 +45,9 @@ type Prepared = Candidate & SchemaRequest;
 
 /** The wire format stores the ID in 32 bits. */
 const MAX_ID = 2 ** 31 - 1;
-/** The sandbox owner for schema changes. They run one at a time, so they must not wait in a client's queue. */
+/**
+ * The sandbox owner for schema changes. Changes run one at a time, so they must not wait behind a client's other tasks.
+ */
 const CHANGES_OWNER = 'schema changes';
 
 export class SchemaRegistry {
@@ -79,7 +81,7 @@ export class SchemaRegistry {
     const known = await this.registered(state, request);
     if (known !== undefined) return known;
     checkMayWrite?.();
-    // A dry run, so that a schema that exceeds the sandbox limits does not delay other clients' changes.
+    // Do a dry run first, so that a schema that exceeds the sandbox limits does not delay other clients' changes.
     await state.decide((current) => this.#decide(current, request));
     return this.store.change(cluster, (current) => this.#decide(current, { ...request, owner: CHANGES_OWNER }));
   }
@@ -96,7 +98,7 @@ export class SchemaRegistry {
     for (const each of existing) {
       const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
         (failure: unknown) => {
-          // The schema's references may exist only in the requested context.
+          // Ignore failures in other contexts: the schema's references may exist only in the requested one.
           if (each === subject || !(failure instanceof RegistryError)) throw failure;
         },
       );
@@ -110,8 +112,8 @@ export class SchemaRegistry {
   }
 
   /**
-   * The reasons why a schema could not be registered.
-   * @param version the version to compare with; default: those required by the subject's compatibility level
+   * Returns the reasons why the schema is incompatible, if any.
+   * @param version the version to compare with; by default, the subject's compatibility level selects the versions
    */
   async check(state: RegistryState, request: SchemaRequest, version?: number): Promise<string[]> {
     const prepared = inherit(state, await this.#prepare(state, request, true));
@@ -167,7 +169,7 @@ export class SchemaRegistry {
     return { records, result: stored };
   }
 
-  /** Identical content has the same ID and GUID in all subjects of a context. */
+  /** Assigns an ID and GUID. Identical content gets the same ID and GUID in all subjects of a context. */
   async #identified(
     state: RegistryState,
     prepared: Prepared,
@@ -219,7 +221,8 @@ export class SchemaRegistry {
     }
     const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
     const found = await this.#find(state, prepared, candidates);
-    // An older version counts as a match only if it has everything the config adds, such as a field encryption rule.
+    // An existing version matches only if it already has everything that the config adds, such as a field encryption
+    // rule.
     const isComplete = found !== undefined && hasSameParts(found, withConfig(state, found));
     if (isComplete || version !== undefined) return isComplete ? found : undefined;
     return this.#find(state, inherit(state, prepared), candidates);

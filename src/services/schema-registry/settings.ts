@@ -25,7 +25,7 @@ function ofType(type: 'string' | 'boolean'): Check {
   };
 }
 
-/** For a setting with only one supported value. */
+/** Returns a check for a setting that supports only one value. */
 function only(supported: unknown): Check {
   return (value, name) => {
     if (value === supported) return value;
@@ -113,7 +113,8 @@ export function modeOf(state: RegistryState, scope: string, isInherited: boolean
  * settings.
  */
 export function updateConfig(state: RegistryState, scope: string, request: JsonObject): Decision<JsonObject> {
-  // Requests call the level `compatibility`, but tools also send back the `compatibilityLevel` they have read.
+  // The request field is named `compatibility`, but some tools send back the `compatibilityLevel` field from a
+  // response.
   const { compatibility, ...others } = request;
   const changes = compatibility === undefined ? others : { ...others, compatibilityLevel: compatibility };
   const config = new Map(Object.entries(state.configs.get(scope) ?? {}));
@@ -138,9 +139,9 @@ export function deleteConfig(state: RegistryState, scope: string): Decision<Json
 }
 
 /**
- * Unless `isForced`, IMPORT mode requires a scope without live schemas, and permanently deletes its soft-deleted
- * schemas.
- * @param given undefined or null removes the mode
+ * Sets a scope's mode. Unless `isForced`, switching to IMPORT requires that the scope has no live schemas, and
+ * permanently deletes its soft-deleted schemas.
+ * @param given the new mode; undefined or null removes the mode
  */
 export function updateMode(
   state: RegistryState,

@@ -5,7 +5,7 @@
 import { RegistryError } from './errors.ts';
 
 export const DEFAULT_CONTEXT = '.';
-/** Its config and mode apply to all contexts. */
+/** The context whose config and mode apply to all contexts. */
 export const GLOBAL_CONTEXT = '.__GLOBAL';
 export const ALL_CONTEXTS = '*';
 

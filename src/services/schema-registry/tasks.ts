@@ -19,10 +19,10 @@ const FORMATS = new Map([
 ]);
 export const SCHEMA_TYPES = [...FORMATS.keys()];
 
-/** Limits the printed schema, which can grow by repeating a long namespace for each use of a type. */
+/** Limits the size of a printed schema, which can grow because a long namespace is repeated for each use of a type. */
 const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 4096;
-/** The approximate size of a parsed schema, per source character. */
+/** The approximate memory usage of a parsed schema, per source character. */
 const BYTES_PER_CHARACTER = 20;
 
 export interface SchemaSource extends Pick<Source, 'text' | 'references'> {

@@ -35,7 +35,7 @@ export interface EncodeOptions {
   readonly maxBytes: number;
   /** Returns the prefix that identifies a message's key or value in errors. */
   readonly where: (index: number) => string;
-  /** Called with the size of each encoded batch; may throw. */
+  /** Called with the size of each encoded batch to reserve memory for it. May throw. */
   readonly reserve?: (bytes: number) => void;
 }
 
@@ -73,7 +73,10 @@ export class SchemaValues {
     this.#state = state;
   }
 
-  /** @param messages the messages to decode; if their schemas are already known, `_schemas` needs no leader */
+  /**
+   * @param messages the messages to decode; if their schemas are already cached, this succeeds even while `_schemas`
+   * has no leader
+   */
   static async read(
     registry: SchemaRegistry,
     cluster: Cluster,

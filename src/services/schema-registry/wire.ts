@@ -24,7 +24,7 @@ export interface DecodedMessage extends ConsumedMessage {
 
 type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 
-/** The size of the prefix: magic byte 0 and an ID, or (`GUID_BYTES`) magic byte 1 and a GUID. */
+/** The prefix sizes: magic byte 0 plus a schema ID, or magic byte 1 plus a GUID. */
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 
@@ -34,7 +34,7 @@ export interface SchemaMark {
   readonly data: Buffer;
 }
 
-/** The schema ID either precedes the data or is in a header. */
+/** Extracts the schema ID, which either precedes the data or is in a header. */
 export function schemaMark(message: Content, part: MessagePart): SchemaMark | undefined {
   const bytes = message[part];
   if (bytes === null) return undefined;

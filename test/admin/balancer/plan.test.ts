@@ -89,7 +89,7 @@ test('swaps a busy partition for a quiet one, unless that would unbalance the by
   expect(plan(90, 10, 50, 50)).toEqual([]);
 });
 
-test('brokers with the same replicas swap the leaders of busy and quiet partitions', () => {
+test('swaps the leaders of a busy and a quiet partition between two brokers that host both', () => {
   const partitions = [0, 1, 2, 3].map((at) =>
     placed(at, at < 2 ? [1, 2] : [2, 1], { bytes: MB, traffic: at < 2 ? MB : 0 }),
   );
@@ -209,7 +209,7 @@ test.for([1, 2])(
       });
     };
     const join = (): void => {
-      // Use six racks: a rack with more than a third of the brokers could not get its share of replicas.
+      // Use six racks, so that none has over a third of the brokers; such a rack could not get its share of replicas.
       const rack = `rack${below(6)}`;
       const isFull = brokers.length >= 14 || brokers.filter((each) => each.rack === rack).length >= 3;
       if (!isFull) brokers.push(up(nextName++, rack));

@@ -116,7 +116,7 @@ describe('ACLs', () => {
     [{ operation: 16 }, 'Invalid operation UNKNOWN'],
     [{ resourceType: 8 }, 'Invalid resourceType UNKNOWN'],
     [{ permissionType: 9 }, 'Invalid permissionType UNKNOWN'],
-  ])('are rejected with the invalid fields %j', async (change, message) => {
+  ])('are rejected if a field is invalid: %j', async (change, message) => {
     const client = await (await startTestBroker({ ...STANDARD, 'super.users': 'User:ANONYMOUS' })).connect();
     expect(await create(client, change, { resourceName: 'fine' })).toEqual([
       [ErrorCode.INVALID_REQUEST, message],
@@ -126,7 +126,7 @@ describe('ACLs', () => {
   });
 });
 
-it('protect transactional IDs, but let the broker write markers to any partition', async () => {
+it('ACLs protect transactional IDs, but do not stop the broker from writing transaction markers', async () => {
   const ofId = { resourceType: ResourceType.TRANSACTIONAL_ID as number, resourceName: 'mine', operation: WRITE };
   const { client } = await guarded(ofId, { resourceName: 'orders', operation: WRITE });
   const run = async (transactionalId: string) => {
@@ -332,7 +332,7 @@ describe('without a matching ALLOW ACL', () => {
   });
 
   // Error codes and messages match Apache Kafka's.
-  it('ACLs with a CIDR host range are rejected below 4.4-IV1', async () => {
+  it('ACLs with a CIDR host range are rejected before metadata.version 4.4-IV1', async () => {
     const settings = { ...STANDARD, 'super.users': 'User:ANONYMOUS' };
     const samsa = await startTestBroker(settings, await directoryOf('4.3'));
     expect(await create(await samsa.connect(), { host: '127.0.0.0/8' })).toEqual([

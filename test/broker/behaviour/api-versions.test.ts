@@ -29,7 +29,7 @@ async function listed(client: RawClient): Promise<string[]> {
 
 describe('the APIs listed by ApiVersions', () => {
   it.each(['PLAINTEXT', 'CONTROLLER'] as const)(
-    "are a subset of Apache Kafka's on %s, with the same versions",
+    "are a subset of Apache Kafka's APIs on the %s listener, with the same versions",
     async (listener) => {
       const samsa = await startTestBroker(WITH_CONTROLLER);
       const ofKafka = new Set(OF_KAFKA[listener].split(' '));
@@ -85,7 +85,7 @@ describe('the expected cluster and node ID in ApiVersions (KIP-1242)', () => {
     expect(await expecting(client, { clusterId: OTHER_CLUSTER })).toBe('INVALID_REQUEST');
   });
 
-  it('are not compared by controllers', async () => {
+  it("are not checked against a controller's own IDs", async () => {
     const client = await (await startTestBroker(WITH_CONTROLLER)).connect('CONTROLLER');
     expect(await expecting(client, { clusterId: OTHER_CLUSTER, nodeId: 2 })).toBe('NONE');
     expect(await expecting(client, { nodeId: 1 })).toBe('INVALID_REQUEST');

@@ -50,7 +50,7 @@ it('a change is logged once, with its user and resources but without config valu
   expect(line).not.toContain('987654321');
 });
 
-it('a denial is logged once per minute, with the deciding ACL or the absence of one', async () => {
+it('a denial is logged once per minute, naming the ACL that denied it or stating that none matched', async () => {
   const { admin, alice, take } = await audited();
   const creations = [
     acl(AclPermission.ALLOW, AclOperation.ALL, 'secret'),
@@ -123,7 +123,7 @@ it('a broker without ACLs logs no changes by default', async () => {
   expect((await audited({})).take()).toEqual([]);
 });
 
-it('a denial is logged even if it follows thousands of authorized entries', async () => {
+it('a denial is logged even if thousands of authorized entries precede it in the request', async () => {
   const { admin, alice, take } = await audited();
   await admin.request(api.createAcls, 3, { creations: [acl(AclPermission.ALLOW, AclOperation.ALL, 'orders')] });
   take();

@@ -19,7 +19,7 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 const DAY_MS = 86_400_000;
 const ca = authority();
 
-/** A certificate with a lifetime of a year. */
+/** Issues a one-year certificate that expires in `days` days. */
 function expiringIn(days: number, nowMs = Date.now()) {
   const notAfter = new Date(nowMs + days * DAY_MS);
   const validity = { notBefore: new Date(notAfter.getTime() - 365 * DAY_MS), notAfter };

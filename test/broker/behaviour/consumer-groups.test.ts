@@ -64,7 +64,7 @@ it('members must commit offsets with a request version that supports member epoc
   expect(await fetch(memberEpoch + 1)).toMatchObject({ errorCode: ErrorCode.STALE_MEMBER_EPOCH });
 });
 
-it('consumer group requests are rejected if the protocol is disabled', async () => {
+it('consumer group requests are rejected if the consumer rebalance protocol is disabled', async () => {
   const client = await clientWithTopic({ 'group.coordinator.rebalance.protocols': 'classic' });
   expect(await client.request(api.consumerGroupHeartbeat, 0, JOIN)).toMatchObject({
     errorCode: ErrorCode.UNSUPPORTED_VERSION,

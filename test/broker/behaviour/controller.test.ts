@@ -24,7 +24,7 @@ async function fresh(settings: Record<string, string> = {}) {
 }
 
 describe('a controller listener', () => {
-  it('returns controllers in DescribeCluster, while a broker listener returns brokers', async () => {
+  it('lists controllers in DescribeCluster, whereas a broker listener lists brokers', async () => {
     const { samsa, client, controller } = await fresh();
     const { port } = samsa.broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
     const described = await controller.request(api.describeCluster, 2, { endpointType: 2 });

@@ -1,5 +1,5 @@
 /**
- * Corrupts one random byte of a log directory, after a clean shutdown and after a kill. Every valid record must be
+ * Corrupts one random byte in a log directory, after a clean shutdown and after a kill. Every valid record must be
  * served or at least preserved, and only corrupt data may go offline. `PLACES=1000 SEED=2` runs more cases.
  */
 import { expect, it } from 'vitest';
@@ -27,7 +27,7 @@ function place(disk: Disk, random: Random, index: number): Damage {
   return { path, at: Math.floor(random.float() * bytes.length), mask: 1 + Math.floor(random.float() * 255) };
 }
 
-it('a corrupt byte loses only the records in its own batch', {
+it('a corrupt byte causes the loss of only the records in its batch', {
   timeout: TEST_TIMEOUT_MS + PLACES * 2000,
   tags: 'both',
 }, async () => {

@@ -43,7 +43,7 @@ it('a leader with a corrupt log hands leadership to a complete replica and re-re
   await inTime(disk.writeFile(LOG, log));
   for (const machine of world.machines) machine.kill();
   brokers.clear();
-  // After an unclean shutdown of all replicas, the controller keeps the last one to register in the ISR.
+  // After an unclean shutdown of all replicas, the replica that registers last stays in the ISR.
   world.start(world.machines[0]!);
   await world.until('the first one runs', () => brokers.size === 1, SOON_MS);
   world.start(world.machines[1]!);

@@ -48,7 +48,7 @@ function kubernetesNodes(): Variables[] {
 test.each([
   ['Compose', composeNodes()],
   ['Kubernetes', kubernetesNodes()],
-])('three nodes under %s form a cluster', { tags: 'long' }, async (_, nodes) => {
+])('the three nodes of the %s example form a cluster', { tags: 'long' }, async (_, nodes) => {
   const root = mkdtempSync(join(tmpdir(), 'samsa-deployed-'));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
   const ports = await Promise.all(nodes.map(() => freePort()));

@@ -1,7 +1,7 @@
 /**
  * Mounts every combination of a broker's own disks, stale copies, foreign disks and empty disks as its log directories.
- * However startup ends, no record is removed from its disk, no non-empty partition is served as empty, and all data is
- * available again once the correct disks are restored.
+ * Whether or not startup succeeds, no record may be deleted and no non-empty partition may be served as empty. All data
+ * must be available again once the correct disks are restored.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
@@ -95,7 +95,7 @@ describe('log directory combinations', () => {
     ['empty', 'data'],
     ['data', 'empty'],
     ['empty', 'metadata', 'data'],
-  ])('samsa format does not create a metadata log next to the existing data of %s + %s', async (...names) => {
+  ])('samsa format does not create a metadata log if a disk already holds data: %s + %s', async (...names) => {
     const places = PLACES.slice(0, names.length);
     const fs = await machineWith(new Map(places.map((place, index) => [place, disks.get(names[index]!)!])));
     const formatted = formatAgain(fs, places);
@@ -105,7 +105,7 @@ describe('log directory combinations', () => {
     for (const [index, name] of names.entries()) expect(diskAt(fs, places[index]!)).toEqual(disks.get(name));
   });
 
-  it('logs without a meta.properties are rejected, and served again after samsa format', async () => {
+  it('a log directory without meta.properties is rejected, and is served again after samsa format', async () => {
     const nameless = new Map(disks.get('data')!);
     nameless.delete('meta.properties');
     const places = ['/first', '/second'];
@@ -131,7 +131,7 @@ describe('log directory combinations', () => {
     // The controller learns the directories of the new logs only after startup.
     await eventually(async () => expect([...(await served(broker)).values()]).not.toContain('offline'));
     expect([...(await served(broker)).values()]).toContainEqual(new Set());
-    // `early` is not written to, so its old logs are served again.
+    // The topic `early` gets no new records, so its old logs are served again after the remount.
     await fill(broker, 'late', 2);
     await broker.stop();
     const both = await machineWith(

@@ -31,7 +31,7 @@ function withoutMarks(disk: Disk): Disk {
 
 class Life {
   readonly #random: Random;
-  /** The current state of the node's own disks. Changes that a run makes to copies are discarded. */
+  /** The current contents of the node's own disks. Changes to the stale copies are discarded. */
   readonly #disks = new Map<string, Disk>([
     ['metadata', new Map()],
     ['data', new Map()],

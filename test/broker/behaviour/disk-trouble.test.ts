@@ -157,7 +157,7 @@ describe('a failing log directory', () => {
     }
   });
 
-  it('that is unreadable at startup takes its partitions offline, and they are not recreated elsewhere', async () => {
+  it('that is unreadable at startup takes its partitions offline; they are not recreated in another directory', async () => {
     const fs = new MemoryFileSystem();
     const samsa = await start(fs);
     await create(samsa.client);

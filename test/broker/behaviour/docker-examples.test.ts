@@ -70,7 +70,7 @@ interface Example {
   readonly env: Readonly<Record<string, string>>;
   /** The listener for clients on the host. */
   readonly listener: string;
-  /** `server.properties` in /mnt/shared/config. */
+  /** The contents of /mnt/shared/config/server.properties. */
   readonly file?: string;
 }
 
@@ -175,7 +175,7 @@ test.each(Object.entries(examples))(
       const identity = await tlsIdentity(sslConfig(new Settings(new Map(Object.entries(ssl))), null));
       const tls = { ca: identity.cert, verifiesHostName: true };
       expect(await topics(port, { tls: { ...tls, ...identity } })).toEqual([]);
-      // KAFKA_SSL_CLIENT_AUTH=required.
+      // The example sets KAFKA_SSL_CLIENT_AUTH=required, so a client without a certificate is rejected.
       await expect(topics(port, { tls })).rejects.toThrow();
     } else {
       expect(await topics(port, {})).toEqual([]);
@@ -193,7 +193,7 @@ function composeService(name: string): Service {
   return parse(readFileSync(join(DEPLOY, 'compose.yaml'), 'utf8')).services[name];
 }
 
-/** The defaults that the command of Samsa's image applies to settings that the user leaves unset. */
+/** The default settings that the start command of Samsa's image adds for this environment. */
 function defaultsOfImage(env: Readonly<Record<string, string>>): string[] {
   // An ENV variable in the image would override a user's variable that spells the same setting differently.
   expect(readFileSync(join(DEPLOY, 'Dockerfile'), 'utf8')).not.toMatch(/^ENV .*KAFKA_/m);
@@ -231,7 +231,7 @@ test.each([
 });
 
 test.each(['broker', 'with-logins'])(
-  '%s in the Samsa Compose example serves Kafka clients and HTTP',
+  'the service %s in the Samsa Compose example serves Kafka and HTTP clients',
   { tags: 'long' },
   async (name) => {
     const { ports, environment } = composeService(name);

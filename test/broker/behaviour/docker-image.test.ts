@@ -41,7 +41,7 @@ describe('the start command', () => {
     expect(commandArguments(['topic', 'list'], root)).toEqual(['topic', 'list']);
   });
 
-  test('by default serves the host, enables HTTP, and stores its data in its own volume', () => {
+  test("by default accepts clients from the Docker host, enables HTTP, and stores data in the image's volume", () => {
     expect(start(container([]))).toEqual([
       ...['start', '--default', 'listeners=PLAINTEXT://:9092', '--default', 'log.dir=/var/lib/samsa/data'],
       ...['--default', 'http.listeners=http://0.0.0.0:8082'],
@@ -63,7 +63,7 @@ describe('the start command', () => {
     '/mnt/shared/config/server.properties',
     '/bitnami/kafka/config/server.properties',
     '/opt/bitnami/kafka/config/server.properties',
-  ])('reads %s', (file) => {
+  ])('reads the config file %s', (file) => {
     const root = container([], { [file]: 'num.partitions=3' });
     const files = (...args: string[]) => start(root, args).filter((arg) => arg.endsWith('.properties'));
     expect(files('start')).toEqual([file]);

@@ -36,7 +36,7 @@ describe('a non-list broker config', () => {
   it.each([
     [2, 'append'],
     [3, 'subtract'],
-  ])('cannot be altered with operation %i', async (operation, word) => {
+  ])('cannot be altered with a list operation (type %i)', async (operation, word) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '', ['log.retention.ms', operation, '1'])).toEqual([
       INVALID_CONFIG,
@@ -109,14 +109,14 @@ describe('loggers', () => {
     ['1', ['root', 2, 'INFO'], INVALID_REQUEST, 'APPEND operation is not allowed for the BROKER_LOGGER resource'],
     ['2', ['root', SET, 'INFO'], INVALID_REQUEST, 'Unexpected node id. Expected 1, but received 2'],
     ['x', ['root', SET, 'INFO'], INVALID_REQUEST, 'Node id must be an integer, but it is: x'],
-  ])('of node %s reject %j', async (node, change, errorCode, message) => {
+  ])('reject an invalid change for node %s: %j', async (node, change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, LOGGER, node, change)).toEqual([errorCode, message]);
   });
 });
 
 describe('a client metrics subscription', () => {
-  it('is described with its own configs and the defaults, and listed while it has configs', async () => {
+  it('is described with its own and the default configs, and is listed only while it has configs', async () => {
     const client = await (await startTestBroker()).connect();
     const listed = async () => {
       const { configResources } = await client.request(api.listConfigResources, 0, {});
@@ -145,7 +145,7 @@ describe('a client metrics subscription', () => {
     [['match', SET, 'client_id=['], INVALID_CONFIG, 'Illegal client matching pattern: client_id=['],
     [['nope', SET, '1'], INVALID_REQUEST, 'Unknown client metrics configuration: nope'],
     [['metrics', 2, 'a.'], INVALID_CONFIG, "Can't APPEND to key metrics because its type is not LIST."],
-  ])('rejects %j', async (change, errorCode, message) => {
+  ])('rejects the invalid change %j', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, CLIENT_METRICS, 'sub', change)).toEqual([errorCode, message]);
   });
@@ -173,7 +173,7 @@ describe('group configs', () => {
       INVALID_CONFIG,
       `${key} must be in the range 45000 to 60000 inclusive.`,
     ]);
-    // Matches the response of Apache Kafka 4.4.0, even though the config is a list.
+    // Apache Kafka 4.4.0 returns this error even though the config is a list.
     const tags = 'streams.rack.aware.assignment.tags';
     expect(await alter(client, GROUP, 'g', [tags, 2, 'zone'])).toEqual([
       INVALID_CONFIG,
@@ -247,7 +247,7 @@ describe('broker configs', () => {
     expect(await isAccepted()).toBe(true);
   });
 
-  it('are rejected in both entries if a request lists the resource twice', async () => {
+  it('are not altered if a request lists the same resource twice', async () => {
     const client = await (await startTestBroker()).connect();
     const resource = { resourceType: BROKER, resourceName: '', configs: [] };
     const { responses } = await client.request(api.incrementalAlterConfigs, 1, { resources: [resource, resource] });

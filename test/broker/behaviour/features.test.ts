@@ -75,7 +75,7 @@ describe('features', () => {
     expect(await leaders(await (await samsa.restart()).connect())).toEqual(['before 1', 'after 1', 'last 1']);
   });
 
-  it('of a static quorum can be upgraded, after which the log records the voter', async () => {
+  it('of a static quorum can be upgraded, after which the voter is recorded in the metadata log', async () => {
     const settings = { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' };
     const samsa = await startTestBroker(settings, await directoryOf('3.6', 'static'));
     const client = await samsa.connect();
@@ -216,7 +216,7 @@ describe('an unregistered broker', () => {
 
 describe('an unregistered controller', () => {
   // Error codes and messages match Apache Kafka 4.4.0.
-  it('is removed from the metadata in 4.4-IV2 and later', async () => {
+  it('is removed from the metadata if metadata.version is 4.4-IV2 or later', async () => {
     const samsa = await startTestBroker(WITH_CONTROLLER, await directoryOf('4.3'));
     const [client, controller] = [await samsa.connect(), await samsa.connect('CONTROLLER')];
     const unregister = async (controllerId: number) => {

@@ -73,7 +73,7 @@ describe('fetch', () => {
     expect(values((await fetch(client, { maxBytes: 10, partitionMaxBytes: 10 })).records)).toEqual(['x'.repeat(5000)]);
   });
 
-  it('with a negative limit returns one batch, from memory and from disk', async () => {
+  it('with a negative size limit returns one batch, whether it is read from memory or from disk', async () => {
     const { samsa, client } = await withTopic();
     for (const value of ['a', 'b']) await produce(client, [value]);
     expect(values((await fetch(client, { partitionMaxBytes: -(2 ** 31) })).records)).toEqual(['a']);
@@ -81,7 +81,7 @@ describe('fetch', () => {
     expect(values((await fetch(cold, { partitionMaxBytes: -(2 ** 31) })).records)).toEqual(['a']);
   });
 
-  it('responds once, when minBytes are available', async () => {
+  it('responds as soon as minBytes of data are available', async () => {
     const { samsa, client } = await withTopic();
     const consumer = await samsa.connect();
     const waiting = fetch(consumer, { maxWaitMs: NEVER_MS, minBytes: 100 });
@@ -168,7 +168,7 @@ describe('fetch', () => {
     expect((await fetch(again, { currentLeaderEpoch: 0 })).errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH);
   });
 
-  it('rejects zstd batches below version 10', async () => {
+  it('rejects zstd batches before Fetch version 10', async () => {
     const { client } = await withTopic();
     const batch = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('a') }], { compression: 'zstd' });
     await client.request(api.produce, 9, {
@@ -256,7 +256,7 @@ describe('ListOffsets', () => {
     return { errorCode, offset, timestamp: Number(found) };
   }
 
-  it('supports earliest, latest, timestamp and max-timestamp lookups, and tiered lookups on a local topic', async () => {
+  it('supports earliest, latest, timestamp, max-timestamp and tiered storage lookups on a non-tiered topic', async () => {
     const { client } = await withTopic();
     const batch = (timestamps: number[]) =>
       buildBatch(timestamps.map((timestamp) => ({ timestamp, key: null, value: Buffer.from('v') })));

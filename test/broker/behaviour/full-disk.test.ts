@@ -63,7 +63,7 @@ async function produce(client: RawClient, name: string, bytes: number): Promise<
   return responses[0]!.partitionResponses[0]!.errorCode;
 }
 
-/** Returns how many records were accepted. */
+/** Produces until the disk is full, and returns the number of accepted records. */
 async function fill(client: RawClient, name: string): Promise<number> {
   for (let count = 0; count < 1_000; count++) {
     const errorCode = await produce(client, name, 100_000);
@@ -87,7 +87,9 @@ async function remove(client: RawClient, name: string): Promise<number> {
 }
 
 describe('a full disk', () => {
-  it('is reported by samsa cluster and samsa doctor as soon as records are rejected', { tags: 'long' }, async () => {
+  it('is reported by `samsa cluster` and `samsa doctor` as soon as records are rejected', {
+    tags: 'long',
+  }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client, port } = await start(fs, { 'samsa.log.dir.reserve.bytes': String(32 * MIB) });
@@ -156,7 +158,7 @@ describe('a full disk', () => {
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
   });
 
-  it('on a real file system recovers the same way', { tags: 'long' }, async (context) => {
+  it('on a real file system also recovers when a topic is deleted', { tags: 'long' }, async (context) => {
     const disk = mkdtempSync(join(tmpdir(), 'full-disk-'));
     const hasMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', disk]).status === 0;
     onTestFinished(() => {

@@ -43,7 +43,7 @@ it('OffsetCommit for an unknown group returns ILLEGAL_GENERATION before version 
   expect(await errorAt(9)).toBe(ErrorCode.GROUP_ID_NOT_FOUND);
 });
 
-it('OffsetFetch reports a group-level error in the field that each version provides', async () => {
+it('OffsetFetch reports a group-level error in the appropriate field for each version', async () => {
   // The offsets topic cannot be created, so there is no coordinator.
   const client = await (
     await startTestBroker({ ...WITH_CONTROLLER, 'offsets.topic.replication.factor': '3' })

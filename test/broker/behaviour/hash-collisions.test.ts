@@ -73,7 +73,7 @@ async function withTopic() {
 }
 
 describe('the Kafka protocol', () => {
-  test('no API uses a long string as a key', async () => {
+  test('no API uses a long string as a Map or Set key', async () => {
     const { client } = await withTopic();
     const { apiKeys } = await client.request(api.apiVersions, 0, {});
     expect(apiKeys.length).toBeGreaterThan(60);
@@ -89,7 +89,7 @@ describe('the Kafka protocol', () => {
     expect(places).toEqual([]);
   });
 
-  test('a name may have 4,096 characters, and the error for a longer one names the field', async () => {
+  test('a name may have up to 4,096 characters; the error for a longer name identifies the field', async () => {
     const { client } = await withTopic();
     const heartbeat = (groupId: string) =>
       client.request(api.consumerGroupHeartbeat, 1, { groupId, memberId: 'm', memberEpoch: 1 });
@@ -110,7 +110,7 @@ describe('the Kafka protocol', () => {
     expect(longClientId.topics[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('megabytes of long names are decoded and encoded in slices', async () => {
+  test('a request with megabytes of long names is decoded, and its response encoded, in slices', async () => {
     const { client } = await withTopic();
     const decode = vi.spyOn(Served.prototype, 'decodeInSlices');
     const encode = vi.spyOn(Served.prototype, 'encodeInSlices');
@@ -153,7 +153,7 @@ describe('the Kafka protocol', () => {
     expect(places).toEqual([]);
   });
 
-  test('a request may have 500 distinct large partition indexes', async () => {
+  test('a request may contain at most 500 distinct large partition indexes', async () => {
     const { client } = await withTopic();
     const errorCode = async (length: number) => {
       const partitions = Array.from({ length }, (_, i) => ({ partitionIndex: 2 ** 30 + i, timestamp: -1n }));
@@ -167,7 +167,7 @@ describe('the Kafka protocol', () => {
     expect(await errorCode(501)).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('a large producer ID is not used as a numeric key, and its duplicate batches are still detected', async () => {
+  test('a large producer ID is not used as a numeric Map key, and duplicate batches are still detected', async () => {
     const { produce } = await withTopic();
     const producerId = 2 ** 30 + 12_345;
     const batch = () =>
@@ -195,7 +195,7 @@ describe('HTTP', () => {
     ['/v3/clusters/ID/topics/t/records:batch', JSON_TYPE, { entries: [{ id: LONG }] }],
     ['/subjects/s/versions', JSON_TYPE, { schema: '"int"', references: [{ name: LONG, subject: 's', version: 1 }] }],
     ['/subjects/s/versions', JSON_TYPE, { schema: '"int"', metadata: { properties: { [LONG]: 'v' } } }],
-  ] as const)('POST %s rejects a long name (%#)', async ([path, type, body]) => {
+  ] as const)('POST %s rejects an overlong name (case %#)', async ([path, type, body]) => {
     const { samsa } = await withTopic();
     const url = samsa.url + path.replace('ID', samsa.broker.clusterId);
     const response = await fetch(url, {
@@ -207,7 +207,7 @@ describe('HTTP', () => {
     expect(await response.text()).toContain('has 16400 characters; the limit is 16000');
   });
 
-  test('a WebSocket rejects a long name', async () => {
+  test('a WebSocket rejects an overlong JSON property name', async () => {
     const { samsa } = await withTopic();
     const socket = await Client.open(`${samsa.url}/topics/t/produce/ws`);
     socket.send({ id: 1, value: { json: { [LONG]: 1 } } });

@@ -99,7 +99,7 @@ test('random, corrupt or premature SASL messages never authenticate a client or 
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
 });
 
-test('a correct password is also delayed while its address has 64 pending failures, and each failure is logged', async () => {
+test('while an address has 64 pending authentication failures, even a correct password is delayed; each failure is logged', async () => {
   const lines: string[] = [];
   const clock = new StoppedClock();
   const { broker } = await startTestBroker(

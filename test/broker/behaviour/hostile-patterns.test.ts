@@ -12,10 +12,10 @@ import * as api from '../../support/apis.ts';
 
 /** RE2 case-folds each of the 125,000 code points in a range, which takes 11 s for 1,000 ranges. */
 const wideRanges = (count: number): string => `(?i)[${'B-\u{1e942}'.repeat(count)}]`;
-/** Expands to 1.4 million instructions. The quoted parenthesis used to hide that from a size estimate. */
+/** Expands to 1.4 million instructions. The quoted parenthesis can mislead a size estimate. */
 const QUOTED_PARENTHESIS = `(?:${'a'.repeat(1390)}\\Q(\\E){1000}`;
 
-/** A broker whose tasks time out long before these patterns could finish on any machine. */
+/** Starts a broker whose sandbox tasks time out long before these patterns could finish on any machine. */
 async function startWithShortTimeout() {
   const http = await startHttp({ 'offsets.topic.num.partitions': '1' });
   const { sandbox } = http.broker;
@@ -76,7 +76,7 @@ test('ListTransactions matches whole IDs, and rejects an invalid pattern', async
   expect((await list('(')).errorCode).toBe(ErrorCode.INVALID_REGULAR_EXPRESSION);
 });
 
-test('a search and a REST subscription need READ before their pattern is compiled', async () => {
+test('searches and REST Proxy subscriptions check the READ permission before compiling a pattern', async () => {
   const http = await startSasl(WITH_ACLS);
   await (await http.connect('PLAINTEXT')).request(api.metadata, 12, { topics: [{ name: 't' }] });
   await allowAlice(http, [[ResourceType.TOPIC, 't', AclOperation.DESCRIBE]]);

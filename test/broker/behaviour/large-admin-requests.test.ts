@@ -66,7 +66,7 @@ describe(`a request with ${PARTS} entries is handled normally`, () => {
     expect(await described).toBe(3_000);
   });
 
-  it('DescribeLogDirs with the same topic repeated', { tags: 'both' }, async () => {
+  it('DescribeLogDirs that lists the same topic many times', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     // Each topic and each partition counts toward the limit of 100,000 elements.
     const topics = numbers.slice(0, PARTS / 2).map((i) => ({ topic: 'orders', partitions: [i] }));

@@ -41,7 +41,7 @@ describe('a request with thousands of entries', () => {
     expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
   });
 
-  it('is also split by the transaction APIs, so it may exceed 100,000 elements', {
+  it('may exceed 100,000 elements for DescribeProducers and WriteTxnMarkers, which also process it in chunks', {
     tags: 'long',
   }, async () => {
     const client = await (await startTestBroker()).connect();
@@ -91,7 +91,7 @@ describe('a request with thousands of entries', () => {
     expect(filled).toHaveLength(1);
   });
 
-  it('keeps its groups and topics together in the response', async () => {
+  it('gets a response with one entry per group and topic, even if they span several chunks', async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.findCoordinator, 3, { key: 'first', keyType: 0 });
     const topics = [
@@ -114,7 +114,7 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('reports a group error that occurs partway through', async () => {
+  it('reports a group error that occurs in a later chunk', async () => {
     let calls = 0;
     const handler = {
       ...offsetFetch,

@@ -53,7 +53,7 @@ const move = async (client: RawClient, path: string, name = 'orders') => {
   return results[0]!.partitions[0]!.errorCode;
 };
 
-it('a replica moves to another log directory during writes, and stays there', async () => {
+it('a replica can be moved to another log directory while it is being written to, and stays there', async () => {
   const first = await mkdtemp(join(tmpdir(), 'samsa-first-'));
   const second = await mkdtemp(join(tmpdir(), 'samsa-second-'));
   for (const path of [first, second]) onTestFinished(() => rm(path, { recursive: true, force: true }));

@@ -1,4 +1,4 @@
-/** Deletes many topics, and checks what other changes wait for and how often files are written. */
+/** Checks that deleting many topics neither delays other changes nor rewrites files repeatedly. */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -104,7 +104,7 @@ describe('deleting many topics', () => {
     await logs.close();
   });
 
-  it('delays the creation of logs with the same names until it completes', async () => {
+  it('delays the creation of logs with the same names until the deletion completes', async () => {
     const fs = new WatchedFileSystem();
     const logs = await openLogs(fs);
     const partitions = TOPICS.map((topic) => ({ topic, partition: 0 }));

@@ -22,14 +22,14 @@ function ask(responseTurn: RequestContext['responseTurn']) {
 }
 
 describe('the Metadata response for all topics', () => {
-  it('is shared in memory by all clients', async () => {
+  it('shares its topic entries in memory between clients', async () => {
     const responses = await Promise.all([ask(() => true), ask(() => true)]);
     const [first, second] = responses.map((response) => response!.topics![0]);
     expect(first).toMatchObject({ name: 'orders' });
     expect(second).toBe(first);
   });
 
-  it('is not built until the client has read its earlier responses', async () => {
+  it('is not built until the client has read the earlier responses', async () => {
     expect(await ask(() => Promise.resolve(false))).toBeNull();
   });
 });

@@ -42,7 +42,7 @@ describe('new nodes', () => {
       expect(new Set(voters.map(({ replicaDirectoryId }) => replicaDirectoryId)).size).toBe(3);
     });
 
-    it('log which node is missing after five seconds', { tags: 'long' }, async () => {
+    it('log which node they are waiting for after five seconds', { tags: 'long' }, async () => {
       const nodes = new NewNodes(8);
       for (const id of [1, 3]) nodes.boot(id, [bootstrap]);
       const isSaid = () => nodes.lines.filter((line) => line.includes('waiting for the controller at node2:9093'));
@@ -73,7 +73,9 @@ describe('new nodes', () => {
       expect(nodes.lines.some((line) => line.includes(message))).toBe(true);
     });
 
-    it('join the cluster of a node that has data, even if it was down at first', { tags: 'long' }, async () => {
+    it('join the cluster of a node that already has data, even if that node is initially down', {
+      tags: 'long',
+    }, async () => {
       const nodes = new NewNodes(10);
       nodes.boot(1, ['controller.quorum.bootstrap.servers=node1:9093']);
       await nodes.form([1]);
@@ -192,7 +194,7 @@ describe('a quorum', () => {
     await nodes.time.finish(isReplaced(), SOON_MS);
   });
 
-  it('of static voters can be upgraded once they have reported their directory IDs to the leader', async () => {
+  it('of static voters can be upgraded once the voters have reported their directory IDs to the leader', async () => {
     const nodes = new NewNodes(4);
     for (const id of [1, 2, 3]) nodes.boot(id, ['controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093']);
     await nodes.form([1, 2, 3]);

@@ -71,7 +71,7 @@ const load = (settings: Record<string, string>) =>
   loadBrokerConfig({ set: Object.entries(settings).map((pair) => pair.join('=')) });
 
 describe('a listener', () => {
-  it('authenticates the user of a token until it expires, even if a request is pipelined after the token', async () => {
+  it("authenticates a token's user until the token expires, and serves a request pipelined after the token", async () => {
     const { settings, key } = await withProvider();
     const authorizer = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -126,7 +126,7 @@ describe('a listener', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.ILLEGAL_SASL_STATE }]);
   });
 
-  it('accepts unsigned tokens only with a JAAS entry and no keys, and logs a warning', async () => {
+  it('accepts unsigned tokens only if it has a JAAS entry and no key set, and logs a warning', async () => {
     const jaas = {
       'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${MODULE} unsecuredValidatorRequiredScope="write";`,
     };
@@ -167,7 +167,7 @@ it.each([
   await expect(check(invalidTokens(key)[what]!)).rejects.toThrow(reason);
 });
 
-it('provider keys are refreshed for an unknown key and periodically, and stay cached while the provider is down', async () => {
+it("the identity provider's keys are refreshed periodically and on an unknown key, and stay cached during an outage", async () => {
   const { settings, provider, key } = await withProvider();
   const clock = new SimulatedClock(Date.now());
   const { config, warnings } = load({ ...settings, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000' });
@@ -192,7 +192,7 @@ it('provider keys are refreshed for an unknown key and periodically, and stay ca
   expect([await isValid(signedToken(key)), provider.keyReads]).toEqual([false, 3]);
 });
 
-it('the error for an unreachable URL omits its secrets', async () => {
+it('the error for an unreachable URL omits the secrets in the URL', async () => {
   const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: NEVER_MS }).catch(
     String,
   );
@@ -200,7 +200,7 @@ it('the error for an unreachable URL omits its secrets', async () => {
   expect(failure).not.toContain('secret');
 });
 
-it('a GET follows redirects that keep the protocol, and a POST follows none', async () => {
+it('a GET follows only redirects with the same URL scheme, and a POST follows no redirects', async () => {
   const { url } = (await withProvider()).provider;
   const timeoutMs = 60_000;
   expect(await readUrl(`${url}/redirect?/keys`, { timeoutMs })).toContain('"kid":"first"');
@@ -231,7 +231,7 @@ describe('an identity provider with a private certificate authority', () => {
     expect(await check(signedToken(key)).then(Boolean, () => false)).toBe(isAccepted);
   });
 
-  it('issues tokens to a client with the same options', async () => {
+  it('issues tokens to a client that is configured with the same TLS options', async () => {
     const { settings, provider } = await withProvider(mutualTls);
     const jaas = `${MODULE} clientId="node" clientSecret="node-secret" ${truststore} ${keystore};`;
     const { port } = await startTestBroker({ ...settings, [JAAS]: jaas });
@@ -240,7 +240,7 @@ describe('an identity provider with a private certificate authority', () => {
   });
 });
 
-it('HTTP accepts the same tokens', async () => {
+it('the HTTP API accepts the same tokens as the Kafka listener', async () => {
   const { settings, key } = await withProvider();
   const { url } = await startHttp(settings);
   const get = (authorization: string) => fetch(`${url}/topics`, { headers: { authorization } });
@@ -311,7 +311,7 @@ describe('the Samsa client', () => {
     expect(connection.isClosed).toBe(true);
   });
 
-  it('signs an assertion for its token (KIP-1139)', async () => {
+  it('signs a JWT assertion to obtain its token (KIP-1139)', async () => {
     const { settings, provider } = await withProvider();
     const { port, directory } = await startTestBroker(settings);
     const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' });

@@ -51,7 +51,7 @@ async function clusterIdAt(port: number, tls: ClientTls): Promise<string | null>
   return (await connection.send(api.metadata, { topics: [] })).clusterId;
 }
 
-test('a listener presents legacy certificates, accepts them from clients and nodes, and logs what is outdated', async () => {
+test('a listener presents legacy certificates, accepts them from clients and nodes, and logs their weaknesses', async () => {
   const { port, lines } = await start(broker);
   const client = { ...alice, ca: ca.cert, verifiesHostName: true };
   expect(await clusterIdAt(port, client)).toEqual(expect.any(String));
@@ -108,6 +108,8 @@ test.each([
   ).rejects.toThrow();
 });
 
-test('modern certificates and the signature of a root certificate cause no warning', { tags: 'long' }, () => {
+test('no warning is logged for modern certificates, or for the signature algorithm of a root certificate', {
+  tags: 'long',
+}, () => {
   expect(oldCertificates([ca.cert, ca.issue({ CN: 'new' }).cert])).toEqual([]);
 });

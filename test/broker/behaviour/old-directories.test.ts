@@ -63,20 +63,23 @@ test.each(ARCHIVES)('every coordinator works on the directory %s, also after a r
   }
 });
 
-test.each(['3.3-killed', '3.6-stopped'])('the Kafka directory %s causes no warnings', async (name) => {
-  const directory = unpacked(name);
-  // Simulates a log directory at the root of a dedicated disk.
-  mkdirSync(join(directory, 'lost+found'));
-  const troubles: unknown[] = [];
-  const add = (fields: object, message: string): void => void troubles.push({ ...fields, message });
-  const logger: Logger = { debug() {}, info() {}, warn: add, error: add, child: () => logger };
-  const { config } = loadBrokerConfig({ set: [`log.dirs=${directory}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
-  for (const _life of ['first', 'second']) {
-    const broker = await Broker.start({ config, logger });
-    const client = broker.localClient();
-    const ends = await Promise.all([0, 1].map((partition) => client.listOffset('t', partition, LATEST)));
-    expect(ends.toSorted()).toEqual([0, 2]);
-    await broker.stop();
-  }
-  expect(troubles).toEqual([]);
-});
+test.each(['3.3-killed', '3.6-stopped'])(
+  'starting on the Apache Kafka data directory %s logs no warnings',
+  async (name) => {
+    const directory = unpacked(name);
+    // Simulates a log directory at the root of a dedicated disk.
+    mkdirSync(join(directory, 'lost+found'));
+    const troubles: unknown[] = [];
+    const add = (fields: object, message: string): void => void troubles.push({ ...fields, message });
+    const logger: Logger = { debug() {}, info() {}, warn: add, error: add, child: () => logger };
+    const { config } = loadBrokerConfig({ set: [`log.dirs=${directory}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
+    for (const _life of ['first', 'second']) {
+      const broker = await Broker.start({ config, logger });
+      const client = broker.localClient();
+      const ends = await Promise.all([0, 1].map((partition) => client.listOffset('t', partition, LATEST)));
+      expect(ends.toSorted()).toEqual([0, 2]);
+      await broker.stop();
+    }
+    expect(troubles).toEqual([]);
+  },
+);

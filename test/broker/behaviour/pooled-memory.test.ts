@@ -76,7 +76,7 @@ it('records read from the tail cache reach a slow consumer unchanged while the l
   }
 });
 
-it('records read from a file reach a slow consumer unchanged while others read', async () => {
+it('records read from a file reach a slow consumer unchanged while other consumers are reading', async () => {
   const { client, slow, produceAll } = await startWithTopic();
   // The earliest of these records are evicted from the tail cache.
   await produceAll(4 * SIZES.length);
@@ -89,11 +89,11 @@ it('records read from a file reach a slow consumer unchanged while others read',
   }
 });
 
-it('records sent from a file are the same in every version, and free their memory when the client disconnects', async () => {
+it('records sent directly from a file match those read into memory, and a disconnect frees their memory', async () => {
   const { samsa, client, produceAll } = await startWithTopic({ 'samsa.fetch.max.in.flight.bytes': '3000000' });
   await produceAll(4 * SIZES.length);
-  // Before version 10, records are read into memory to check for zstd. The first fetches only probe the file system
-  // type.
+  // Before Fetch version 10, records are read into memory to check for zstd. Repeat, because the first fetches only
+  // probe the file system type.
   for (let round = 0; round < 5; round++) {
     const [read, sent] = [await fetchFrom(client, 3, 9), await fetchFrom(client, 3)];
     expect(read).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11]);

@@ -95,7 +95,7 @@ describe('produce', () => {
     expect((await produce(client, batch(['x']))).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('rejects zstd below version 7', async () => {
+  it('rejects zstd batches before Produce version 7', async () => {
     const { client } = await withTopic();
     const zstd = batch(['a'], { compression: 'zstd' });
     expect((await produce(client, zstd, 6)).errorCode).toBe(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);

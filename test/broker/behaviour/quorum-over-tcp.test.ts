@@ -93,7 +93,7 @@ describe('a quorum of three controllers over TCP', () => {
     for (const controller of controllers) await controller.start(voters);
   });
   afterEach(async () => {
-    // A leader whose followers have closed waits for the election timeout.
+    // Keep advancing the clock: a leader whose followers have shut down waits for the election timeout.
     let isClosed = false;
     const closed = Promise.all(controllers.map((controller) => controller.close())).finally(() => (isClosed = true));
     while (!isClosed) await clock.advance(10);
@@ -132,12 +132,12 @@ describe('a quorum of three controllers over TCP', () => {
     expect(late.snapshots.ids.at(-1)).toEqual(leading.snapshots.ids.at(-1));
   });
 
-  it('transfers leadership immediately when its leader closes', async () => {
+  it('transfers leadership immediately when its leader shuts down', async () => {
     const first = await elect();
     const others = controllers.filter((controller) => controller !== first);
     await first.close();
     controllers = others;
-    // The clock is stopped, so a fetch timeout cannot be the cause.
+    // The clock is stopped, so this election cannot be caused by a fetch timeout.
     await until(() => others.some(({ raft }) => raft.state !== 'follower' || raft.epoch > first.raft.epoch));
     expect((await elect()).raft.epoch).toBeGreaterThan(first.raft.epoch);
   });

@@ -21,7 +21,7 @@ const describeQuorum = [describeQuorumRequest, describeQuorumResponse] as const;
 const vote = [voteRequest, voteResponse] as const;
 const fetch = [fetchRequest, fetchResponse] as const;
 
-describe('the quorum, handling external requests,', () => {
+describe('the controller quorum', () => {
   let test: TestBroker;
   let client: RawClient;
   let controller: RawClient;
@@ -85,7 +85,7 @@ describe('the quorum, handling external requests,', () => {
     return controller.request(vote, version, { ...(version < 1 ? {} : { voterId: 1 }), topics });
   }
 
-  it.each([0, 1, 2])('grants no vote while it is the leader, Vote version %i', async (version) => {
+  it.each([0, 1, 2])('grants no vote while it has a leader (Vote version %i)', async (version) => {
     const { errorCode, topics, nodeEndpoints } = await ballot(version);
     expect(errorCode).toBe(ErrorCode.NONE);
     expect(topics[0]!.partitions).toMatchObject([
@@ -123,7 +123,7 @@ describe('the quorum, handling external requests,', () => {
     }
   });
 
-  it.each([12, 15, 17, 18])('serves a following replica, Fetch version %i', async (version) => {
+  it.each([12, 15, 17, 18])('serves fetches from a replica (Fetch version %i)', async (version) => {
     let fetchOffset = 0;
     let lastFetchedEpoch = 0;
     for (let round = 0; round < 20; round++) {
@@ -169,7 +169,7 @@ describe('the quorum, handling external requests,', () => {
     expect(older).toMatchObject({ errorCode: ErrorCode.FENCED_LEADER_EPOCH, currentLeader: { leaderId: 1 } });
   });
 
-  it.each([0, 1])('serves snapshots in chunks, FetchSnapshot version %i', async (version) => {
+  it.each([0, 1])('serves snapshots in chunks (FetchSnapshot version %i)', async (version) => {
     const asked = async (change: object) => {
       const snapshotId = { endOffset: 0, epoch: 0 };
       const partition = { partition: 0, currentLeaderEpoch: epoch, snapshotId, position: 0, ...change };

@@ -1,4 +1,4 @@
-/** A broker that cannot write to its log directory reports the owner and the command that fixes it. */
+/** A broker that cannot write to its log directory reports who owns it and which command fixes the problem. */
 import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -114,7 +114,7 @@ describe('a partition with a follower', () => {
     expect(await consume()).toEqual([1, 1]);
   });
 
-  it('returns REQUEST_TIMED_OUT with the base offset of the records', async () => {
+  it('includes the base offset of the appended records in a REQUEST_TIMED_OUT response', async () => {
     const { produce, timingOut } = await withFollower();
     for (const baseOffset of [0, 1]) {
       expect(await timingOut(produce(SHORT_TIMEOUT_MS))).toMatchObject({

@@ -81,7 +81,7 @@ test.each([
   [0, '00000007 0000 0000 00000000'],
   [1, '00000007 0000 0000 00000000 0000000000000000'],
   [2, '00000007 00 0000 01 01 0000000000000000 00'],
-])("the authentication response of version %d is byte-identical to Apache Kafka's", async (version, hex) => {
+])("the SaslAuthenticate response in version %d is byte-identical to Apache Kafka's", async (version, hex) => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -98,7 +98,7 @@ test('PLAIN authenticates the users of the JAAS config', async () => {
 test.each([
   ['SCRAM-SHA-256', 'SCRAM-SHA-256'],
   ['SCRAM-SHA-512', 'SCRAM-SHA-512'],
-] as const)('%s authenticates a user from its creation until its deletion', async (_, mechanism) => {
+] as const)("%s authenticates a user only while the user's credential exists", async (_, mechanism) => {
   const { login, connect } = await startSasl();
   const admin = await connect('PLAINTEXT');
   const carol = { mechanism, username: 'c=a,rol', password: 'päss' } as const;
@@ -173,7 +173,7 @@ test('the expected cluster and node ID are checked only after authentication', a
   expect(errorCode).toBe(ErrorCode.REBOOTSTRAP_REQUIRED);
 });
 
-test('a request between handshake and token fails with ILLEGAL_SASL_STATE and closes the connection', async () => {
+test('a request sent between the SASL handshake and the token fails with ILLEGAL_SASL_STATE and closes the connection', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -182,7 +182,7 @@ test('a request between handshake and token fails with ILLEGAL_SASL_STATE and cl
   await client.closed;
 });
 
-test('an unsupported ApiVersions version between handshake and token closes the connection', async () => {
+test('an ApiVersions request with an unsupported version, sent after the SASL handshake, closes the connection', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -293,7 +293,7 @@ test('a session expires after connections.max.reauth.ms unless the same user re-
   await again.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   const authenticated = await again.request(api.saslAuthenticate, 2, plain('alice', "alice's"));
   expect(authenticated).toMatchObject({ errorCode: ErrorCode.NONE, sessionLifetimeMs: 1100 });
-  // Less than a second after the previous re-authentication.
+  // This re-authentication comes less than a second after the previous one.
   expect((await again.request(api.saslHandshake, 1, { mechanism: 'PLAIN' })).errorCode).toBe(34);
 
   await asOther.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -345,7 +345,7 @@ test('a delegation token authenticates its owner until it expires, and cannot cr
   await expect(login({ mechanism: 'SCRAM-SHA-256', ...token })).rejects.toThrow('invalid credentials');
 });
 
-test('SASL_SSL is SASL inside TLS; client certificates are not requested', async () => {
+test('SASL_SSL authenticates with SASL over TLS, and does not request client certificates', async () => {
   const ca = authority();
   const { cert, key } = ca.issue({ CN: 'broker' }, ['127.0.0.1', 'localhost']);
   const { login } = await startSasl(
@@ -373,7 +373,7 @@ test('an in-process client needs no authentication', async () => {
   expect(topic?.errorCode).toBe(ErrorCode.NONE);
 });
 
-test('a graceful shutdown sends a delayed authentication failure, and does not wait for idle connections', async () => {
+test('a graceful shutdown sends pending authentication failure responses, and does not wait for idle connections', async () => {
   const lines: string[] = [];
   const { raw, stop, metric } = await startSasl({ 'connection.failed.authentication.delay.ms': '200' }, lines);
   const idle = await raw();
@@ -410,7 +410,7 @@ test('500 incomplete or failed authentications do not prevent other clients from
 });
 
 // As in Apache Kafka, `kafka-configs` can alter SASL configs without affecting authentication.
-test('altered SASL configs are described but have no effect, and this is logged', async () => {
+test('altered SASL configs appear in DescribeConfigs, and the broker logs that they have no effect', async () => {
   const lines: string[] = [];
   const samsa = await startSasl({}, lines);
   const client = await samsa.connect('PLAINTEXT');

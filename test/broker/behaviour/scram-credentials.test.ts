@@ -65,7 +65,7 @@ describe('SCRAM credentials', () => {
     [{ mechanism: 3 }, UNSUPPORTED_SASL_MECHANISM, 'Unknown SCRAM mechanism'],
     [{ iterations: 4095 }, UNACCEPTABLE_CREDENTIAL, 'Too few iterations'],
     [{ iterations: 16385 }, UNACCEPTABLE_CREDENTIAL, 'Too many iterations'],
-  ])('are rejected with the invalid fields %j', async (change, errorCode, message) => {
+  ])('are rejected if a field is invalid: %j', async (change, errorCode, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, [change])).toEqual([[change.name ?? 'alice', errorCode, message]]);
     expect(await described(client)).toEqual([]);

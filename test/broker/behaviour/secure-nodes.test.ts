@@ -68,7 +68,7 @@ test('nodes replicate over mutual TLS', async () => {
   expect(partitions.map(({ leaderId }) => leaderId).sort()).toEqual([1, 2]);
 });
 
-test('automatic balancing uses the certificate of its broker', { tags: 'long' }, async () => {
+test("the automatic balancer authenticates with its broker's certificate", { tags: 'long' }, async () => {
   const balancing = { 'samsa.auto.balance': 'true', 'samsa.auto.balance.interval.ms': '200' };
   const { broker, bootstrap } = await firstNode([], balancing);
   const client = broker.localClient({ principal: { type: 'User', name: 'CN=one', tokenAuthenticated: false } });

@@ -1,4 +1,7 @@
-/** Share groups (KIP-932) over the wire: permissions, the feature, and metrics. Expected errors are those of Apache Kafka. */
+/**
+ * Protocol-level tests of share groups (KIP-932): permissions, `share.version` and metrics. Expected errors match
+ * Apache Kafka.
+ */
 import { expect, it } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * Unset strings are null in some Apache Kafka responses and the schema's default, an empty string, in others. The
- * expected values here come from Kafka; `npm run test:compat -- differential --full` compares many more.
+ * Apache Kafka sends unset strings as null in some responses, and as empty strings (the schema default) in others. The
+ * expected values come from Kafka; `npm run test:compat -- differential --full` compares many more.
  */
 import { expect, it } from 'vitest';
 import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';

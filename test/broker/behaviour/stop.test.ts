@@ -50,7 +50,7 @@ function commit(client: RawClient, committedOffset: number) {
   });
 }
 
-/** Starts a broker repeatedly on the same disk. */
+/** Helpers for starting a broker repeatedly on the same disk. */
 function startsOn(takeTime: () => Promise<void>) {
   const fs = new MemoryFileSystem({ takeTime });
   const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
@@ -96,7 +96,7 @@ describe('shutdown', () => {
     const clock = new TimerHeap(new SystemClock());
     const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
     const broker = await Broker.start({ config, logger: silentLogger, fs: new MemoryFileSystem(), clock });
-    // The heap may be briefly empty between an overdue timer and the next one.
+    // The timer heap may be briefly empty after one timer fires and before the next is scheduled.
     await eventually(() => expect(clock.size).toBeGreaterThan(0));
     await broker.stop();
     expect(clock.size).toBe(0);
@@ -118,7 +118,7 @@ describe('shutdown', () => {
       protocolName: first.protocolName,
       assignments: [],
     });
-    // Waits for the existing member to rejoin.
+    // A second member joins, and its request waits for the existing member to rejoin.
     const other = await join(waiting, '');
     const parked = join(waiting, other.memberId);
     const isRebalancing = async () => {

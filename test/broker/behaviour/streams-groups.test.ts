@@ -17,7 +17,7 @@ const WITH_ACLS = {
   'allow.everyone.if.no.acl.found': 'true',
 };
 
-/** A member that reads `orders` and keeps its state in `store`. */
+/** Starts a broker, and returns helpers for a member that reads `orders` and keeps its state in `store`. */
 async function start(settings: Readonly<Record<string, string>> = {}, replicationFactor = 0) {
   const client = await (await startTestBroker({ 'offsets.topic.num.partitions': '1', ...settings })).connect();
   await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }] });
@@ -61,7 +61,7 @@ it('the broker creates internal topics with only topic-level CREATE permission, 
   expect(results[0]?.configs).toMatchObject([{ value: 'compact' }]);
 });
 
-it('a heartbeat that is too large to store is an invalid request', async () => {
+it('a heartbeat that is too large to store is rejected with INVALID_REQUEST', async () => {
   const { client, join } = await start();
   await eventually(async () => expect(await join()).toMatchObject({ errorCode: 0 }));
   const names = Array.from({ length: 1200 }, (_, i) => `${i}`.padEnd(1000, 'x'));
@@ -81,7 +81,7 @@ it('a heartbeat that is too large to store is an invalid request', async () => {
   );
 });
 
-it('members are notified why a topic cannot be created', async () => {
+it('members receive a status that explains why an internal topic cannot be created', async () => {
   const { join } = await start({}, 3);
   const statusDetail = expect.stringMatching(/^Internal topics are missing: store; Creation failed: store \(.*replica/);
   await eventually(async () =>
@@ -139,7 +139,7 @@ it('group configs override broker configs', async () => {
   expect(await join()).toMatchObject({ taskOffsetIntervalMs: 20_000, acceptableRecoveryLag: 10_000 });
 });
 
-it('streams group requests are rejected if the protocol is disabled', async () => {
+it('streams group requests are rejected if the streams rebalance protocol is disabled', async () => {
   const { join, describe } = await start({ 'group.coordinator.rebalance.protocols': 'classic,consumer' });
   expect(await join()).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });
   expect(await describe()).toMatchObject({ errorCode: ErrorCode.UNSUPPORTED_VERSION });

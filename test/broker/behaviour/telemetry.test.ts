@@ -78,19 +78,19 @@ describe('a telemetry client', () => {
     expect(unmatched).toMatchObject({ metrics: ['org.apache.kafka.'], pushIntervalMs: 60_000 });
   });
 
-  it('gets * for all metrics, and an interval of five minutes without a subscription', async () => {
+  it('gets only * if all metrics are subscribed, and a five-minute interval if there is no subscription', async () => {
     const { metrics } = fixture({ all: { metrics: '*,a.' } });
     expect(await metrics.subscribe(ZERO, client)).toMatchObject({ metrics: ['*'], pushIntervalMs: 300_000 });
     const none = await fixture({}).metrics.subscribe(ZERO, client);
     expect(none).toMatchObject({ metrics: [], pushIntervalMs: 300_000 });
   });
 
-  it('gets the remaining subscriptions if one uses a Java-only pattern', async () => {
+  it('still gets the other subscriptions if one has a pattern that only Java supports', async () => {
     const { metrics } = fixture({ java: { metrics: 'a.', match: 'client_id=shop-1++' }, all: { metrics: 'b.' } });
     expect((await metrics.subscribe(ZERO, client)).metrics).toEqual(['b.']);
   });
 
-  it('must respect the interval, except for its first push and its terminating push', async () => {
+  it('must respect the push interval, except for its first push and its terminating push', async () => {
     const { metrics, clock } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const push = (terminating = false) =>
@@ -127,7 +127,7 @@ describe('a telemetry client', () => {
     expect(await push({ subscriptionId: again.subscriptionId })).toBeNull();
   });
 
-  it('has its last push stored decompressed', async () => {
+  it('has its latest push stored in decompressed form', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const body = Buffer.from('otlp');
@@ -136,7 +136,7 @@ describe('a telemetry client', () => {
     expect([...metrics.latest()]).toEqual([[clientInstanceId, body]]);
   });
 
-  it('has its push stored without retaining the request buffer', async () => {
+  it('has its push copied, so that the request buffer is not retained', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const request = Buffer.alloc(1024 * 1024, 'm');
@@ -188,12 +188,12 @@ it('cannot use up all instance slots or evict the instances of other clients', a
   };
   await expect(flood()).rejects.toMatchObject(throttled);
   await metrics.subscribe(ZERO, client);
-  // Only a known instance is throttled for repeating the request.
+  // A repeated request is throttled only if the instance is still known, so it has not been evicted.
   await expect(metrics.subscribe(clientInstanceId, client)).rejects.toMatchObject(throttled);
 });
 
 describe('telemetry over the wire', () => {
-  it('uses the cluster configs and the client properties', async () => {
+  it("matches the cluster's subscriptions against the client's properties", async () => {
     const raw = await (await startTestBroker()).connect();
     await raw.request(api.incrementalAlterConfigs, 1, {
       resources: [

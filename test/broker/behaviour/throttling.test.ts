@@ -123,7 +123,7 @@ describe('request_percentage', () => {
 });
 
 describe('a client over its partition mutation quota', () => {
-  // The bucket holds 1.1 partitions.
+  // At this rate, the token bucket allows a burst of 1.1 partitions.
   const RATE = 0.1;
 
   it('is rejected by every API that mutates partitions', async () => {
@@ -140,7 +140,7 @@ describe('a client over its partition mutation quota', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
   });
 
-  it('is only delayed if its request version does not support the quota error', async () => {
+  it('is delayed rather than rejected if its request version does not support the quota error', async () => {
     const { client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20, 5)).toMatchObject({ throttleTimeMs: 189_000, topics: [{ errorCode: 0 }] });
   });

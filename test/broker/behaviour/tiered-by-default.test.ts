@@ -43,17 +43,17 @@ async function topicWith(configs: Configs, ofBroker: Configs = {}) {
 }
 
 describe('a topic that is tiered by default', () => {
-  it('reports a default in CreateTopics and DescribeConfigs', async () => {
+  it('reports remote.storage.enable as a default value in CreateTopics and DescribeConfigs', async () => {
     const topic = await topicWith({});
     expect(topic.created).toMatchObject(INHERITED);
     expect(await topic.described()).toMatchObject({ ...INHERITED, synonyms: [] });
   });
 
-  it('stays tiered when its configs are replaced, or the config is deleted', async () => {
+  it('stays tiered when its configs are replaced or remote.storage.enable is deleted', async () => {
     const topic = await topicWith({});
     expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
     expect(await topic.remove(ENABLE)).toMatchObject({ errorCode: 0 });
-    // This would delete the remote records if the missing config meant false.
+    // This would delete the remote records if an absent `remote.storage.enable` meant false.
     expect(await topic.replace({ 'remote.log.delete.on.disable': 'true' })).toMatchObject({ errorCode: 0 });
     expect(await topic.described()).toMatchObject(INHERITED);
   });
@@ -66,7 +66,7 @@ describe('a topic that is tiered by default', () => {
     });
   });
 
-  it('disables tiering only on request, and explains why it cannot be compacted', async () => {
+  it('stops being tiered only if tiering is disabled explicitly, and rejects compaction with an explanation', async () => {
     const topic = await topicWith({});
     const compacted = { 'cleanup.policy': 'compact' };
     expect((await topic.replace(compacted))?.errorMessage).toMatch(
@@ -80,7 +80,7 @@ describe('a topic that is tiered by default', () => {
 });
 
 describe('a topic that sets remote.storage.enable=true', () => {
-  it('reports a topic override, and the default once the override is deleted', async () => {
+  it('reports the config as a topic override, and as a default once the override is deleted', async () => {
     const topic = await topicWith({ [ENABLE]: 'true' });
     expect([topic.created, await topic.described()]).toMatchObject(
       Array(2).fill({ value: 'true', configSource: TOPIC_CONFIG }),
@@ -89,7 +89,7 @@ describe('a topic that sets remote.storage.enable=true', () => {
     expect(await topic.described()).toMatchObject(INHERITED);
   });
 
-  it('cannot have the config removed if the broker has no such default, as in Kafka', async () => {
+  it('cannot have that config removed unless the broker tiers topics by default, as in Kafka', async () => {
     const topic = await topicWith({ [ENABLE]: 'true' }, { 'samsa.remote.storage.for.new.topics': 'false' });
     expect((await topic.replace({}))?.errorMessage).toContain('without deleting remote data');
   });

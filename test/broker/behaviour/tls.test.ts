@@ -240,7 +240,7 @@ describe('an altered certificate', () => {
     if (refusal === null) {
       expect([errorCode, errorMessage]).toEqual([ErrorCode.NONE, null]);
       const { serialNumber } = new X509Certificate(certificate.cert);
-      // The certificate does not match the host name that the client connects to.
+      // Skip verification, because the new certificate may not match the host name.
       await eventually(async () => expect(await serialShown(port, false)).toBe(serialNumber));
     } else {
       expect(errorCode).toBe(ErrorCode.INVALID_REQUEST);

@@ -3,7 +3,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
-/** Sends a client's first request three times, as after a retriable error. Returns the logged lines. */
+/** Sends FindCoordinator three times, as a client does after retriable errors. Returns the resulting log lines. */
 async function linesOfClient(keyType: number, settings: Record<string, string>): Promise<string[]> {
   const lines: string[] = [];
   const client = await (await startTestBroker(settings, undefined, lines)).connect();
@@ -26,7 +26,7 @@ it.each([
     'the topic __transaction_state cannot be created, and transactional producers',
   ],
 ])(
-  '%s is logged once if it prevents the creation of an internal topic that clients are waiting for',
+  'a value of %s that prevents the creation of a required internal topic is logged once',
   async (key, value, keyType, who) => {
     // Add a controller listener; a standalone broker would refuse to start with a replication factor of 3.
     const lines = await linesOfClient(keyType, { ...WITH_CONTROLLER, [key]: value });
@@ -36,7 +36,7 @@ it.each([
   },
 );
 
-it('a num.partitions that prevents auto-creation of topics is logged once', async () => {
+it('a num.partitions value that prevents automatic topic creation is logged once', async () => {
   const lines: string[] = [];
   const client = await (await startTestBroker({ 'num.partitions': '10001' }, undefined, lines)).connect();
   for (const name of ['a', 'b', 'a']) {

@@ -163,7 +163,7 @@ describe('topics', () => {
       { name: 'a', numPartitions: 1, replicationFactor: 1, configs: [{ name: 'nope', value: '1' }] },
       'INVALID_CONFIG',
     ],
-  ] as const)('are rejected with %s', async (_what, topic, error) => {
+  ] as const)('cannot be created with %s', async (_what, topic, error) => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).toBe(ErrorCode[error]);
@@ -231,7 +231,7 @@ describe('coordinators', () => {
 });
 
 describe('ApiVersions', () => {
-  it('lists the supported APIs, without telemetry while there is no subscription', async () => {
+  it('lists the supported APIs, and omits the telemetry APIs if there is no client metrics subscription', async () => {
     const client = await (await startTestBroker()).connect();
     const { apiKeys, finalizedFeatures, supportedFeatures } = await client.request(api.apiVersions, 4, {
       clientSoftwareName: 'raw',
@@ -254,7 +254,7 @@ describe('ApiVersions', () => {
     expect(supportedFeatures.map(({ name }) => name)).toContain('transaction.version');
   });
 
-  it('omits features at level 0 below version 4 (KAFKA-17492)', async () => {
+  it('omits features with a minimum level of 0 before ApiVersions version 4 (KAFKA-17492)', async () => {
     const client = await (await startTestBroker()).connect();
     const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' };
     const { supportedFeatures } = await client.request(api.apiVersions, 3, software);

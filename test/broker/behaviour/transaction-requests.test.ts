@@ -7,7 +7,7 @@ import { startTestBroker } from '../../support/test-broker.ts';
 const ID = 'payments';
 const ORDERS = [{ name: 'orders', partitions: [0, 1] }];
 
-/** Connects to a broker with the topic orders, after FindCoordinator has created the transaction state topic. */
+/** Starts a broker with the topic `orders` and the transaction state topic, and connects to it. */
 async function ready(settings: Record<string, string> = {}): Promise<RawClient> {
   const client = await (await startTestBroker(settings)).connect();
   const topics = [{ name: 'orders', numPartitions: 2, replicationFactor: 1 }];
@@ -129,7 +129,7 @@ describe('transactional requests', () => {
 });
 
 it('the transaction state topic has the same configs as in Apache Kafka', async () => {
-  // Otherwise `min.insync.replicas` follows the number of brokers.
+  // Without an explicit replication factor, `min.insync.replicas` depends on the number of brokers.
   const client = await ready({
     'transaction.state.log.num.partitions': '5',
     'transaction.state.log.replication.factor': '1',

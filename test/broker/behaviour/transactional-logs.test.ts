@@ -11,7 +11,7 @@ import type { RawClient } from '../../support/raw-client.ts';
 import { sharedBrokers, type TestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
-/** Produce versions in which the client adds the partition to the transaction first, or leaves that to the broker. */
+/** Up to Produce version 11, the client adds the partition to the transaction; from version 12, the broker does. */
 const ADDED_BEFORE = 11;
 const ADDED_BY_BROKER = 12;
 
@@ -162,7 +162,7 @@ describe('a partition in a transaction', () => {
     expect(await end(client, { producerEpoch: 4, coordinatorEpoch: 2 })).toBe('NONE');
     expect(await end(client, { producerEpoch: 4, coordinatorEpoch: 2 })).toBe('NONE');
     expect(await end(client, { producerEpoch: 5, coordinatorEpoch: 1 })).toBe('TRANSACTION_COORDINATOR_FENCED');
-    // Version 1 of the request has no transaction version field.
+    // WriteTxnMarkers version 1 has no transaction version field.
     await produce(client, 'b', { producerEpoch: 5 });
     expect(await end(client, { producerEpoch: 5, coordinatorEpoch: 2 }, 1)).toBe('NONE');
     expect(await end(client, { producerEpoch: 5, topic: 'missing' })).toBe('UNKNOWN_TOPIC_OR_PARTITION');
@@ -212,7 +212,7 @@ describe('a transactional batch', () => {
       expect(next).toMatchObject({ producerId: producer.producerId, producerEpoch: producer.producerEpoch + 1 });
       producer = next;
     }
-    // This transaction has to wait for the markers.
+    // This write has to wait for the markers of the previous transaction.
     expect(await produce(client, 'd', { ...producer, version: ADDED_BY_BROKER })).toBe('NONE');
     expect(await consume(client, 1)).toEqual({
       values: ['a', 'a2', 'b', 'b2', 'c', 'c2'],

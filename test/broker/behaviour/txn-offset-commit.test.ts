@@ -79,7 +79,7 @@ async function committed(from = client): Promise<number | string> {
 }
 
 describe('TxnOffsetCommit', () => {
-  it.each([0, 1, 2, 3, 4, 5, 6])('version %i commits with its transaction', async (version) => {
+  it.each([0, 1, 2, 3, 4, 5, 6])('version %i commits offsets when the transaction commits', async (version) => {
     const producer = await newProducer();
     if (version < ADDS_GROUP) await addGroup(producer);
     expect(await commit(producer, version)).toBe('NONE');
@@ -133,7 +133,7 @@ describe('TxnOffsetCommit', () => {
     await commit(producer, 5);
     const restarted = await samsa.restart();
     client = await restarted.connect();
-    // The response arrives once the groups are loaded.
+    // FindCoordinator responds only after the groups are loaded.
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['billing'] });
     expect(await committed()).toBe('UNSTABLE_OFFSET_COMMIT');
     await end(producer, 5);

@@ -1,6 +1,6 @@
 /**
- * Anyone who can reach a controller can create users, so its listener never defaults to PLAINTEXT if another listener
- * is secured.
+ * Anyone who can reach a controller can create users, so the controller listener never defaults to PLAINTEXT if another
+ * listener is secured.
  */
 import { expect, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';

@@ -202,7 +202,7 @@ test('a key prefixed with a listener and a mechanism has the type of its base ke
 
 // Matches Apache Kafka 4.3.1's response (compat-tests/admin).
 describe('validation reports the same first error as Apache Kafka', () => {
-  test('for topic configs, checking individual values, then combinations, then tiered storage', () => {
+  test('for topic configs: individual values first, then combinations, then tiered storage', () => {
     const wrong = new Map([
       ['remote.storage.enable', 'true'],
       ['max.message.bytes', '-1'],
@@ -215,7 +215,7 @@ describe('validation reports the same first error as Apache Kafka', () => {
     );
   });
 
-  test('for broker configs, checking read-only keys, then values, then keys that cannot be cluster-wide', () => {
+  test('for broker configs: read-only keys first, then values, then keys that cannot be cluster-wide', () => {
     const wrong: [string, string][] = [
       ['log.cleaner.backoff.ms', '-1'],
       ['listener.name.ssl.ssl.keystore.type', 'PEM'],

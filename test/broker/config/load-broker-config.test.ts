@@ -104,7 +104,7 @@ describe('loading the startup configuration', () => {
     });
   });
 
-  test('names the user-supplied key in errors when listeners are derived from it', () => {
+  test('an error in listeners derived from advertised.listeners names the key that the user set', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'localhost:9092' };
     expect(() => loadBrokerConfig({ env })).toThrow(
       /^advertised\.listeners=localhost:9092: .*write NAME:\/\/host:port/,

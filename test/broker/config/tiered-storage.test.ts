@@ -55,7 +55,7 @@ it.each([
   ['__share_group_state', {}, [], undefined],
 ])('a new topic %s with %o on a broker with %o has remote.storage.enable=%s', (topic, configs, set, expected) => {
   const stored = newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable');
-  // Parse it as Kafka does: `Boolean.parseBoolean` ignores case but does not trim.
+  // Parse the stored value as Kafka does: `Boolean.parseBoolean` ignores case but does not trim.
   expect(stored?.toLowerCase()).toBe(expected);
 });
 

@@ -31,7 +31,7 @@ const SETTINGS = {
   'transaction.state.log.num.partitions': '1',
   'samsa.coordinator.max.state.bytes': '500000',
 };
-/** An upper bound on the items that fit in the budget, at 1,000 bytes or more each. */
+/** An upper bound on how many items fit in the budget, given that each takes at least 1,000 bytes. */
 const MOST_ITEMS = 500;
 const PARTITIONS = 4;
 
@@ -126,7 +126,7 @@ const KINDS: readonly [kind: string, error: keyof typeof ErrorCode, add: Add][] 
   ['transactional IDs', 'POLICY_VIOLATION', async (client, id) => (await initProducer(client, id)).errorCode],
 ];
 
-it.each(KINDS)('one client cannot fill the budget with %s: it gets %s', async (_kind, error, add) => {
+it.each(KINDS)('a client that tries to fill the budget with %s is rejected with %s', async (_kind, error, add) => {
   const { mallory, alice, lines } = await start();
   const { count, errorCode } = await fill(mallory, add);
   expect(errorCode).toBe(ErrorCode[error]);
@@ -214,7 +214,7 @@ it('task offsets over the client budget are ignored, and the heartbeat succeeds'
     const { groups } = await mallory.request(api.streamsGroupDescribe, 1, { groupIds: [groupId] });
     return groups[0]!.members[0]!.taskOffsets.length;
   };
-  // 800 entries are 14 KB on the wire, and more than 200 KB of memory.
+  // 800 entries take 14 KB on the wire, but more than 200 KB in memory.
   expect([await retained('first', 800), await retained('second', 800)]).toEqual([800, 0]);
   await mallory.request(api.streamsGroupHeartbeat, 1, { groupId: 'first', memberId: 'a', memberEpoch: -1 });
   expect(await retained('second', 800)).toBe(800);
@@ -223,7 +223,7 @@ it('task offsets over the client budget are ignored, and the heartbeat succeeds'
 it('task offsets over the client budget are not indexed', async () => {
   const { mallory } = await start();
   const { memberEpoch } = await joinStreams(mallory, 'g');
-  // Indexing these offsets would fail on their duplicates.
+  // These offsets contain duplicates, so the heartbeat fails if they are indexed.
   const errorOf = async (length: number) => {
     const taskOffsets = Array.from({ length }, () => ({ subtopologyId: '0', partition: 0, offset: 1 }));
     const beat = { groupId: 'g', memberId: 'a', memberEpoch, taskOffsets };

@@ -115,7 +115,7 @@ describe('append', () => {
     expect(log.recoveryPoint).toBe(3);
   });
 
-  it('goes offline after a failed write, logs it once, and rejects all requests', async () => {
+  it('goes offline after a failed write, reports the failure once, and rejects all requests', async () => {
     const failures: string[] = [];
     const { log, fs } = await openLog({}, { onStorageFailure: ({ error }) => failures.push(error) });
     await append(log, batch(['a']));
@@ -141,7 +141,7 @@ describe.each([
     },
   ],
 ])('read %s', (_, source) => {
-  it('stops before the batch that reaches the isolation level’s upper bound', async () => {
+  it('stops at the last complete batch within the isolation level’s bound', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b']));
     await append(bench.log, batch(['c', 'd']));
@@ -166,7 +166,7 @@ describe.each([
     expect(new BatchView(Buffer.concat(records)).baseOffset).toBe(1);
   });
 
-  it('returns a first batch above the limit only with minOneMessage', async () => {
+  it('returns a first batch larger than maxBytes only if minOneMessage is set', async () => {
     const bench = await openLog();
     const stored = batch(['a'.repeat(20_000)]);
     await append(bench.log, batch(['0']));

@@ -50,7 +50,7 @@ describe.each([
         await fill(logs, count, 4);
         return logs;
       };
-      // Together, the seeds cover every one of the last 30 steps.
+      // Taken together, the seeds cover each of the last 30 steps.
       const whole = new Disk(seed);
       const logs = await filled(whole);
       const before = whole.fs.mutations;
@@ -74,7 +74,7 @@ describe.each([
   );
 });
 
-it('shutdown writes nothing for logs without new records, even though each startup starts a new leader epoch', async () => {
+it('shutdown writes nothing for logs without new records, even though every startup begins a new leader epoch', async () => {
   const written: FileOperation[] = [];
   const disk = new Disk(1, (operation) => void written.push(operation));
   let logs = await disk.start();
@@ -137,7 +137,8 @@ async function fill(logs: LogManager, count: number, leaderEpoch: number, flushe
 }
 
 /**
- * Expects one record per epoch, starting at epoch 1, and checks the state that a clean startup reads from other files.
+ * Expects one record per epoch, starting at epoch 1, and checks the state that a clean startup loads without scanning
+ * the log.
  */
 async function expectRecords(logs: LogManager, count: number, epochs: number): Promise<void> {
   expect([...logs.all()]).toHaveLength(count);

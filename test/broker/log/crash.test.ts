@@ -58,7 +58,7 @@ async function load(
     if (random() < 0.2) await logs.checkpointOffsets().catch(() => {});
     if (!log.isClosed) run.flushedTo = Math.max(run.flushedTo, log.recoveryPoint);
   }
-  // Stop all writes of the crashed process before the disk is restored.
+  // Discard any further writes from the crashed process before the disk is restored.
   fs.powerOffAfter(0);
   await logs.close().catch(() => {});
   fs.crash();

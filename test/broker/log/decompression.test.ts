@@ -23,7 +23,7 @@ class WatchedExecutor implements Executor {
 
 const KIB = 1024;
 
-/** Builds a compressed batch whose records are a millisecond apart. */
+/** Builds a compressed batch whose record timestamps are 1 ms apart. */
 function compressed(recordBytes: number, options: BatchOptions = {}, count = 10): Buffer {
   const value = Buffer.alloc(recordBytes, 'x');
   return buildBatch(

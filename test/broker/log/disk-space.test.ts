@@ -27,7 +27,7 @@ it.each([
   expect(await hasReserve()).toBe(true);
 });
 
-it('accepts appends again once a disk without a size limit, unwritable at startup, recovers', async () => {
+it('accepts appends again when a disk with no size limit recovers from being unwritable at startup', async () => {
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/data');
   const repair = fs.inject({ operation: 'write', code: 'ENOSPC' });

@@ -38,12 +38,12 @@ describe('large writes from several logs in one event loop turn', () => {
     return places;
   }
 
-  test('two run in the thread pool, the others on the event loop', async () => {
+  test('run in the thread pool, up to two at a time, and otherwise on the event loop', async () => {
     expect(await placesOf(4, 64 * 1024)).toEqual(['thread pool', 'thread pool', 'event loop', 'event loop']);
     expect(await placesOf(2, 64 * 1024)).toEqual(['thread pool', 'event loop']);
   });
 
-  test('a single log, and small writes, use the event loop', async () => {
+  test('run on the event loop if there is only one log or the writes are small', async () => {
     expect(await placesOf(1, 64 * 1024)).toEqual(['event loop']);
     expect(await placesOf(3, 1024)).toEqual(['event loop', 'event loop', 'event loop']);
   });

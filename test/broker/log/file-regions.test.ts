@@ -38,7 +38,7 @@ async function filledLog(random: Random) {
   }
   await bench.log.close();
   const log = await bench.reopen({ wasCleanlyClosed: true });
-  // Opens the file.
+  // This read opens the segment file.
   await log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
   return { ...bench, log };
 }
@@ -111,7 +111,6 @@ describe('file region reads', () => {
   });
 });
 
-/** Reads every stored batch. */
 async function storedBatches(log: Log): Promise<Stored[]> {
   const found: Stored[] = [];
   for (let at = 0; at < log.logEndOffset; at = found.at(-1)!.nextOffset) {

@@ -17,7 +17,6 @@ export interface Bench {
   readonly fs: MemoryFileSystem;
   readonly clock: SimulatedClock;
   readonly log: Log;
-  /** Reopens the same directory. */
   reopen(options?: Partial<LogOptions>): Promise<Log>;
 }
 
@@ -44,7 +43,7 @@ export async function openLog(
   return { fs, clock, log: await open(), reopen: open };
 }
 
-/** A client batch of records with these values (and matching keys), a millisecond apart. */
+/** Builds a client batch with these values and matching keys. The records' timestamps are 1 ms apart. */
 export function batch(values: readonly string[], options: BatchOptions & { timestamp?: number } = {}): Buffer {
   const { timestamp = NOW } = options;
   return buildBatch(
@@ -57,7 +56,6 @@ export function batch(values: readonly string[], options: BatchOptions & { times
   );
 }
 
-/** Appends as the leader of epoch 0. */
 export function append(log: Log, records: Buffer, origin: AppendOrigin = 'client', leaderEpoch = 0) {
   return log.appendAsLeader(records, { leaderEpoch, origin });
 }
@@ -93,7 +91,7 @@ export async function readAll(
   }
 }
 
-/** Values `prefix0`, `prefix1` … */
+/** Generates the values `prefix0`, `prefix1`, and so on. */
 export function values(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 }

@@ -24,7 +24,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(4)).toBeNull();
   });
 
-  it('that becomes leader starts its epoch after its in-flight writes', async () => {
+  it('that becomes leader starts its epoch at the offset after its in-flight writes', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');

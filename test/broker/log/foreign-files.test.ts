@@ -31,7 +31,6 @@ function disk() {
       await fs.writeFile(`${directory}/${name}`, name);
     }
   };
-  /** All files below a directory, by relative path. */
   const files = (directory: string): string[] =>
     fs.startup
       .list(directory)

@@ -58,7 +58,7 @@ describe('a log written by Kafka', () => {
   it.each([
     ['codecs-0', 500],
     ['txn-0', 132],
-  ])('%s: a clean startup finds the log end offset without a scan, and appends after it', async (name, end) => {
+  ])('%s: a clean startup finds the log end offset without a scan, and accepts new appends', async (name, end) => {
     const directory = copyOf(name);
     const log = await open(directory, true);
     expect([log.logStartOffset, log.logEndOffset, log.latestEpoch()]).toEqual([0, end, 0]);
@@ -80,7 +80,7 @@ describe('a log written by Kafka', () => {
     expect(readFileSync(join(directory, index))).toEqual(readFileSync(join(GOLDEN, 'codecs-0', index)));
   });
 
-  it('producer snapshots are encoded byte for byte as Kafka does', () => {
+  it('producer snapshots are re-encoded byte for byte', () => {
     for (const name of ['codecs-0', 'txn-0']) {
       const file = readdirSync(join(GOLDEN, name)).find((each) => each.endsWith('.snapshot'))!;
       const bytes = readFileSync(join(GOLDEN, name, file));
@@ -98,7 +98,7 @@ describe('a log written by Kafka', () => {
   });
 });
 
-/** The producers in a directory's snapshot, by ID, since Kafka writes them in hash map order. */
+/** The producers in a directory's snapshot, sorted by ID because Kafka writes them in hash map order. */
 function snapshot(directory: string) {
   const file = readdirSync(directory).find((each) => each.endsWith('.snapshot'))!;
   const entries = decodeProducerSnapshot(readFileSync(join(directory, file)))!;

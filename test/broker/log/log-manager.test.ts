@@ -132,8 +132,8 @@ describe('LogManager', () => {
     await logs.delete([ORDERS]);
     await logs.close();
     const [directory] = (await names(fs, '/data')).filter((name) => name.endsWith('-delete'));
-    // Each batch after the first has an 8-byte offset index entry, and each new max timestamp a 12-byte time index
-    // entry.
+    // Each batch after the first adds an 8-byte offset index entry, and each new max timestamp adds a 12-byte time
+    // index entry.
     expect((await fs.stat(`/data/${directory}/00000000000000000000.index`)).size).toBe(2 * 8);
     expect((await fs.stat(`/data/${directory}/00000000000000000000.timeindex`)).size).toBeGreaterThanOrEqual(12);
     await (await open()).close();
@@ -202,7 +202,7 @@ describe('LogManager', () => {
     { what: 'equal', one: [], two: [], serves: '/one', left: /-delete$/ },
     { what: 'with extra records in the other directory', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
     { what: 'that diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
-  ])('never removes unique records if a partition has two logs ($what)', async ({ one, two, serves, left }) => {
+  ])('loses no records if a partition has two logs ($what)', async ({ one, two, serves, left }) => {
     const dirs = ['/one', '/two'];
     const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
     const logs = await open();
@@ -237,7 +237,7 @@ describe('LogManager', () => {
     await again.close();
   });
 
-  it('removes temporary files that a crash has left, and nothing else', async () => {
+  it('removes temporary files left by a crash, and nothing else', async () => {
     const { fs, open } = bench();
     const logs = await open();
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
@@ -356,7 +356,7 @@ describe('LogManager', () => {
     await recovered.close();
   });
 
-  it('warns about a checkpoint of an unknown version, with its path', async () => {
+  it('logs a warning with the file path if a checkpoint has an unknown version', async () => {
     const warn = vi.fn();
     const { fs, open } = bench({ logger: { ...silentLogger, warn } });
     await (await open()).close();
@@ -406,7 +406,7 @@ describe('LogManager', () => {
     ]);
   });
 
-  it('tries the next directory if one cannot host a new log, and rejects if none can', async () => {
+  it('tries the next directory if a log cannot be created, and rejects if all directories fail', async () => {
     const failed: string[] = [];
     const { fs, open } = bench({ dirs: ['/one', '/two'], onDirectoryFailure: (directory) => failed.push(directory) });
     const logs = await open();
@@ -446,7 +446,7 @@ describe('LogManager', () => {
     expect(await fs.exists('/data/.kafka_cleanshutdown')).toBe(false);
   });
 
-  it('does not continue a deletion after it was closed', async () => {
+  it('does not continue a deletion after close() has resolved', async () => {
     const { clock, fs, open } = bench();
     const logs = await open();
     await logs.getOrCreate(ORDERS, TOPIC_ID);

@@ -73,7 +73,6 @@ const step = fc.oneof(
   { weight: 2, arbitrary: fc.constantFrom({ kind: 'close' as const }, { kind: 'crash' as const }) },
 );
 
-/** Compares everything that a reader can see. */
 async function compare(log: Log, model: Model, probe: number): Promise<void> {
   expect([log.logStartOffset, log.logEndOffset, log.highWatermark]).toEqual([
     model.start,

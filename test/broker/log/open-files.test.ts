@@ -30,7 +30,6 @@ async function counted(names: number, maxFiles: number) {
   return { files, shared, state };
 }
 
-/** Waits a few event loop turns, then uses the file. */
 async function slowly(file: File, turns: number): Promise<number> {
   for (let turn = 0; turn < turns; turn++) await new Promise((resolve) => setImmediate(resolve));
   return file.size();
@@ -49,7 +48,7 @@ describe('open files', () => {
     expect(state.opened).toBe(2);
   });
 
-  it('are closed above the limit, the least recently used first', async () => {
+  it('are closed in least recently used order when the limit is exceeded', async () => {
     const { shared, state } = await counted(3, 2);
     await shared[0]!.use((file) => file.size());
     await shared[1]!.use((file) => file.size());

@@ -1,6 +1,6 @@
 /**
- * A seeded sequence of operations on several logs (appends, flushes, rolls, retention, compaction, truncation,
- * checkpoints, topic re-creation) that crashes at a chosen step, with checks of what must survive.
+ * Runs a seeded sequence of operations on several logs (appends, flushes, rolls, retention, compaction, truncation,
+ * checkpoints, topic re-creation), crashes at a chosen step, and checks what survived.
  */
 import { expect } from 'vitest';
 import { batches, records } from '../../../protocol/records/batch.ts';
@@ -44,14 +44,13 @@ interface Entry {
   readonly value: string | null;
 }
 
-/** Tracks what was written to one log. */
 class Ledger {
   readonly topic: Topic;
   producerId: number;
   readonly tp: TopicPartition;
   /**
-   * The log's entries by offset: one version from before each truncation, then the current one. A crash may undo a
-   * truncation that was not flushed.
+   * The log's entries by offset, with one version from before each truncation followed by the current one. Old versions
+   * are kept because a crash may undo an unflushed truncation.
    */
   versions: Entry[][] = [[]];
   acknowledgedTo = 0;
@@ -375,7 +374,6 @@ export async function lives(seed: number, step: number, crash: Crash): Promise<v
   await history.end();
 }
 
-/** The end offsets of the log's leader epochs. */
 function epochEnds(log: Log): unknown[] {
   const epochs = new Set<number>();
   for (let offset = log.logStartOffset; offset < log.logEndOffset; offset++)

@@ -51,7 +51,6 @@ function idempotent(name: string, baseSequence: number): Buffer {
   return large(name, { producerId: 5, producerEpoch: 0, baseSequence });
 }
 
-/** Lets all runnable work proceed. */
 async function turns(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
@@ -66,7 +65,7 @@ const errorOf = (promise: Promise<unknown>) =>
   );
 
 describe('appends that are recompressed in a worker', () => {
-  it('are written in arrival order along with small appends, regardless of which is ready first', async () => {
+  it('are written in arrival order relative to small appends, regardless of which is ready first', async () => {
     const { log, executor } = await bench();
     const infos = Promise.all(
       [large('a'), batch(['b']), large('c'), large('d'), batch(['e'])].map((each) => append(log, each)),
@@ -88,7 +87,7 @@ describe('appends that are recompressed in a worker', () => {
     expect([...batches(Buffer.concat(stored))].map(({ compression }) => compression)).toEqual(Array(5).fill('gzip'));
   });
 
-  it('are rejected individually on failure, and consume no offset', async () => {
+  it('fail individually without consuming an offset', async () => {
     const { log, executor } = await bench({ maxMessageBytes: 1_000_000 });
     const broken = large('b', { compression: 'none' });
     broken.writeUInt8(broken[70]! ^ 1, 70);

@@ -42,7 +42,7 @@ describe('compression.type', () => {
     expect(found[0]!.sizeInBytes).toBe(batch(VALUES).length);
   });
 
-  it('leaves a batch that already uses the codec unchanged, and markers uncompressed', async () => {
+  it('never recompresses a batch that already uses the codec, and never compresses markers', async () => {
     const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: 9 } });
     const sent = batch(VALUES, { compression: 'gzip', level: 1, producerId: 1, producerEpoch: 0, baseSequence: 0 });
     const body = Buffer.from(sent.subarray(BATCH_HEADER_BYTES));
@@ -53,7 +53,7 @@ describe('compression.type', () => {
     expect(control).toMatchObject({ isControl: true, compression: 'none' });
   });
 
-  it('with gzip compresses at the topic’s level', async () => {
+  it('with gzip uses the topic’s compression level', async () => {
     const sizes = [];
     for (const level of [1, 9]) {
       const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: level } });

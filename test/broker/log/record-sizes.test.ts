@@ -28,7 +28,7 @@ describe('a record above max.decompressed.message.bytes', () => {
   });
 
   it.each(['producer', 'gzip'] as const)(
-    'is accepted uncompressed, with compression.type=%s',
+    'is accepted in an uncompressed batch with compression.type=%s',
     async (compressionType) => {
       const { log } = await openLog({ maxDecompressedMessageBytes: 10, compressionType });
       expect(await append(log, withLarge({}))).toMatchObject({ lastOffset: 1 });

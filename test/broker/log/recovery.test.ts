@@ -113,7 +113,7 @@ describe('recovery', () => {
     expect((await readAll(again, 90)).length).toBe(11);
   });
 
-  it.each([0, 1])('flushes nothing at shutdown for a log of %i records that was clean at startup', async (count) => {
+  it.each([0, 1])('flushes nothing at shutdown for an unmodified log with %i records', async (count) => {
     const { log, fs, reopen } = await openLog();
     for (const value of values('v', count)) await append(log, batch([value]));
     await log.close();
@@ -128,7 +128,7 @@ describe('recovery', () => {
     expect(flushes).toEqual([]);
   });
 
-  it('runs despite a clean shutdown if the files are inconsistent', async () => {
+  it('runs even after a clean shutdown if the files are inconsistent', async () => {
     for (const spoil of ['tail', 'index']) {
       const { log, fs, reopen } = await openLog({ indexIntervalBytes: 0 });
       for (const value of values('v', 10)) await append(log, batch([value]));
@@ -179,7 +179,7 @@ describe('recovery', () => {
     expect((await again.read(end - 1, options)).abortedTransactions).toEqual([]);
   });
 
-  it('resets the log to a checkpointed log start offset above the log end offset', async () => {
+  it('resets the log to its checkpointed start offset if that is above the log end offset', async () => {
     const { log, reopen } = await openLog();
     await append(log, batch(['a']));
     await log.abandon();
@@ -273,7 +273,7 @@ describe('recovery', () => {
     }
 
     it.each([...Array(size).keys()].filter((at) => isTried(at, 7)))(
-      'a batch with corrupt byte %i is removed and saved, and all others remain',
+      'removes and saves a batch whose byte %i is corrupt, and keeps all other batches',
       { tags: 'both' },
       async (at) => {
         // The checksum does not cover the leader epoch, so the record survives.
@@ -292,7 +292,7 @@ describe('recovery', () => {
             const kept = await fs.readFile(`${DIRECTORY}/${String(lost).padStart(20, '0')}.log.damaged`);
             expect(kept).toEqual(damaged.subarray(index * size, (index + 1) * size));
           }
-          // The log now behaves normally, including on startup after a power failure.
+          // The repaired log behaves normally, even when it is reopened after a power failure.
           await append(log, batch(['next']));
           await log.abandon();
           const third = await reopen();
@@ -334,7 +334,7 @@ describe('recovery', () => {
       expect(names.filter((name) => /damaged|cut/.test(name))).toEqual(kept);
     });
 
-    it('the lost records are refetched from the leader after a truncation', async () => {
+    it('clears the damage once the log is truncated, so that the lost records can be refetched from the leader', async () => {
       const { log, fs, reopen } = await recovered((file) => file.fill(0xee, 10, size));
       await log.truncateTo(0);
       expect(log.damagedFrom).toBeUndefined();
@@ -344,7 +344,7 @@ describe('recovery', () => {
       expect((await reopen({ wasCleanlyClosed: true })).damagedFrom).toBeUndefined();
     });
 
-    it('loading fails on corruption if the log must not lose any records', async () => {
+    it('fails on corruption if refusesDamage is set', async () => {
       const { log, fs, reopen } = await openLog();
       for (const value of values('v', 3)) await append(log, batch([value]));
       await log.abandon();
@@ -356,7 +356,7 @@ describe('recovery', () => {
     });
   });
 
-  it('saves the records that follow lost writes to a file', async () => {
+  it('saves any records that follow lost writes to a separate file', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 3 });
     for (const value of values('v', 5)) await append(log, batch([value]));

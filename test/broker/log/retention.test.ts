@@ -15,7 +15,7 @@ async function tenBatches(config: Partial<LogConfig>) {
 }
 
 describe('deleteOldSegments', () => {
-  it('deletes whole segments above retention.bytes', async () => {
+  it('deletes whole segments while the log exceeds retention.bytes', async () => {
     const { log } = await tenBatches({ retentionMs: -1, retentionBytes: SIZE * 5 });
     expect(await log.deleteOldSegments()).toBe(2);
     expect(log.logStartOffset).toBe(4);
@@ -76,7 +76,7 @@ describe('deleteOldSegments', () => {
     expect(await readAll(again)).toHaveLength(10);
   });
 
-  it('keeps records above the high watermark, and compacted records at or above the log start offset', async () => {
+  it('keeps records above the high watermark, and deletes from a compacted log only below its start offset', async () => {
     const { log } = await tenBatches({ retentionMs: 0 });
     log.updateHighWatermark(5);
     expect(await log.deleteOldSegments()).toBe(2);

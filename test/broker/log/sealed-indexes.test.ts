@@ -15,7 +15,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { append, batch, DIRECTORY, NOW, openLog, readAll, TOPIC_ID } from './fixture.ts';
 
 const BATCHES = 1500;
-/** One entry per batch: 600 batches produce a 4,800-byte index, more than a page. */
+/** With one index entry per batch, 600 batches produce a 4,800-byte index, which is larger than a page. */
 const config: LogConfig = {
   ...defaultLogConfig,
   indexIntervalBytes: 0,
@@ -63,7 +63,7 @@ describe.each([
   ['mapped', true],
   ['read', false],
 ])('indexes of sealed segments, %s', (_, usesMaps) => {
-  it('find every record, even with a tiny index cache and open file limit', async () => {
+  it('locate every record, even with a tiny index cache and a low open file limit', async () => {
     const cache = new IndexCache({ segments: 1 });
     const { log } = await bench(usesMaps, { indexCache: cache, openFiles: new OpenFiles(1), tailBudget: noTail() });
     for (const offset of [0, 599, 600, 1199, 1200, 1499, 7, 1300, 888]) {
@@ -135,7 +135,7 @@ it('a damaged index is rebuilt from the log', async () => {
   await again.close();
 });
 
-it('a rebuilt time index has the max timestamp, even if it is not in the last batch', async () => {
+it('a rebuilt time index has the max timestamp, even if that timestamp is not in the last batch', async () => {
   const { log, fs, reopen } = await openLog({ segmentBytes: 3 * value(0).length });
   for (const index of [10, 50, 20, 60]) await append(log, value(index));
   await log.close();
@@ -145,7 +145,7 @@ it('a rebuilt time index has the max timestamp, even if it is not in the last ba
   expect(await again.offsetForTimestamp(NOW + 40)).toMatchObject({ offset: 1, timestamp: NOW + 50 });
 });
 
-it('the index cache evicts the least recently used indexes above its heap limit', () => {
+it('the index cache evicts the least recently used indexes when it exceeds its heap limit', () => {
   const cache = new IndexCache({ heapBytes: 30_000 });
   const indexes = () => ({ offsets: new OffsetIndex(0, Buffer.alloc(12_000)), times: new TimeIndex(0) });
   const [first, second, third] = [{}, {}, {}];

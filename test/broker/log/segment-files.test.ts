@@ -37,7 +37,6 @@ async function bench(config = {}, options: Partial<LogOptions> = {}) {
   return { ...opened, fs, names };
 }
 
-/** Lets pending work run as far as it can. */
 async function settle(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -29,7 +29,7 @@ async function startingAt8(config = defaultLogConfig) {
   return { disk, fs, logs, log, afterKill };
 }
 
-it('the checkpointed log start offset hides no new records, even if it was written during a truncation', async () => {
+it('the checkpointed log start offset does not hide new records, even if it was written during a truncation', async () => {
   const { disk, logs, log, afterKill } = await startingAt8();
   disk.before = async (operation) => {
     if (operation === 'truncate') await logs.checkpointOffsets();
@@ -61,8 +61,8 @@ it.each([
 
 it('the log start offset is not treated as lowered if its checkpoint write failed', async () => {
   const { disk, fs, logs, log, afterKill } = await startingAt8();
-  // After this flush, the checkpoint first writes a new recovery point, and the concurrent truncation waits for that
-  // write.
+  // Flush first, so that the checkpoint has a new recovery point to write and the concurrent truncation must wait for
+  // it.
   await log.flush();
   disk.before = () => new Promise((resolve) => setImmediate(resolve));
   const repair = fs.inject({ operation: 'rename', path: /log-start-offset-checkpoint/, code: 'EIO' });

@@ -9,7 +9,7 @@ function at(...baseOffsets: number[]): Buffer {
 }
 
 const SIZE = at(0).length;
-/** The size that the cache accounts for an append of this many batches. */
+/** The size that the cache charges for an append of this many batches. */
 const COUNTED = (batches: number): number => 256 + batches * SIZE;
 
 describe('TailCache', () => {
@@ -71,7 +71,7 @@ describe('TailCache', () => {
     expect([first.sizeInBytes, second.sizeInBytes, budget.usedBytes]).toEqual([0, 2 * COUNTED(1), 2 * COUNTED(1)]);
   });
 
-  it('serves complete batches from any offset, up to a bound and a size, even from a multi-batch append', () => {
+  it('serves complete batches from any offset within the offset and size limits, even from a multi-batch append', () => {
     const cache = new TailCache(new TailBudget());
     cache.append(0, 6, at(0, 2, 4));
     cache.append(6, 8, at(6));
@@ -114,7 +114,7 @@ describe('TailCache', () => {
     expect(cache.read(0, 17, 1e6, true)!.records[0]!.buffer).toBe(joined!.buffer);
   });
 
-  it('does not keep a large request alive for a small batch in it', () => {
+  it('does not keep a large request buffer alive when caching a small batch from it', () => {
     const request = Buffer.alloc(64 * 1024);
     const small = batch(['x'.repeat(5000)], { baseOffset: 0 });
     small.copy(request, 100);

@@ -33,7 +33,7 @@ it('allows only a short burst after a long idle time', async () => {
   expect(throttle.spend(10_000, 100_000)).toBeCloseTo(100);
 });
 
-it('never delays without a limit', async () => {
+it('never delays if there is no rate limit', async () => {
   const clock = new SimulatedClock();
   const throttle = new Throttle(clock);
   for (let piece = 0; piece < 100; piece++) {

@@ -60,7 +60,7 @@ describe('timestamps in nanoseconds', () => {
     return bench;
   }
 
-  it.each([false, true])('are looked up with nanosecond precision, reopened: %s', async (isReopened) => {
+  it.each([false, true])('are looked up with full precision (log reopened: %s)', async (isReopened) => {
     const times = [0n, 1n, 2n, 300n, 301n, 1000n].map((each) => NANOSECONDS + each);
     const { log: written, reopen } = await withExactTimes([...times, LONGEST]);
     let log = written;

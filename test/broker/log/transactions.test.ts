@@ -33,7 +33,7 @@ function begin(log: Log, producerEpoch: number, baseSequence = 0, addsPartition 
 const refusedWith = (error: string) => ({ error });
 
 describe('a transaction marker', () => {
-  it('must have a higher epoch than the records with transaction.version 2', async () => {
+  it('must have a higher epoch than its transaction’s records under transaction.version 2', async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await expect(end(log, 2)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
@@ -67,14 +67,17 @@ describe('a transaction marker', () => {
     await end(log, 32_767);
   });
 
-  it.each([0, 1])('has the same epoch as the records with transaction.version %i', async (transactionVersion) => {
-    const { log } = await openLog();
-    await append(log, transactional(3, 0));
-    await expect(end(log, 2, { transactionVersion })).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
-    await end(log, 3, { transactionVersion });
-    // The producer's sequence continues, because its epoch is unchanged.
-    await append(log, transactional(3, 1));
-  });
+  it.each([0, 1])(
+    'has the same epoch as its transaction’s records under transaction.version %i',
+    async (transactionVersion) => {
+      const { log } = await openLog();
+      await append(log, transactional(3, 0));
+      await expect(end(log, 2, { transactionVersion })).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
+      await end(log, 3, { transactionVersion });
+      // The producer's sequence continues, because its epoch is unchanged.
+      await append(log, transactional(3, 1));
+    },
+  );
 
   it('from an older coordinator epoch is rejected', async () => {
     const { log } = await openLog();
@@ -116,7 +119,7 @@ describe('the first batch of a transaction', () => {
     expect(() => begin(log, 0)).toThrow('smaller than the last seen epoch 1');
   });
 
-  it('is rejected if a marker with the same epoch arrived before the response (version 0)', async () => {
+  it('is rejected if a marker with the same epoch arrived before the coordinator’s response (transaction.version 0)', async () => {
     const { log } = await openLog();
     const verification = begin(log, 0, 0, false);
     await end(log, 0, {});
@@ -124,7 +127,7 @@ describe('the first batch of a transaction', () => {
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
   });
 
-  it('may be verified before the marker of the previous transaction, which has the same epoch', async () => {
+  it('can be verified before the previous transaction’s marker arrives with the same epoch', async () => {
     const { log } = await openLog();
     await append(log, transactional(0, 0));
     begin(log, 1)?.end();
@@ -139,7 +142,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 0);
   });
 
-  it('must not have a higher sequence than any other batch sent, if the epoch is unchanged', async () => {
+  it('must have the lowest sequence number received if the epoch is unchanged', async () => {
     const { log } = await openLog();
     begin(log, 0, 5, false);
     begin(log, 0, 4, false)?.end();

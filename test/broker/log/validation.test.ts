@@ -12,7 +12,7 @@ const GZIP = 1;
 const ONE_RECORD = Buffer.from([12, 0, 0, 0, 1, 1, 0]);
 const LENGTH_AT = 8;
 
-/** A batch with one header field changed and its checksum recomputed. */
+/** Builds a batch with one header field changed and the checksum recomputed. */
 function changed(change: (bytes: Buffer) => void): Buffer {
   const bytes = batch(['a', 'b']);
   change(bytes);
@@ -125,7 +125,7 @@ describe('a leader corrects', () => {
     }
   });
 
-  it('a client batch marked LogAppendTime to CreateTime', async () => {
+  it('the timestamp type of a client batch from LogAppendTime to CreateTime', async () => {
     const { log } = await openLog();
     await append(log, withTime('LogAppendTime', NOW));
     expect((await storedBatches(log))[0]).toMatchObject({ timestampType: 'CreateTime', maxTimestamp: NOW });
@@ -164,7 +164,7 @@ describe('a producer', () => {
     });
   });
 
-  it('that retries a batch in the same tick receives both results after the batch is written', async () => {
+  it('that retries a batch in the same tick receives a result for both attempts once the batch is written', async () => {
     const { log } = await openLog();
     const [first, second] = await Promise.all([append(log, produced(7, 0, ['a'])), append(log, produced(7, 0, ['a']))]);
     expect([first.isDuplicate, second.isDuplicate, second.baseOffset]).toEqual([false, true, 0]);
@@ -221,7 +221,7 @@ describe('a producer', () => {
     await append(log, produced(7, 55, ['z']));
   });
 
-  it('keeps its state across a clean shutdown and a crash, in a transaction or not', async () => {
+  it('keeps its state after a clean shutdown or a crash, with or without an open transaction', async () => {
     for (const wasCleanlyClosed of [true, false]) {
       const { log, reopen } = await openLog({ segmentBytes: 500 });
       await append(log, produced(7, 0, ['a'], { isTransactional: true }));

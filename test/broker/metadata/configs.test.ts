@@ -43,25 +43,28 @@ describe('incrementalAlterConfigs', () => {
     expect(configsOf(TOPIC, 't')).toMatchObject({ 'cleanup.policy': 'compact' });
   });
 
-  it.each([APPEND, SUBTRACT])('does not take quadratic time on a long list in operation %i', async (operation) => {
-    const name = 'cleanup.policy';
-    const list = (prefix: number) => Array.from({ length: 1000 }, (_, i) => `${prefix}-${i}`).join();
-    await alter(TOPIC, 't', [name, SET, list(1)]);
-    const { includes } = Array.prototype;
-    let searchedElements = 0;
-    // `vi.spyOn` cannot be used here, because it searches arrays itself.
-    Array.prototype.includes = function (this: unknown[], ...args) {
-      searchedElements += this.length;
-      return includes.apply(this, args);
-    };
-    try {
-      expect(await alter(TOPIC, 't', [name, operation, list(2)])).toBeNull();
-    } finally {
-      Array.prototype.includes = includes;
-    }
-    expect(searchedElements).toBeLessThan(100_000);
-    expect(configsOf(TOPIC, 't')[name]).toBe(operation === APPEND ? `${list(1)},${list(2)}` : list(1));
-  });
+  it.each([APPEND, SUBTRACT])(
+    'does not take quadratic time to apply config operation %i to a long list',
+    async (operation) => {
+      const name = 'cleanup.policy';
+      const list = (prefix: number) => Array.from({ length: 1000 }, (_, i) => `${prefix}-${i}`).join();
+      await alter(TOPIC, 't', [name, SET, list(1)]);
+      const { includes } = Array.prototype;
+      let searchedElements = 0;
+      // `vi.spyOn` cannot be used here, because it searches arrays itself.
+      Array.prototype.includes = function (this: unknown[], ...args) {
+        searchedElements += this.length;
+        return includes.apply(this, args);
+      };
+      try {
+        expect(await alter(TOPIC, 't', [name, operation, list(2)])).toBeNull();
+      } finally {
+        Array.prototype.includes = includes;
+      }
+      expect(searchedElements).toBeLessThan(100_000);
+      expect(configsOf(TOPIC, 't')[name]).toBe(operation === APPEND ? `${list(1)},${list(2)}` : list(1));
+    },
+  );
 
   it('stores configs for brokers, the cluster default, groups and client metrics', async () => {
     expect(await alter(BROKER, '', ['log.cleaner.threads', SET, '2'])).toBeNull();
@@ -107,7 +110,7 @@ describe('incrementalAlterConfigs', () => {
       'INVALID_CONFIG',
       'The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.',
     ],
-  ])('rejects resource type %i named %j with %j', async (type, name, operation, error, message) => {
+  ])('rejects an invalid change to resource type %i, name %j: %j', async (type, name, operation, error, message) => {
     expect(await alter(type, name, operation)).toEqual([error, message]);
   });
 

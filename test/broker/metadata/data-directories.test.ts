@@ -49,7 +49,7 @@ describe('node directories', () => {
     expect(readFileSync(metaProperties(), 'utf8')).toBe(before);
   });
 
-  it('are finalized after the metadata directory, so that a crash cannot leave them unusable', async () => {
+  it('are formatted only after the metadata directory, so that a crash cannot leave them unusable', async () => {
     const other = join(test.directory, 'other');
     const isFinished: boolean[] = [];
     class Observed extends NodeFileSystem {
@@ -140,7 +140,7 @@ describe('node directories', () => {
     expect((await test.start()).quorum.isLeader).toBe(true);
   });
 
-  it('are rejected if the quorum has other voters', async () => {
+  it('are rejected on a standalone node if the quorum has other voters', async () => {
     await (await test.start()).close();
     const text = readFileSync(metaProperties(), 'utf8');
     writeFileSync(metaProperties(), text.replace(/directory\.id=.*/, 'directory.id=Q1UIpZscRr62diCh2hCYZw'));

@@ -38,7 +38,7 @@ it('tokens are unsupported before metadata.version 3.6-IV2', async () => {
 });
 
 describe('a delegation token', () => {
-  it('is identified by the HMAC of its ID under the cluster secret, and survives a restart', async () => {
+  it('is identified by an HMAC of its ID keyed with the cluster secret, and survives a restart', async () => {
     const { token, hmac } = await requestsTo(node.controller).createToken(alice);
     expect(hmac).toEqual(createHmac('sha512', 'secret').update(token.tokenId).digest());
     expect(token).toMatchObject({
@@ -52,7 +52,7 @@ describe('a delegation token', () => {
     expect(tokens()).toEqual([token]);
   });
 
-  it('expires after its maximum lifetime, even if it is renewed, and can be renewed by its renewers', async () => {
+  it('can be renewed by its renewers, but not beyond its maximum lifetime', async () => {
     const { token, hmac } = await requestsTo(node.controller).createToken({ ...alice, maxLifetimeMs: 2 * HOUR });
     const renew = (principal: string, periodMs: number) =>
       requestsTo(node.controller).renewToken({ principal, hmac, periodMs });

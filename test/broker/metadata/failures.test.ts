@@ -18,7 +18,7 @@ describe('a metadata log failure', () => {
   });
   afterEach(() => test.remove());
 
-  it('fails the request, whose records stay invisible even after a restart', async () => {
+  it('fails the request, and its records are not visible even after a restart', async () => {
     const { controller } = test.node;
     test.log.failure = new Error('EIO');
     const asked = [
@@ -35,7 +35,7 @@ describe('a metadata log failure', () => {
     expect([...test.node.image().topicsByName.keys()]).toEqual(['before']);
   });
 
-  it('also discards all other pending changes', async () => {
+  it('discards all pending changes', async () => {
     const { controller, clusterId } = test.node;
     const before = test.node.image();
     test.log.failure = new Error('EIO');

@@ -68,7 +68,7 @@ describe('a data directory written by Apache Kafka', () => {
     ]);
   });
 
-  it('continues with the next quorum, broker and leader epochs', async () => {
+  it('resumes with the next quorum epoch, broker epoch and leader epochs', async () => {
     const node = await test.startBroker();
     expect(node.quorum.epoch).toBe(2);
     // Offsets 182 to 184 start the epoch and rewrite the voters, whose port changed. Offset 185 registers the

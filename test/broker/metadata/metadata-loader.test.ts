@@ -51,7 +51,7 @@ describe('listeners', () => {
     expect(names).toEqual(['t']);
   });
 
-  it('stop the loader if they fail', async () => {
+  it('stop the metadata loader if they throw', async () => {
     const failures: Error[] = [];
     const loading = loader(failures);
     const failure = new Error('no');

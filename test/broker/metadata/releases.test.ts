@@ -74,7 +74,7 @@ describe('a cluster formatted for an older release', () => {
   });
 
   it.each(levels.map((level) => [metadataVersionName(level), level] as const))(
-    'can be changed, snapshotted and reloaded at %s',
+    'can be modified, snapshotted and reloaded at metadata.version %s',
     async (_release, metadataVersion) => {
       await format(metadataVersion);
       await test.startBroker({ openLog: openRaftLog, snapshotConfig: { ...defaultSnapshotConfig, maxBytes: 1 } });

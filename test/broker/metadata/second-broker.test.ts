@@ -246,7 +246,7 @@ describe('the leader of a partition', () => {
 });
 
 describe('automatic leader rebalancing', () => {
-  /** Broker 2 is the preferred leader of the partition, and in sync. */
+  /** Restarts the node with `changes`, and makes broker 2 the partition's in-sync preferred leader. */
   async function restartedWith(changes: Partial<typeof config>) {
     await test.stopBroker();
     node = await test.startBroker({ config: { ...config, ...changes } });
@@ -321,7 +321,7 @@ describe('a broker that stops sending heartbeats', () => {
     expect(await register('AAAAAAAAAAAAAAAAAAAA0A')).toBeGreaterThan(brokerEpoch);
   });
 
-  it('is also fenced after the same controller is re-elected', async () => {
+  it('is still fenced if the same controller is re-elected in the meantime', async () => {
     await heartbeat(await register());
     node.controller.revert();
     await node.controller.activate([]);
@@ -388,7 +388,7 @@ describe('a broker whose connection closes', () => {
     expect(isFenced()).toBe(true);
   });
 
-  it('is detected as down by the next controller too', async () => {
+  it('is detected as down after a controller failover', async () => {
     await heartbeat(await register());
     node.controller.revert();
     hasEnded = () => Promise.resolve(true);
@@ -458,7 +458,7 @@ describe('a registration', () => {
     expect(await heartbeat(brokerEpoch, late)).toMatchObject({ isCaughtUp: true, isFenced: false });
   });
 
-  it('first removes the broker from the ISR after an unclean shutdown', async () => {
+  it('after an unclean shutdown starts by removing the broker from the ISR', async () => {
     await heartbeat(await register());
     await reassign([1, SECOND]);
     await alterIsr([1, SECOND]);
@@ -488,7 +488,7 @@ describe('a heartbeat', () => {
     expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: true, shouldShutDown: true });
   });
 
-  it('from a fenced broker requesting shutdown is granted immediately and recorded', async () => {
+  it('from a fenced broker gets immediate permission to shut down, and writes one record', async () => {
     const brokerEpoch = await register();
     const { offset } = node.image();
     expect(await heartbeat(brokerEpoch, { wantShutDown: true })).toMatchObject({ shouldShutDown: true });
@@ -509,7 +509,7 @@ describe('a heartbeat', () => {
 });
 
 describe('an idle controller', () => {
-  it('writes a NoOpRecord every metadata.max.idle.interval.ms, and none by default', async () => {
+  it('writes a NoOpRecord every metadata.max.idle.interval.ms, which is disabled by default', async () => {
     const idle = node.image().offset;
     await pass(60_000);
     expect(node.image().offset).toBe(idle);

@@ -39,7 +39,7 @@ describe('metadata snapshots', () => {
   const written = () =>
     checkpoints().filter((name) => name.endsWith('.checkpoint') && !name.startsWith(`${'0'.repeat(20)}-`));
 
-  it('contain the whole image, so that loading a snapshot and the rest of the log restores it', async () => {
+  it('contain the whole image, which can be restored from a snapshot plus the rest of the log', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     const { controller } = test.node;
     await requestsTo(controller).createTopics({ topics: [topic('a'), topic('b', 3)], validateOnly: false });
@@ -106,7 +106,7 @@ describe('metadata snapshots', () => {
     expect(written()).toHaveLength(1);
   });
 
-  it('are deleted oldest first when over the size limit, along with the log before them', async () => {
+  it('are deleted oldest first when they exceed the size limit, along with the preceding log segments', async () => {
     const tight = { ...eager, retentionBytes: 0 };
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: tight });
     for (let i = 0; i < 10; i++) {

@@ -24,7 +24,7 @@ describe('a single-voter quorum', () => {
   it.each<[string, () => FileSystem]>([
     ['a disk', () => test.fs],
     ['memory, where the quorum state is written before the log is', () => new MemoryFileSystem()],
-  ])('keeps in-flight writes when its leader is re-elected, on %s', async (_where, fileSystem) => {
+  ])('keeps in-flight writes when its leader is re-elected, with the log on %s', async (_where, fileSystem) => {
     await test.startBroker({ openLog: openRaftLog, fs: fileSystem() });
     const { controller, quorum } = test.node;
     const asked = requestsTo(controller).createTopics(topic('on-its-way'));

@@ -32,7 +32,7 @@ async function refusal(wanted: CreatableTopic): Promise<[string | undefined, str
 describe('createTopics', () => {
   beforeEach(() => test.startBroker());
 
-  it('responds when the topic is committed; callers can also wait for the listeners', async () => {
+  it('responds once the topic is committed, and lets callers wait for the metadata listeners', async () => {
     const seen: string[] = [];
     await test.node.addListener(async (_image, delta) => {
       await new Promise((resolve) => setImmediate(resolve));
@@ -274,7 +274,7 @@ describe('createPartitions', () => {
       'INVALID_REPLICA_ASSIGNMENT',
       'Attempted to add 2 additional partition(s), but only 1 assignment(s) were specified.',
     ],
-  ])('rejects a total of %i with assignments %j', async (count, assignments, error, message) => {
+  ])('rejects a partition count of %i with assignments %j', async (count, assignments, error, message) => {
     await create(topic('grows', { numPartitions: 2 }));
     expect(await more('grows', count, assignments)).toEqual([error, message]);
   });

@@ -18,7 +18,7 @@ import { authority } from '../../support/certificates.ts';
 import { framed, networks, plaintext, startServer, TestClient } from './support.ts';
 
 const FILE_BYTES = 24 * 1024 ** 2;
-/** Every 4 KiB block is unique. */
+/** The test file's contents. Every 4 KiB block is unique. */
 const contents = Buffer.alloc(FILE_BYTES);
 for (let at = 0; at < FILE_BYTES; at += 4) contents.writeUInt32LE(Math.imul(at, 2654435761) >>> 0, at);
 
@@ -116,7 +116,7 @@ describe('responses sent from files', () => {
         expect(await client.text()).toBe('pong');
       }
     }
-    // The first reads only probe the file system. Zero-copy needs Node's internals and Linux.
+    // The first reads only probe the file system, and zero-copy transfer requires both Linux and Node's internals.
     if (!node.hasInternals) expect(sent.bytes).toBe(0);
     else if (process.platform === 'linux') expect(sent.bytes).toBeGreaterThan(10e6);
   });
@@ -227,7 +227,7 @@ describe('responses sent from files', () => {
     }
   });
 
-  test('take turns with other work when large and in memory, and keep their order', async () => {
+  test('yield to other work while large in-memory parts are written, and keep their order', async () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };

@@ -29,7 +29,7 @@ test.each(networks)('an accepted connection can be read (Node $node)', async ({ 
   client.socket.end('request '.repeat(20_000));
   await ended;
   expect(Buffer.concat(chunks).toString()).toBe('request '.repeat(20_000));
-  // Only Node's undocumented internals avoid an allocation per read.
+  // Allocating a buffer per read can be avoided only with Node's undocumented internals.
   expect([...buffers]).toEqual([hasInternals]);
   // The write side stays open, and the server is notified once both sides have closed.
   socket.end('answer');

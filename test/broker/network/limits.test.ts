@@ -82,7 +82,7 @@ describe('backpressure', () => {
       held.response(held.bodies[responded]!, 'done');
     }
     for (const client of clients) for (let index = 0; index < 10; index++) expect(await client.text()).toBe('done');
-    // The bound is far below the 12 MB that were sent.
+    // This memory bound is far below the 12 MB that were sent.
     expect(highest).toBeLessThanOrEqual(limit + 200_000 + (connections + 1) * READ_BYTES);
     expect(highest).toBeGreaterThanOrEqual(limit);
     expect(server.queuedRequestBytes).toBe(0);

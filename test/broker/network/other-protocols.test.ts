@@ -39,7 +39,7 @@ describe('a client that speaks another protocol is logged and disconnected', () 
     ]);
   });
 
-  it('even if its first bytes arrive one at a time, regardless of the frame size limit', async () => {
+  it('even if its first bytes arrive one at a time and the frame size limit is high', async () => {
     const { port, warnings } = await startServer(neverAsked, { limits: { socketRequestMaxBytes: 2 ** 31 - 1 } });
     const client = await TestClient.connect(port);
     for (const byte of Buffer.from('GET')) {

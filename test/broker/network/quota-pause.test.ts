@@ -1,4 +1,4 @@
-/** `ResponseTurn.pause`: a client over its quota gets its response immediately, and is then muted for a while. */
+/** Tests `ResponseTurn.pause`: a client over its quota gets its response immediately, and is then muted for a while. */
 import { expect, test } from 'vitest';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
 import type { NetLimits } from '../../../src/common/net/limits.ts';

@@ -77,7 +77,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['response to a', 'response to b']);
   });
 
-  test('do not wait for requests on another connection', async () => {
+  test('are not blocked by requests on another connection', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame) => (frame.toString() === 'long' ? held.handler(frame) : [frame]));
     const busy = await TestClient.connect(port);
@@ -128,7 +128,7 @@ describe('requests', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('are limited by in-flight bytes, but one can always start', async () => {
+  test('are limited by in-flight bytes, except that a single request may always start', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler, {
       limits: { maxInFlightPerConnection: { requests: 100, bytes: 1000 } },
@@ -144,7 +144,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('two');
   });
 
-  test('that fail close the connection once the earlier responses are sent', async () => {
+  test('that fail close the connection after earlier responses have been sent', async () => {
     const held = new HeldRequests();
     const { port, warnings } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -188,7 +188,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('do not start after an earlier one has thrown', async () => {
+  test("do not start after an earlier request's handler has thrown", async () => {
     const started: string[] = [];
     const { port } = await startServer((frame) => {
       started.push(frame.toString());
@@ -287,7 +287,7 @@ describe('requests', () => {
     expect(both.join('')).toMatch(/^1?(01)*0?$/);
   });
 
-  test('may respond once all earlier ones have completed, and are notified when their response is sent', async () => {
+  test('get their turn to respond once all earlier ones have completed, and are notified when their response is sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
     const { port } = await startServer(async (frame, _connection, turn) => {
@@ -308,7 +308,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('response to last');
   });
 
-  test('get their turn immediately if no earlier request is pending', async () => {
+  test('get their turn to respond immediately if no earlier request is pending', async () => {
     const turns: unknown[] = [];
     const { port } = await startServer((frame, _connection, turn) => {
       turns.push(turn.comes());
@@ -321,7 +321,7 @@ describe('requests', () => {
     expect(turns).toEqual([true, true]);
   });
 
-  test('do not get their turn while the client leaves earlier responses unread', async () => {
+  test('do not get their turn to respond while the client leaves earlier responses unread', async () => {
     const large = Buffer.alloc(32 * 1024 * 1024, 7);
     let turns = 0;
     const { port } = await startServer(async (_frame, _connection, turn) => {
@@ -341,7 +341,7 @@ describe('requests', () => {
     expect(turns).toBe(4);
   });
 
-  test('are notified if the connection closes before their turn', async () => {
+  test('are notified if the connection closes before their turn to respond', async () => {
     const told: unknown[] = [];
     let settled: () => void = () => {};
     const all = new Promise<void>((resolve) => {

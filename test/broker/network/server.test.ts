@@ -183,7 +183,7 @@ describe('closing a connection', () => {
     expect(calls).toEqual(['first', 'late']);
   });
 
-  test('from the handler first sends the earlier responses', async () => {
+  test('from within a handler sends the earlier responses first', async () => {
     const { port } = await startServer((frame, connection) => {
       if (frame.toString() !== 'quit') return [frame];
       connection.close('the client asked for it');

@@ -11,7 +11,10 @@ const saslListener: ListenerConfig = {
   unauthenticatedFrameMaxBytes: MIB / 2,
 };
 
-/** Echoes requests. `login…` authenticates the connection immediately, and `later` when its response is ready. */
+/**
+ * Echoes requests. A request starting with `login` authenticates the connection immediately; `later` does so once its
+ * response is ready.
+ */
 const loginHandler: FrameHandler = (frame, connection) => {
   const response = [Buffer.from(frame)];
   const text = frame.length < 100 ? frame.toString() : '';

@@ -11,7 +11,7 @@ import { uuid } from '../metadata/control/test-cluster.ts';
 const NODE_ID = 1;
 const TOPICS = ['a', 'b', 'c'];
 
-/** Changes one config of each resource in one image, and returns what the broker updates. */
+/** Changes one config of each given resource in a single image, and returns the resources that the broker updates. */
 async function updatesAfter(...resources: readonly (readonly [type: number, name: string])[]): Promise<string[]> {
   const position = { offset: 1, epoch: 1, controllerId: NODE_ID };
   const before = new ImageBuilder(emptyImage('cluster'));
@@ -34,7 +34,7 @@ async function updatesAfter(...resources: readonly (readonly [type: number, name
   return updates;
 }
 
-it('a config change updates each resource that inherits it exactly once', async () => {
+it('a config change updates every affected resource exactly once', async () => {
   const { TOPIC, BROKER, GROUP } = ConfigResourceType;
   expect(await updatesAfter([TOPIC, 'b'])).toEqual(['b']);
   expect(await updatesAfter([TOPIC, 'c'], [TOPIC, 'a'])).toEqual(['c', 'a']);

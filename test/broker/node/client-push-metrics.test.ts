@@ -16,7 +16,7 @@ const sample = (
 });
 
 describe('pushed client metrics', () => {
-  test("keep Kafka's name, and are labelled with the client instance and its attributes", async () => {
+  test('keep their Kafka name, and are labelled with the client instance ID and attributes', async () => {
     const pushed = sample('org.apache.kafka.producer.connection.creation.total', 3, {
       'client.rack': 'a',
       node_id: '1',

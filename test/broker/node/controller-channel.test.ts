@@ -130,7 +130,7 @@ describe('a forwarded client request', () => {
   const zoe = { type: 'User', name: 'Zoë', tokenAuthenticated: true };
   const api = [deleteTopicsRequest, deleteTopicsResponse] as const;
 
-  // The principal bytes come from DefaultKafkaPrincipalBuilder.serialize, the address bytes from
+  // The expected principal bytes are from DefaultKafkaPrincipalBuilder.serialize, and the address bytes from
   // InetAddress.getAddress.
   it.each([
     ['/192.0.2.7', 'c0000207'],

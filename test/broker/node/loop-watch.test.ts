@@ -58,7 +58,7 @@ function watchedLoop() {
   return { clock, watch, lines, run, begin, serve };
 }
 
-it('blames the request that blocked the event loop, not later requests or idle time', async () => {
+it('attributes a stall to the request that blocked the event loop, not to later requests or idle time', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('Produce', 'quick', 1);
   clock.free();
@@ -86,7 +86,7 @@ it("attributes a handler's microtasks to its request", async () => {
   expect(lines).toEqual([expect.stringContaining('Metadata from client slow ran for 300 ms')]);
 });
 
-it('does not blame a request during which the process got no CPU time', async () => {
+it('does not attribute a stall to a request if the process got no CPU time meanwhile', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 318, 2);
   clock.free();
@@ -97,7 +97,7 @@ it('does not blame a request during which the process got no CPU time', async ()
   expect(lines[0]).not.toContain('innocent');
 });
 
-it('does not blame the previous request for work that follows it', async () => {
+it('does not attribute later background work to the previous request', async () => {
   const { clock, watch, lines, run, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 1);
   run(200);

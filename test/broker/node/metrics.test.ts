@@ -44,7 +44,7 @@ describe('metrics', () => {
     clock.aLookMs = 1;
     await broker.metrics();
     clock.aLookMs = 0;
-    // A 2 ms slice covers two entries, whether replicas or cluster partitions.
+    // Each 2 ms time slice covers two replicas or partitions.
     expect(turns()).toBeGreaterThan(300 / 3);
   });
 

@@ -52,7 +52,7 @@ it('a broker reaches other brokers over sockets, and itself without a socket', a
   await expect(ask(7)).rejects.toThrow(ConnectionError);
 });
 
-/** Other nodes respond only when the test makes them. */
+/** Simulates nodes that respond only when the test triggers a response. */
 function silentNodes() {
   const opened: { response: () => void; isClosed: boolean }[] = [];
   const client = new NodeClient({

@@ -1,6 +1,6 @@
 /**
- * Tests one replica against KIP-595, KIP-630 and KIP-853, including violations that timeouts hide from the simulation.
- * The election timeout is 100 to 200 ms, and the fetch timeout is 200 ms.
+ * Tests a single replica against KIP-595, KIP-630 and KIP-853, covering bugs that timeouts would mask in the
+ * simulation. The election timeout is 100 to 200 ms, and the fetch timeout is 200 ms.
  */
 import { describe, expect, it, vi } from 'vitest';
 import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
@@ -39,7 +39,7 @@ describe('a replica without a leader', () => {
   it.each([
     ['its own epoch', view(3, 1, 'NOT_LEADER_OR_FOLLOWER')],
     ['a later epoch', view(3, 4, 'FENCED_LEADER_EPOCH')],
-  ])('follows the leader that an error response names for %s', async (_, leader) => {
+  ])('follows the leader named in an error response for %s', async (_, leader) => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.respond('fetch', emptyFetch(leader));
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['follower', 3, leader.leaderEpoch]);
@@ -125,7 +125,7 @@ describe('a follower that is behind the log start offset of the leader', () => {
     return { node, abandon: vi.spyOn(await create.mock.results[0]!.value, 'abandon') };
   }
 
-  it('downloads the snapshot in chunks, and fetches from its end', async () => {
+  it('downloads the snapshot in chunks, then resumes fetching at the end offset of the snapshot', async () => {
     const { node } = await downloading();
     expect(node.sent).toMatchObject([{ api: 'fetchSnapshot', request: { snapshotId, position: 100 } }]);
     await node.respond('fetchSnapshot', chunk(100, bytes.length));

@@ -19,7 +19,7 @@ function leader(nowMs = 1000): LeaderProgress {
 }
 
 describe('the high watermark', () => {
-  it('is the offset flushed by a majority, once that includes a record of this epoch', () => {
+  it('is the offset flushed by a majority, once the majority has a record from the current epoch', () => {
     const progress = leader();
     expect(progress.flushed(15, voters(1, 2, 3))).toBe(false);
     // Replicated to a majority, but all records are from earlier epochs.
@@ -39,7 +39,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBe(20);
   });
 
-  it('ignores observers, and fetches from a voter with a different directory ID', () => {
+  it('ignores fetches from observers and from a voter with a different directory ID', () => {
     const progress = leader();
     progress.flushed(20, voters(1, 2, 3));
     progress.fetched(key(4), 20, 20, 1001, voters(1, 2, 3));
@@ -107,7 +107,7 @@ describe('a leader', () => {
     expect(earlier.observers).toEqual([]);
   });
 
-  it('reports when a replica was last caught up, as DescribeQuorum returns it', () => {
+  it('reports when a replica was last caught up, for DescribeQuorum', () => {
     const progress = leader();
     progress.fetched(key(4), 12, 15, 1100, voters(1));
     progress.fetched(key(4), 15, 18, 1200, voters(1));

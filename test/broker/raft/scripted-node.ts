@@ -27,7 +27,7 @@ interface ScriptedOptions {
   /** The voters in the snapshot. If empty, there is no snapshot. */
   readonly voters?: readonly number[];
   readonly snapshotId?: OffsetAndEpoch;
-  /** The log has this many records, in the epoch of the snapshot. */
+  /** The number of records in the log, all in the snapshot's epoch. */
   readonly records?: number;
   readonly endpoints?: ReturnType<typeof endpoints>;
 }

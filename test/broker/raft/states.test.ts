@@ -87,7 +87,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     expect(election.granting).toEqual([1, 2, 3]);
   });
 
-  it('is lost when too few voters remain to form a majority', () => {
+  it('fails when too few voters remain to form a majority', () => {
     const election = new Votes(voters(1, 2, 3), key(1));
     election.record(2, false);
     expect(election.isRejected).toBe(false);
@@ -127,7 +127,7 @@ describe('the voters in the log', () => {
     expect([history.voters, history.kraftVersion]).toEqual([voters(1), 1]);
   });
 
-  it('keep the voter set in effect at the log start offset after trimming', () => {
+  it('are trimmed without losing the voter set in effect at the log start offset', () => {
     const history = new VoterHistory([]);
     history.add([{ type: 'kraftVoters', voters: voters(1) }], 2);
     history.add([{ type: 'kraftVoters', voters: voters(1, 2) }], 6);

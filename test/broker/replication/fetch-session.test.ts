@@ -79,7 +79,7 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('move a partition that returned records to the end', () => {
+  it('move a partition that returned records to the end of the fetch order', () => {
     const { context, open } = cache();
     const id = open(3);
     context(id, 1, []).settle([{ ...QUIET, recordsBytes: 5 }, QUIET, QUIET]);
@@ -116,12 +116,15 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 4, []).settle([QUIET]).send).toEqual([false]);
   });
 
-  it.each([true, false])('resend a re-listed partition only to followers (follower: %s)', (isFollower) => {
-    const { context } = cache();
-    const { sessionId: id } = context(0, 0, [partition(0), partition(1)], [], isFollower).settle([QUIET, QUIET]);
-    expect(context(id, 1, [partition(0)]).settle([QUIET, QUIET]).send).toEqual([isFollower, false]);
-    expect(context(id, 2, []).settle([QUIET, QUIET]).send).toEqual([false, false]);
-  });
+  it.each([true, false])(
+    'resend an unchanged partition that is listed again in a request, but only to followers (follower: %s)',
+    (isFollower) => {
+      const { context } = cache();
+      const { sessionId: id } = context(0, 0, [partition(0), partition(1)], [], isFollower).settle([QUIET, QUIET]);
+      expect(context(id, 1, [partition(0)]).settle([QUIET, QUIET]).send).toEqual([isFollower, false]);
+      expect(context(id, 2, []).settle([QUIET, QUIET]).send).toEqual([false, false]);
+    },
+  );
 
   it('resend a partition after its error has cleared', () => {
     const { context, open } = cache();
@@ -132,7 +135,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 3, []).settle([QUIET]).send).toEqual([false]);
   });
 
-  it('reject unknown IDs, wrong epochs, and a switch to topic IDs', () => {
+  it('reject unknown session IDs, wrong epochs, and a switch from topic names to topic IDs', () => {
     const { sessions, context, open } = cache();
     const id = open(1);
     expect(context(id + 1, 1, []).errorCode).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
@@ -175,7 +178,7 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('are bounded: a full cache creates no session until one becomes stale', async () => {
+  it('are not created while the cache is full, until an existing session becomes stale', async () => {
     const { clock, sessions, open } = cache(2);
     open(2);
     open(2);
@@ -191,7 +194,7 @@ describe('one client', () => {
     return context(0, 0, partitions, [], false, client).settle(partitions.map(() => QUIET)).sessionId;
   }
 
-  it('cannot take all slots, or evict the active sessions of others', async () => {
+  it('cannot take all session slots or evict the active sessions of other clients', async () => {
     const fixture = cache(100);
     const id = openAs(fixture, 'alice');
     for (let i = 0; i < 100; i++) openAs(fixture, 'mallory');

@@ -95,7 +95,7 @@ async function following(): Promise<Bench> {
 const records = (baseOffset: number, ...values: string[]) => batch(values, { baseOffset, partitionLeaderEpoch: 1 });
 
 describe('a fetcher', () => {
-  it('sends a partition once, and then only its changes', async () => {
+  it('sends each partition once per session, and again only when its fetch parameters change', async () => {
     const bench = await following();
     const asked = { partition: 0, fetchOffset: 0, currentLeaderEpoch: 1, lastFetchedEpoch: -1, logStartOffset: 0 };
     expect(bench.waiting).toMatchObject([
@@ -118,7 +118,7 @@ describe('a fetcher', () => {
     expect(bench.follower.log.highWatermark).toBe(2);
   });
 
-  it('fetches with a new epoch immediately while a fetch is parked, and ignores the earlier response', async () => {
+  it('fetches immediately after a leader epoch change, and ignores the response to the parked fetch', async () => {
     const bench = await following();
     await bench.response({});
     bench.replicas.elect(1);
@@ -147,7 +147,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ partition: 0 }] }] }]);
   });
 
-  it('sends full fetches with a wait time when the leader has no free session slot', async () => {
+  it('sends full fetches with the normal maximum wait when the leader has no free session slot', async () => {
     const bench = await following();
     await bench.response({}, { sessionId: 0 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, maxWaitMs: 500, topics: [{ partitions: [{}] }] }]);
@@ -205,7 +205,7 @@ describe('a fetcher', () => {
     const first = records(0, 'a'.repeat(100));
     await bench.response({ records: first, highWatermark: 2 });
     expect(bench.waiting).toEqual([]);
-    // The rate is averaged since the first bytes, and checked every half second.
+    // The rate is averaged over the time since the first bytes arrived, and checked every 500 ms.
     const allowedAfterMs = Math.ceil((first.length * 10) / 500) * 500;
     await bench.replicas.clock.advance(allowedAfterMs - 1);
     expect(bench.waiting).toEqual([]);

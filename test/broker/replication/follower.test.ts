@@ -48,7 +48,7 @@ describe('a follower', () => {
     await expect(follower.append(Buffer.alloc(0), 'client')).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
   });
 
-  it('serves consumers the offsets that it has, and rejects later ones with NOT_LEADER_OR_FOLLOWER', async () => {
+  it('serves consumers up to its log end offset, and rejects later offsets with NOT_LEADER_OR_FOLLOWER', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     for (let round = 0; round < 3; round++) await replicas.follow(2);
@@ -126,7 +126,7 @@ describe('a follower', () => {
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 1]);
   });
 
-  it('resumes after a batch that is still being written', async () => {
+  it('waits for an in-flight write, and resumes fetching after that batch', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const follower = new Follower({ log, mayBeElected: false }, 1, () => {});
@@ -169,7 +169,7 @@ describe('a follower', () => {
     expect(log.damagedFrom).toBeUndefined();
   });
 
-  it('applies a log start offset beyond the records in the response', async () => {
+  it('caps the leader’s log start offset at its own log end offset', async () => {
     const { follower, log } = (await Replicas.open(2)).get(2);
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     await follower!.take({ fetchOffset: 0, records, highWatermark: 9, logStartOffset: 5 });

@@ -1,5 +1,5 @@
 /**
- * The rules for Apache Kafka's partition leaders. A name in parentheses refers to the equivalent test in Kafka's
+ * Tests partition leaders against Apache Kafka's rules. A name in parentheses refers to the equivalent test in Kafka's
  * `PartitionTest`.
  */
 
@@ -12,7 +12,7 @@ import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { batch, values } from '../log/fixture.ts';
 import { MAX_LAG_MS, Replicas } from './replicas.ts';
 
-/** Ten records that only the leader has. */
+/** Opens replicas and appends ten records to the leader only. */
 async function withTen(count: number, options: Parameters<typeof Replicas.open>[1] = {}): Promise<Replicas> {
   const replicas = await Replicas.open(count, options);
   for (const value of values('v', 10)) await replicas.append(value);
@@ -158,7 +158,8 @@ describe('ISR expansion', () => {
       await replicas.refuseIsr(new KafkaError(error, 'no'));
       await replicas.clock.advance(MAX_LAG_MS + 1);
       await replicas.append('w');
-      // After the second kind of error, the leader assumes that the change was applied until new metadata arrives.
+      // If the error leaves the outcome unknown, the leader assumes that the change was applied until new metadata
+      // arrives.
       expect(replicas.leader.log.highWatermark).toBe(highWatermark);
       replicas.update({});
       expect(replicas.leader.log.highWatermark).toBe(11);
@@ -276,7 +277,7 @@ describe('a leader', () => {
     for (const offset of [-2, 11]) expect(() => leader.deleteRecordsBefore(offset)).toThrow(outOfRange);
   });
 
-  it('waits for the metadata when the response has a later leader epoch', async () => {
+  it('waits for a metadata update if the AlterPartition response has a later leader epoch', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.shrinkIsr();
@@ -317,7 +318,7 @@ describe('a follower fetch', () => {
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('that is read from a file during a leader change does not count in the next epoch', async () => {
+  it('whose file read spans a leader change does not count as progress in the new epoch', async () => {
     const replicas = await withTen(3);
     const { log } = replicas.leader;
     // After a truncation, all records are only in the file.
@@ -393,7 +394,7 @@ describe('a consumer with a parked fetch', () => {
     expect(responsesAtAck).toBe(1);
   });
 
-  it('receives earlier records as soon as they are committed', async () => {
+  it('receives already appended records as soon as they are committed', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     const { sizeInBytes } = replicas.leader.log;
@@ -437,7 +438,7 @@ describe('a fetch', () => {
     expect(replicas.fetchMemory.heldBytes).toBe(0);
   });
 
-  it('from a client that does not read its responses leaves memory for other clients and followers', async () => {
+  it('from a client that never reads its responses cannot exhaust the fetch memory of other clients and followers', async () => {
     const replicas = await Replicas.open(2);
     for (let i = 0; i < 5; i++) await replicas.append('v'.repeat(10_000));
     const { sizeInBytes } = replicas.leader.log;

@@ -42,7 +42,7 @@ describe('a move to another log directory', () => {
     await lives.moves.begin(ORDERS, '/b');
     const sent: string[] = [];
     const appends: Promise<unknown>[] = [];
-    // Several appends per turn, none awaited, so that the steps of the swap interleave with them.
+    // Start several appends per turn without awaiting them, so that they interleave with the steps of the swap.
     for (let after = 0; after < 30; after += served === log ? 0 : 1) {
       for (let i = 0; i < 3; i++) {
         sent.push(`v${sent.length}`);
@@ -202,7 +202,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('remembers records lost to corruption, so that they are still repaired', async () => {
+  it('keeps track of records lost to corruption, so that they can still be repaired', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -224,7 +224,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('does not swap in a copy that diverges from its log, even if the metadata names its directory', async () => {
+  it('does not switch to a copy that diverges from the log, even if the metadata points to the copy’s directory', async () => {
     const lives = new Lives(false, 1);
     const { log, acknowledged } = await beginSlowly(lives);
     await lives.moves.stop();

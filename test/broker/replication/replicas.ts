@@ -217,7 +217,8 @@ export class Replicas {
   }
 
   /**
-   * Runs one follower round: fetches from the leader that it knows and applies the response. Returns the error, if any.
+   * Runs one replication round: follower `id` fetches from its known leader and applies the response. Returns any
+   * error.
    */
   async follow(id: number): Promise<string | undefined> {
     const { follower, leaderId } = this.get(id);

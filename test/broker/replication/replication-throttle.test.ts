@@ -42,7 +42,7 @@ it.each([
   [['0:1'], true],
   [['0:2', '1:1'], false],
   [[], false],
-])('replicas %o include partition 0 on broker 1: %s', async (leader, expected) => {
+])('the throttled replica list %o includes partition 0 on broker 1: %s', async (leader, expected) => {
   const replicas = await Replicas.open(2, { config: { throttledReplicas: { leader, follower: [] } } });
   expect(throttle(replicas, 'leader', 1, () => 1).concerns(replicas.leader)).toBe(expected);
   expect(throttle(replicas, 'follower', 1, () => 1).concerns(replicas.leader)).toBe(false);

@@ -57,7 +57,7 @@ describe('an authorizer', () => {
     expect(byPrefix.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('implies DESCRIBE from ALLOW ACLs, but not from DENY ACLs', () => {
+  it('derives DESCRIBE permission from ALLOW ACLs for other operations, but not from DENY ACLs', () => {
     for (const operation of [READ, WRITE, AclOperation.DELETE, ALTER]) {
       expect(authorizer([{ operation }]).isAllowed(alice, DESCRIBE, TOPIC, 'orders')).toBe(true);
     }
@@ -82,7 +82,7 @@ describe('an authorizer', () => {
     expect(asked.isAllowed(user('alice', '11.0.0.1'), READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('allows everything for super users, and unmatched resources if allow.everyone.if.no.acl.found is set', () => {
+  it('allows super users everything, and allows access to resources without ACLs if allow.everyone.if.no.acl.found is set', () => {
     const asked = authorizer([{ permissionType: DENY, operation: ALL }], {
       superUsers: ['User:admin'],
       allowIfNoAcl: true,

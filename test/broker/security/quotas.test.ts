@@ -1,4 +1,7 @@
-/** Expected times follow from the formulas of KIP-13, KIP-124 and KIP-599. `compat-tests/quotas` compares with Apache Kafka. */
+/**
+ * Expected throttle times follow from the formulas in KIP-13, KIP-124 and KIP-599. `compat-tests/quotas` compares them
+ * with Apache Kafka's.
+ */
 import { describe, expect, it } from 'vitest';
 import { type ClientQuotas, quotaKey } from '../../../src/broker/metadata/image/client-quotas.ts';
 import { Quotas } from '../../../src/broker/security/quotas/quotas.ts';
@@ -105,7 +108,7 @@ describe('a producer', () => {
     expect(produce(100_000_000)).toBe(2_147_483_647);
   });
 
-  it('is paused, counted, and logged once when throttled', () => {
+  it('is paused and counted each time it is throttled, but logged only once', () => {
     const { produce, quotas, pauses, lines } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     for (const bytes of [1000, 100, 200]) produce(bytes);
     expect(pauses).toEqual([1000, 3000]);
@@ -139,7 +142,7 @@ describe('request time', () => {
     waiting.suspend();
     await clock.advance(5000);
     expect(waiting.finish(0)).toBe(0);
-    // 1 % of ten seconds is 100 ms.
+    // 1% of ten seconds is 100 ms.
     const working = begin();
     await clock.advance(105);
     expect(working.finish(0)).toBe(395);

@@ -39,7 +39,7 @@ it('records that are rejected or exceed the delivery limit are dead-lettered wit
     expect(await scene.completed()).toBe(5);
   }));
 
-it('copies keys and values that fit, in batches within the topic size limit, even after the member has left', () =>
+it("keys and values are copied if they fit, in batches within the topic's size limit, even after the member has left", () =>
   Scene.of({ group: COPYING, topic: { 'compression.type': 'gzip' } }, async (scene) => {
     await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '1000' });
     const values = Array.from({ length: 20 }, (_, i) => (i === 7 ? 'x'.repeat(2000) : `value ${i}`));
@@ -122,7 +122,7 @@ it('the broker creates the dead-letter topic if auto-creation is enabled', () =>
 it.each([
   ['does not allow it', DLQ, {}],
   ['lacks the prefix', 'letters', ENABLED],
-])('records are archived without dead-lettering if the topic %s', (_, topic, configs) =>
+])('records are archived without being dead-lettered if the dead-letter topic %s', (_, topic, configs) =>
   Scene.of({ group: { 'errors.deadletterqueue.topic.name': topic } }, async (scene) => {
     await scene.createTopic(topic, configs);
     await scene.produce(1);

@@ -42,7 +42,7 @@ export class Scene {
   #partitions: number[] = [];
   #members = 0;
 
-  /** Runs `play` in virtual time. The group starts at the earliest offset unless `options` override that. */
+  /** Runs `play` in virtual time. The group starts at the earliest offset unless `options` specifies otherwise. */
   static async of(options: SceneOptions, play: (scene: Scene) => Promise<void>): Promise<void> {
     const scene = new Scene();
     await scene.world.boot(options.broker === undefined ? usual : brokerConfig({ ...SETTINGS, ...options.broker }));
@@ -109,7 +109,7 @@ export class Scene {
     );
   }
 
-  /** Appends one batch per given record count to partition 0. */
+  /** Appends a batch to partition 0 for each record count in `sizes`. */
   async produce(...sizes: number[]): Promise<void> {
     for (const size of sizes) await this.send(Array.from({ length: size }, () => ({ value: 'job' })));
   }

@@ -179,7 +179,7 @@ describe('a waiting member is woken immediately', () => {
 });
 
 describe('acknowledging', () => {
-  it('is persisted before the response, with the delivery counts of released records', () =>
+  it('persists the outcome, including the delivery counts of released records, before responding', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(6);
       const a = await scene.member();
@@ -251,7 +251,7 @@ describe('acknowledging', () => {
       expect(await a.say([1, 1, ACCEPT])).toBe('NONE');
     }));
 
-  it('redelivers failing records in halving subsets, then singly, and then archives them', () =>
+  it('redelivers failing records in ever smaller subsets, then one at a time, and finally archives them', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '6' } }, async (scene) => {
       await scene.produce(8);
       const a = await scene.member();
@@ -312,7 +312,7 @@ describe('the redelivery delay', () => {
     }),
   );
 
-  it('outlives the last session, but is reset when the offsets are altered', () =>
+  it('persists after the last session closes, but is reset when the offsets are altered', () =>
     Scene.of(
       { group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } },
       async (scene) => {
@@ -336,7 +336,7 @@ describe('the redelivery delay', () => {
     }));
 });
 
-it('requires READ on the group and on the topic', () =>
+it('share fetches require READ on both the group and the topic', () =>
   Scene.of(
     {
       broker: {

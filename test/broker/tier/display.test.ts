@@ -1,4 +1,4 @@
-/** What the CLI and the HTTP API report about a tiered topic, on a broker whose store initially rejects uploads. */
+/** Tests what the CLI and the HTTP API report about a tiered topic whose store initially rejects uploads. */
 import { expect, onTestFinished, test } from 'vitest';
 import { cli } from '../../cli/commands/support.ts';
 import { startHttp } from '../../services/http/support.ts';

@@ -1,4 +1,7 @@
-/** A fake S3 server on a loopback port, with four operations and two keys per page. It does not verify signatures. */
+/**
+ * A fake S3 server on a loopback port. It supports four operations, lists two keys per page, and does not verify
+ * signatures.
+ */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,7 +13,7 @@ import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file
 
 export type Serve = (request: IncomingMessage, response: ServerResponse) => unknown;
 
-/** `serve` also decides whether to send "100 Continue". */
+/** Starts a server. `serve` handles every request, including whether to send "100 Continue". */
 export async function listen(serve: Serve): Promise<{ url: string; close(): void }> {
   const server = createServer(serve).on('checkContinue', serve).listen(0, '127.0.0.1');
   await once(server, 'listening');

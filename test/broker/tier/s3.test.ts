@@ -1,6 +1,6 @@
 /**
- * Server failures and credential lookup in the S3 store. `compat-tests/tiered-storage/` uses a server that verifies
- * signatures.
+ * Tests server failures and credential lookup in the S3 store. Request signatures are verified in
+ * `compat-tests/tiered-storage/`.
  */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -31,21 +31,24 @@ describe('failures', () => {
     [301, 'PermanentRedirect', 'invalid', "the bucket's region, eu-north-1"],
     [507, 'XMinioStorageFull', 'full', 'Free up space'],
     [503, 'SlowDown', 'failed', 'status 503, SlowDown, Why & how'],
-  ])('%i %s is explained without echoing the rest of the response', async (status, code, kind, advice) => {
-    const xml = `<Error><Code>${code}</Code><Message>Why &amp; how.</Message><CanonicalRequest>token</CanonicalRequest></Error>`;
-    const store = await storeOn((_, response) =>
-      response.writeHead(status, { 'x-amz-bucket-region': 'eu-north-1' }).end(xml),
-    );
-    for (const call of [
-      () => store.put('a', bytesSource(Buffer.alloc(3 << 20))),
-      () => store.read('a'),
-      () => store.delete('a'),
-    ]) {
-      const error = await call().catch((each) => each);
-      expect(error).toMatchObject({ kind, message: expect.stringContaining(advice) });
-      expect(error.message).not.toMatch(/token|very-secret/);
-    }
-  });
+  ])(
+    'status %i with code %s produces advice and does not echo the rest of the response',
+    async (status, code, kind, advice) => {
+      const xml = `<Error><Code>${code}</Code><Message>Why &amp; how.</Message><CanonicalRequest>token</CanonicalRequest></Error>`;
+      const store = await storeOn((_, response) =>
+        response.writeHead(status, { 'x-amz-bucket-region': 'eu-north-1' }).end(xml),
+      );
+      for (const call of [
+        () => store.put('a', bytesSource(Buffer.alloc(3 << 20))),
+        () => store.read('a'),
+        () => store.delete('a'),
+      ]) {
+        const error = await call().catch((each) => each);
+        expect(error).toMatchObject({ kind, message: expect.stringContaining(advice) });
+        expect(error.message).not.toMatch(/token|very-secret/);
+      }
+    },
+  );
 
   test.each([
     ['a web page', '<html>Please log in</html>'],

@@ -118,7 +118,7 @@ describe('reads', () => {
     expect(Buffer.concat(parts).equals(log.subarray(0, 80_000))).toBe(true);
   });
 
-  test('that are sequential rarely wait for a download, even across segments, and download nothing twice', async () => {
+  test('rarely wait for a download and download nothing twice if they are sequential, even across segments', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
     const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];
     const startMs = time.monotonic();
@@ -130,7 +130,7 @@ describe('reads', () => {
   });
 
   test.each([0, 1000, 8000])(
-    'from many readers are correct with a cache of %i bytes, which stays within its limit',
+    'from many readers return correct data without exceeding a cache limit of %i bytes',
     async (cacheBytes) => {
       const { run, upload, readAll, fs, storage } = await setUp({ cacheBytes });
       const all: { segment: RemoteSegment; log: Buffer }[] = [];
@@ -143,7 +143,7 @@ describe('reads', () => {
     },
   );
 
-  test.each(['open', 'write', 'read'] as const)('work even if %s fails on the cache file', async (operation) => {
+  test.each(['open', 'write', 'read'] as const)('succeed even if %s fails on the cache file', async (operation) => {
     const { run, upload, readAll, fs, lines } = await setUp();
     const { segment, log } = await upload(1, 5000);
     fs.inject({ operation, code: 'EIO' });

@@ -1,6 +1,6 @@
 /**
- * The contract of every store. With `S3_ENDPOINT`, a real server replaces the fake one, as in
- * `compat-tests/tiered-storage/`.
+ * The contract that every store must satisfy. Set `S3_ENDPOINT` to use a real server instead of the fake one, as
+ * `compat-tests/tiered-storage/` does.
  */
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';

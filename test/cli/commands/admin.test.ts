@@ -102,7 +102,7 @@ test('reassignments start from arguments or a file, and elect restores the prefe
   await fails('cluster moves start -f -', 1, 'broker 2 has no log directory /nowhere', file(['any', '/nowhere']));
   expect(await json('cluster moves start my-orders-0=3,2 --dry-run')).toMatchObject({ moves: [{ to: [3, 2] }] });
   await becomes('my-orders', { partitions: [{ replicas: expect.stringMatching(/^\d$/) }] });
-  // At least one broker does not host the replica yet.
+  // At least one of the target brokers does not host the partition yet.
   const dirs = await json('cluster log-dirs');
   const paths = entry.replicas.map((id) => dirs.find(({ broker }: { broker: number }) => broker === id).directory);
   expect(await samsa('cluster moves start -f -', file(paths))).toMatchObject({ code: 0 });
@@ -120,41 +120,45 @@ test('reassignments start from arguments or a file, and elect restores the prefe
   await until(async () => expect((await samsa('cluster elect my-*')).stdout).toBe('no partition needs an election\n'));
 });
 
-test('producers can write while replicas are added, and an interrupt restores min.insync.replicas', long, async () => {
-  const { cluster, samsa, json, until, topic, becomes } = await started(3, { 'replica.fetch.max.bytes': 1024 });
-  await samsa('topic create orders -p 1 -r 1 -c min.insync.replicas=2');
-  for (let at = 0; at < 20; at++) await cluster.produce('orders', { value: systemRandom.bytes(2000) });
-  const moving = () =>
-    until(async () => {
-      const [move] = await json('cluster moves');
-      expect(move).toMatchObject({ topic: 'orders', from: { length: 1 }, to: { length: 3 } });
-      expect(move.copied).toBeLessThan(move.bytes);
-    });
+test(
+  'producers can write while replicas are being added, and interrupting the command restores min.insync.replicas',
+  long,
+  async () => {
+    const { cluster, samsa, json, until, topic, becomes } = await started(3, { 'replica.fetch.max.bytes': 1024 });
+    await samsa('topic create orders -p 1 -r 1 -c min.insync.replicas=2');
+    for (let at = 0; at < 20; at++) await cluster.produce('orders', { value: systemRandom.bytes(2000) });
+    const moving = () =>
+      until(async () => {
+        const [move] = await json('cluster moves');
+        expect(move).toMatchObject({ topic: 'orders', from: { length: 1 }, to: { length: 3 } });
+        expect(move.copied).toBeLessThan(move.bytes);
+      });
 
-  const stop = new AbortController();
-  const stopped = samsa('topic alter orders -r 3 --throttle 1', { signal: stop.signal });
-  await moving();
-  // With the original min.insync.replicas, the leader would wait for a second replica.
-  await cluster.produce('orders', { value: 'while it moves' });
-  expect(await json('cluster moves cancel ord* --dry-run')).toMatchObject({ moves: [{ topic: 'orders' }] });
-  await moving();
-  stop.abort();
-  expect(await stopped).toMatchObject({ code: 1 });
-  await until(async () => expect((await topic('orders')).configs).toEqual({ 'min.insync.replicas': '2' }));
+    const stop = new AbortController();
+    const stopped = samsa('topic alter orders -r 3 --throttle 1', { signal: stop.signal });
+    await moving();
+    // With the original min.insync.replicas, the leader would wait for a second replica.
+    await cluster.produce('orders', { value: 'while it moves' });
+    expect(await json('cluster moves cancel ord* --dry-run')).toMatchObject({ moves: [{ topic: 'orders' }] });
+    await moving();
+    stop.abort();
+    expect(await stopped).toMatchObject({ code: 1 });
+    await until(async () => expect((await topic('orders')).configs).toEqual({ 'min.insync.replicas': '2' }));
 
-  const running = samsa('topic alter orders -r 3 --throttle 1');
-  await moving();
-  await until(async () =>
-    expect(await json('cluster throttle')).toMatchObject({
-      brokers: [1, 2, 3].map((broker) => ({ broker, leader: 1, follower: 1 })),
-      topics: [{ topic: 'orders', follower: expect.stringMatching(/^0:\d,0:\d$/) }],
-    }),
-  );
-  expect(await json('cluster throttle set 50MB')).toMatchObject({ bytesPerSecond: 52_428_800, moves: 1 });
-  expect(await running).toMatchObject({ code: 0 });
-  const partitions = [{ isr: expect.stringMatching(/^\d,\d,\d$/), end: 21 }];
-  await becomes('orders', { partitions, configs: { 'min.insync.replicas': '2' } });
-});
+    const running = samsa('topic alter orders -r 3 --throttle 1');
+    await moving();
+    await until(async () =>
+      expect(await json('cluster throttle')).toMatchObject({
+        brokers: [1, 2, 3].map((broker) => ({ broker, leader: 1, follower: 1 })),
+        topics: [{ topic: 'orders', follower: expect.stringMatching(/^0:\d,0:\d$/) }],
+      }),
+    );
+    expect(await json('cluster throttle set 50MB')).toMatchObject({ bytesPerSecond: 52_428_800, moves: 1 });
+    expect(await running).toMatchObject({ code: 0 });
+    const partitions = [{ isr: expect.stringMatching(/^\d,\d,\d$/), end: 21 }];
+    await becomes('orders', { partitions, configs: { 'min.insync.replicas': '2' } });
+  },
+);
 
 test('an unclean election requires confirmation', long, async () => {
   const { cluster, samsa, becomes, until, fails } = await started(5);

@@ -136,7 +136,7 @@ test('remove drains a broker, can be resumed, and rejects impossible removals', 
   expect(await samsa('cluster remove 4')).toMatchObject({ code: 0, stdout: '✓ the cluster has no node 4\n' });
 });
 
-test('remove drops a voter from the quorum under load and waits for it to shut down', {
+test('remove takes a voter out of the quorum while the cluster is under load, and waits for the node to shut down', {
   tags: ['long'],
 }, async () => {
   const { cluster, client, samsa, until, values } = await lopsided([3, 1]);

@@ -91,7 +91,7 @@ test('reports a partition below min.insync.replicas as a problem', () => {
   ]);
 });
 
-test('a failed disk is not reported as a lagging replica, and a down broker is reported even without replicas', () => {
+test('a failed disk is not reported as a lagging replica, and a down broker is reported even if it hosts no replicas', () => {
   const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
   expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
     { status: 'problem', text: expect.stringContaining('broker 2 has an offline log directory') },

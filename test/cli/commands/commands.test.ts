@@ -82,7 +82,7 @@ describe('samsa produce and consume', () => {
     );
   });
 
-  test('JSON output of one topic can be produced to another, including binary values and tombstones', async () => {
+  test('JSON consumed from one topic can be produced to another, including binary values and tombstones', async () => {
     const { port } = await startTestBroker();
     const messages = [
       { key: 'a', value: 'text', headers: { h: ['1', '2'] }, timestamp: 1_700_000_000_123 },
@@ -222,7 +222,7 @@ describe('samsa group', () => {
     expect(seen.sort()).toEqual(['m2:0:x', 'm2:1:x']);
   });
 
-  test('a group member cannot select partitions and does not wait for a missing topic', async () => {
+  test('consume with a group rejects --partition and fails immediately if the topic is missing', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't']);
     expect(await cli(port, ['consume', 't', '-G', 'g', '-p', '0'])).toMatchObject({ code: 2 });

@@ -6,7 +6,7 @@ import { LineWriter } from '../../../src/cli/dump-log/line-writer.ts';
 import { startBroker } from '../../../src/index.ts';
 import { cli } from './support.ts';
 
-/** Sets the clipboard, clears the screen with a C1 control, and overwrites the line. */
+/** Terminal escapes that set the clipboard, clear the screen with a C1 control character, and overwrite the line. */
 const HOSTILE = 'a\x1b]52;c;eA==\x07\x9b2J\rb';
 const ESCAPED = String.raw`a\u001b]52;c;eA==\u0007\u009b2J\u000db`;
 
@@ -34,13 +34,13 @@ test('group IDs are escaped in tables, lines, JSON and errors', async () => {
   expect([stdout.includes('\x9b'), JSON.parse(stdout)]).toMatchObject([false, [{ group: HOSTILE }]]);
 });
 
-test('a name cannot forge a row, and columns stay aligned', () => {
+test('a name that contains a newline cannot add a table row or break column alignment', () => {
   const pipe = stream(false);
   new Output(pipe, false).table([{ group: 'a\nb', state: 'Empty' }], ['group', 'state']);
   expect(pipe.text()).toBe('GROUP     STATE\na\\u000ab  Empty\n');
 });
 
-test("only Samsa's own colours reach a terminal", () => {
+test("only Samsa's own colour codes reach a terminal unescaped", () => {
   // In newer Node.js versions, `styleText` checks the real standard output for colour support.
   vi.stubEnv('FORCE_COLOR', '1');
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -1,4 +1,4 @@
-/** `samsa group` with the newer group types. */
+/** Tests `samsa group` with consumer (KIP-848) and streams groups. */
 import { expect, test } from 'vitest';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';

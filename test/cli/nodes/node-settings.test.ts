@@ -104,7 +104,7 @@ test('a cluster can restart with more nodes, and restarting with fewer fails wit
   await expect(formatted(3, fs)).rejects.toThrow(
     /^\/data has the data of 4 nodes, so start 4: --brokers 4\. .* delete \/data\/node4$/,
   );
-  // Deleting all the other directories would lose two of the three controllers.
+  // The advice keeps three nodes, since shrinking to one would delete two of the three controllers.
   await expect(formatted(1, fs)).rejects.toThrow(/To use 3, .* delete \/data\/node4$/);
   await expect(formatted(1, await formatted(3))).rejects.toThrow(/--brokers 3\. They are controllers/);
 });

@@ -53,7 +53,7 @@ test('start --brokers suggests format --brokers for a directory that was formatt
   expect((await samsa('start --brokers 3')).output).toContain('samsa format --brokers');
 });
 
-test('format --brokers does not silently ignore users for an existing cluster', async () => {
+test('format --brokers fails for an existing cluster instead of silently ignoring --add-scram', async () => {
   const { samsa } = await project();
   expect(await samsa(`format --brokers 3 ${ADD_ALICE}`)).toMatchObject({ code: 0 });
   expect(await samsa(`format --brokers 4 ${ADD_ALICE}`)).toEqual({

@@ -10,7 +10,9 @@ async function start(configs = {}) {
   return cluster;
 }
 
-test('a worker with concurrency 1 rotates among three leaders and does not prefetch', { tags: 'long' }, async () => {
+test('a worker with concurrency 1 fetches from three leaders in turn and does not prefetch', {
+  tags: 'long',
+}, async () => {
   const cluster = await start();
   const jobs = cluster.queue('jobs');
   const held: string[] = [];
@@ -23,7 +25,7 @@ test('a worker with concurrency 1 rotates among three leaders and does not prefe
   expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
 });
 
-test('rolling broker kills lose no messages and never redeliver an acknowledged one', {
+test('killing each broker in turn loses no messages and never redelivers an acknowledged one', {
   tags: 'long',
 }, async () => {
   const cluster = await start();
@@ -81,7 +83,7 @@ test('a worker fails over from an isolated leader, whether or not that leader st
   await Promise.all([run(false), run(true)]);
 });
 
-test('the HTTP API on one broker delivers messages from all leaders, and another broker reports on them', {
+test('the HTTP API on one broker delivers messages from all leaders, and another broker reports the queue state', {
   tags: 'long',
 }, async () => {
   const cluster = await start({

@@ -1,4 +1,4 @@
-/** `queue()` over sockets: TLS, authentication, ACLs and unreachable brokers. */
+/** Tests `queue()` over sockets: TLS, authentication, ACLs and unreachable brokers. */
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';

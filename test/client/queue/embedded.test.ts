@@ -1,5 +1,6 @@
 /**
- * Workers on an embedded broker. `compat-tests/queue/` covers behaviour common to all brokers, including Apache Kafka.
+ * Tests workers on an embedded broker. `compat-tests/queue/` covers behaviour common to all brokers, including Apache
+ * Kafka.
  */
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -33,7 +34,7 @@ function next(worker: Worker, event: 'completed' | 'failed' | 'lost') {
   });
 }
 
-test("values have the queue's type, and concurrent add() calls keep their order", async () => {
+test("message values are typed by the queue's type parameter, and concurrent add() calls keep their order", async () => {
   const jobs = broker.queue<{ n: number }>('jobs');
   const sent = await Promise.all([0, 1, 2, 3].map((n) => jobs.add({ n })));
   expect(sent.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
@@ -84,7 +85,7 @@ test("timeoutMs and retryDelayMs use the broker's clock", async () => {
   expect((await nth(1)).message.deliveryCount).toBe(2);
 });
 
-test('a worker whose renewals do not arrive loses its lock to another worker', async () => {
+test('a worker whose lock renewals never reach the broker loses its message to another worker', async () => {
   const { handle, nth } = heldHandler();
   const cutOff = broker.queue('jobs', { clientId: 'cut-off' }).process(handle);
   await broker.produce('jobs', { value: 'v' });
@@ -154,7 +155,7 @@ test('a forced close immediately redelivers the message to another worker', asyn
   expect((await nth(1)).message.deliveryCount).toBe(2);
 });
 
-test('a reset closes workers, and the same queue then starts afresh', async () => {
+test('a reset closes workers, and a queue with the same name then starts afresh', async () => {
   const { handle, nth } = heldHandler();
   const before = broker.queue('jobs', { attempts: 2 });
   const closed = once(before.process(handle), 'closed');
@@ -174,7 +175,7 @@ test('a reset closes workers, and the same queue then starts afresh', async () =
   expect([`${letter!.value}`, `${letter!.headers['__dlq.errors.delivery.count']}`]).toEqual(['"new"', '3']);
 });
 
-test('a handler failure is printed once if there is no listener', async () => {
+test('handler failures produce a single warning if there is no listener for the failed event', async () => {
   const warnings: string[] = [];
   const jobs = broker.queue('jobs');
   const worker = jobs.process(({ deliveryCount }) => {
@@ -196,7 +197,7 @@ test('docs/queues.md lists each setting with its config, and the defaults of a n
   const resources = [{ resourceType: 32, resourceName: 'jobs', configurationKeys: null }];
   const { results } = await broker.client.request([describeConfigsRequest, describeConfigsResponse], 4, { resources });
   const told = new Map(results[0]!.configs.map(({ name, value }) => [name, value || 'none']));
-  // The retry delay configs are hidden, since Apache Kafka does not have them.
+  // DescribeConfigs omits the retry delay configs, since Apache Kafka does not have them.
   const shown = rows.filter(([, setting]) => !setting!.endsWith('DelayMs'));
   expect(shown.map(([, , , config]) => told.get(config!))).toEqual(shown.map(([, , value]) => value));
 });

@@ -4,7 +4,7 @@ import { exponentialBackoff, retry } from '../../../src/common/async/retry.ts';
 import { sleep, waitAtMost } from '../../../src/common/async/sleep.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** Advances the clock by a second and returns when the promise settled and its result. */
+/** Advances the clock by a second. Returns the time at which the promise settled, and its result. */
 async function outcome(clock: SimulatedClock, promise: Promise<unknown>) {
   const ended = promise.catch((failure: Error) => failure.message).then((result) => [clock.monotonic(), result]);
   await clock.advance(0);

@@ -3,7 +3,7 @@ import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-it('runs one part of long work per event loop turn, in FIFO order', async () => {
+it('runs one long work item per event loop turn, in FIFO order', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: string[] = [];
   const work = (name: string, parts: number): void => {
@@ -18,7 +18,7 @@ it('runs one part of long work per event loop turn, in FIFO order', async () => 
   }
 });
 
-it('runs several short parts per turn alongside the long part, and the rest in order in later turns', async () => {
+it('runs several short work items per turn alongside a long one, and the rest in order in later turns', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: number[] = [];
   let longParts = 0;
@@ -35,7 +35,7 @@ it('runs several short parts per turn alongside the long part, and the rest in o
   expect(ran).toEqual(Array.from({ length: 120 }, (_, i) => i));
 });
 
-it('a part that throws does not block the remaining parts', () => {
+it('a work item that throws does not block the remaining items', () => {
   const turns: (() => void)[] = [];
   const clock = Object.assign(new SimulatedClock(), { nextTurn: (turn: () => void) => void turns.push(turn) });
   const scheduler = new Scheduler(clock);

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { withChanges } from '../../../src/common/collections/layered-map.ts';
 
-/** The key range extends beyond the keys in the initial map. */
+/** The generated keys include some that are not in the initial map. */
 const key = fc.integer({ min: 0, max: 1300 });
 const changes = fc.array(fc.tuple(key, fc.option(fc.integer(), { nil: undefined })), { maxLength: 4 });
 

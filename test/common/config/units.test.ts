@@ -24,6 +24,6 @@ test('a value round-trips through formatting and parsing', () => {
   fc.assert(fc.property(values, fc.constantFrom('ms', 'bytes'), isKept));
 });
 
-test('values with an unknown unit or that are too large are passed through for the broker to reject', () => {
+test('values that have an unknown unit or are too large are passed through for the broker to reject', () => {
   for (const text of ['7 months', '1 GB', '9999999999999 days']) expect(withoutUnit(text, 'ms')).toBe(text);
 });

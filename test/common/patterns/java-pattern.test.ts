@@ -43,7 +43,7 @@ test('a pattern may compile to at most 100,000 instructions', () => {
 });
 
 test('an unclosed character class is rejected quickly, however many escapes it contains', () => {
-  // If each escape could be tokenized in two ways, these would exceed the test timeout.
+  // If each escape could be tokenized in two ways, these 32 escapes would exceed the test timeout.
   expect(() => new JavaPattern(`[${'\\.'.repeat(32)}`)).toThrow(SyntaxError);
 });
 

@@ -50,7 +50,7 @@ describe.each([
 test.each([
   ['TIMEOUT', spin, 100],
   ['OUT_OF_MEMORY', allocate, NEVER_MS],
-])('%s replaces the thread, and the next task runs', async (code, task, timeoutMs) => {
+])('after %s, the thread is replaced and the next task runs', async (code, task, timeoutMs) => {
   const sandbox = workers({ maxMemoryMb: 64 });
   const before = await sandbox.run(thread, null, alice);
   const failed = sandbox.run(task, null, { ...alice, timeoutMs });

@@ -1,4 +1,7 @@
-/** A broker in a separate process, with every kind of listener on loopback, and the checks that all targets share. */
+/**
+ * A broker in a separate process, with every listener type bound to loopback. Also provides the health checks that all
+ * fuzz targets share.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -66,7 +69,7 @@ export class BrokerProcess {
   #child: ChildProcess | undefined;
   #closed: Promise<unknown> = Promise.resolve();
 
-  /** @param build the directory with `dist/` and `COLLISION_WATCH` */
+  /** @param build the directory that contains `dist/` and the `COLLISION_WATCH` script */
   constructor(build: string) {
     this.#build = build;
     const { kid, publicKey } = this.key;
@@ -104,7 +107,7 @@ export class BrokerProcess {
     return new Promise((resolve, reject) => {
       void this.#closed.then(() => reject(new Error(`the broker did not start: ${this.#problems.join('\n')}`)));
       createInterface(child.stdout).on('line', (line) => {
-        // An offline directory, a failed request and a failed background task are all errors in the log.
+        // Offline directories, failed requests and failed background tasks are all logged as errors.
         if (/^\{"level":"(error|fatal)"/.test(line) || PROGRAMMING_ERROR.test(line)) {
           const { msg, err } = JSON.parse(line);
           this.#problems.push(

@@ -1,7 +1,7 @@
 /**
  * Preloaded into the broker. Reports on stderr any Map or Set that receives many keys that V8 hashes by length alone.
- * It counts keys instead of measuring time, so a few names reveal what would otherwise take thousands. Object
- * properties are not covered.
+ * It counts keys instead of measuring time, so a few names are enough to expose a problem. Object properties are not
+ * covered.
  */
 const MAX_HASHED_LENGTH = 16_383;
 const MAX_COLLISIONS = 8;

@@ -39,8 +39,8 @@ export async function runHealthyClient(port: number): Promise<void> {
     if (read.responses[0]!.partitions[0]!.records?.includes(value)) times.push(performance.now() - startMs);
   }
 
-  // Records are sent on schedule even while earlier ones are pending, so a broker pause counts for every record that it
-  // delays.
+  // Records are sent on schedule even while earlier ones are pending, so a broker pause shows up in the latency of
+  // every record that it delays.
   const running: Promise<unknown>[] = [];
   const timer = setInterval(() => running.push(Promise.race([writeAndRead().catch(() => {}), client.closed])), 10);
   await once(parentPort!, 'message');

@@ -92,7 +92,10 @@ export const http = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =
     }
   });
 
-/** An exchange in which a hostile variant precedes each body, followed by a hostile schema and its value. */
+/**
+ * Replays the corpus, sending a hostile variant before each request body. Then sends a hostile schema and a value for
+ * it.
+ */
 export const hostileBodies = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async ({ name }) => {
     const named = await namesOf(broker, name);

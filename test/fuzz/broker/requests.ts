@@ -18,11 +18,11 @@ const FRAMES_A_ROUND = 800;
 const byKey = new Map<number, { request: Message; response: Message }>(
   apis.map((each) => [each.request.apiKey!, each]),
 );
-/** Controller APIs are covered by `nodes.fuzz.test.ts`. */
+/** The API keys that brokers serve. Controller APIs are covered by `nodes.fuzz.test.ts`. */
 const KEYS = [...byKey].filter(([, { request }]) => request.listeners?.includes('broker')).map(([key]) => key);
 /** JoinGroup and SyncGroup wait for other members, so each gets its own connection. */
 const WAITING = [11, 14];
-/** Corruption could turn these into valid requests that stop the broker or create thousands of partitions. */
+/** Corrupting a request to one of these APIs could stop the broker or create thousands of partitions. */
 const DANGEROUS = [19, 33, 37, 44, 49, 57, 64, 80, 81, 88, 94];
 const LEARNT = new Set([
   ...['memberId', 'memberEpoch', 'generationId', 'producerId', 'producerEpoch', 'sessionId', 'baseOffset'],
@@ -30,7 +30,10 @@ const LEARNT = new Set([
 ]);
 /** APIs whose responses describe the groups and producers of other rounds. */
 const NOT_LEARNT_FROM = [15, 41, 61, 65, 66, 69, 77, 89];
-/** There is no dedicated error code for a share partition without state (`share-partition.ts`). */
+/**
+ * Matches intentional UNKNOWN_SERVER_ERROR responses: there is no dedicated error code for a share partition without
+ * state (`share-partition.ts`).
+ */
 const ON_PURPOSE = /Message":"(share group|failed to persist the state of \S+ in share group) /;
 const INT64_ENDS = [
   [int64(BigInt(HIGHEST_INT64)), int64(2n ** 63n - 1n)],
@@ -247,7 +250,7 @@ export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promis
       const client = await broker.connect();
       for (const body of bodies()) {
         broker.count('frames');
-        // The broker may reject such a request by closing the connection.
+        // The broker may reject a hostile request by closing the connection.
         const response = client.sendFrame(encodeRequest(request, header, Object(body))).catch(() => {});
         await inTime(`${request.name} with ${name}`, Promise.race([response, client.closed]));
       }

@@ -4,7 +4,7 @@ import { hostileBodies, http, websocket } from './http.ts';
 import { sasl, tls } from './logins.ts';
 import { batches, blind, compressed, hostileFields, requests } from './requests.ts';
 
-/** One round against a running broker. Rejects if a response is wrong or missing. */
+/** Runs one fuzzing round against a broker. Rejects if a response is wrong or missing. */
 export type Target = (broker: BrokerProcess, random: FuzzRandom) => Promise<void>;
 
 export const targets = {

@@ -3,7 +3,7 @@
  * `hostile-input` suite.
  */
 
-/** V8 hashes a longer string by its length alone, so all strings of one such length collide in a Map. */
+/** V8 hashes strings longer than this by length alone, so such strings collide in a Map if their lengths are equal. */
 export const MAX_HASHED_LENGTH = 16_383;
 export const COLLIDING_LENGTH = 16_400;
 

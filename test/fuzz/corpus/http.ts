@@ -1,5 +1,5 @@
 /**
- * Valid HTTP requests, in an order in which they succeed. `NAME` is the round's topic, group and subject, and `CLUSTER`
+ * Valid HTTP requests, ordered so that each one succeeds. `NAME` is the round's topic, group and subject, and `CLUSTER`
  * is the cluster ID. Requests that would affect the whole broker are dry runs.
  */
 
@@ -136,7 +136,7 @@ const consumerFrames = {
   binary: ['10 00000005', '11 00000000 0000000000000000', '12 00000000 0000000000000001'],
 };
 
-/** Frames of `samsa.json.v1`, and of `samsa.binary.v1` in hex (docs/http.md). */
+/** WebSocket frames for the subprotocols `samsa.json.v1` and `samsa.binary.v1` (in hex); see docs/http.md. */
 export const SOCKETS = [
   {
     path: '/topics/NAME/produce/ws',

@@ -16,7 +16,7 @@ export const STRINGS = [
   ...['x'.repeat(249), 'x'.repeat(300), 'x'.repeat(0x7fff), '€'.repeat(10_922)],
 ];
 
-/** Kept as text, because `JSON.stringify` cannot produce all of them. */
+/** Edge-case JSON values, stored as text because `JSON.stringify` cannot produce all of them. */
 export const JSON_TEXTS = [
   ...['null', 'true', '[]', '{}', '[null]', '[[]]', '0.5', '-0', '1e999', '9007199254740993', '"\\ud800"'],
   ...['{"toString":1}', '{"__proto__":{"x":1}}', '{"length":1e9}', '{"base64":"?"}', '{"json":null}'],

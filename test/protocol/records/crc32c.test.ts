@@ -23,7 +23,7 @@ describe('crc32c', () => {
     );
   });
 
-  it('is correct around the sizes at which the native library processes three lanes in parallel', () => {
+  it('is correct around the sizes at which the native library switches to three parallel lanes', () => {
     crc32c(Buffer.alloc(128 * 1024));
     const data = Buffer.from(Array.from({ length: 100_000 }, (_, i) => Math.imul(i, 0x9e3779b1) >>> 24));
     for (const part of [767, 768, 769, 1024, 4096, 24_575, 24_576, 24_577, 65_536, 99_999]) {

@@ -36,7 +36,7 @@ describe('Kafka’s golden record sets', () => {
     expect(views.reduce((sum, view) => sum + view.sizeInBytes, 0)).toBe(bytes.length);
   });
 
-  it.each(vectors)('$name is rebuilt', ({ hex, batches: expected }) => {
+  it.each(vectors)('$name can be re-encoded', ({ hex, batches: expected }) => {
     const bytes = Buffer.from(hex, 'hex');
     const views = [...batches(bytes)];
     const built = Buffer.concat(views.map(rebuild));

@@ -88,7 +88,7 @@ describe('a record cursor', () => {
     expect(refused).toBeGreaterThan(100);
   });
 
-  it('stops at the end of the batch, whatever follows in the buffer', () => {
+  it('stops at the end of the batch, even if more data follows in the buffer', () => {
     const one = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('a') }]);
     one.writeInt32BE(2, 57);
     const followed = Buffer.concat([one, buildBatch([{ timestamp: 1, key: null, value: Buffer.from('b') }])]);

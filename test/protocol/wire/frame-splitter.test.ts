@@ -24,8 +24,8 @@ function allFrames(splitter: FrameSplitter): Buffer[] {
 }
 
 /**
- * Simulates one socket read of `waiting`: directly into the splitter's buffer, or by pushing up to `landingBytes`.
- * Returns the bytes read.
+ * Simulates one socket read from `waiting`, either directly into the splitter's buffer or by pushing up to
+ * `landingBytes`. Returns the bytes read.
  */
 function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number, maxBytes: number): number {
   const writableBuffer = splitter.writableBuffer(maxBytes);

@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { NameCache } from '../../../protocol/wire/name-cache.ts';
 
 describe('NameCache', () => {
-  test('returns the correct string however many names are cached', () => {
+  test('returns the correct string regardless of how many names are cached', () => {
     const names = new NameCache();
     const words = fc.oneof(fc.string({ maxLength: 20 }), fc.string({ unit: 'grapheme', maxLength: 10 }));
     fc.assert(

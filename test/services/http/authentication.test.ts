@@ -95,7 +95,7 @@ describe('HTTP authentication', () => {
     expect(JSON.stringify(lines)).not.toMatch(/alice|hunter2/);
   });
 
-  test('warns once if used over http:// on a non-loopback address', async () => {
+  test('logs one warning if used over http:// on a non-loopback address', async () => {
     const warnings: string[] = [];
     const warn = (_: object, message: string): void => void warnings.push(message);
     const logger: Logger = { debug: () => {}, info: () => {}, warn, error: warn, child: () => logger };
@@ -227,7 +227,7 @@ describe('the request principal', () => {
     ]);
   });
 
-  test('has its own idempotency keys', async () => {
+  test('has a separate namespace for idempotency keys', async () => {
     const http = await startSasl();
     const produce = (who: string, value: string) =>
       ask(http, '/produce', who, { topic: 't', value }, { 'idempotency-key': 'k' });
@@ -237,7 +237,7 @@ describe('the request principal', () => {
     expect([again.headers.get('idempotency-replayed'), again.body.offsets[0].offset]).toEqual(['true', 0]);
   });
 
-  test('has its own REST Proxy consumer instances', async () => {
+  test('has a separate namespace for REST Proxy consumer instances', async () => {
     const http = await startSasl();
     const make = (who: string) => ask(http, '/consumers/readers', who, { name: 'c' });
     expect((await make(ALICE)).status).toBe(200);
@@ -280,7 +280,7 @@ describe('a web page with cached browser credentials', () => {
   test.each([
     ['https://broker.example', 'open'],
     ['https://evil.example', 'error'],
-  ])('from origin %s opens a WebSocket to http://broker.example: %s', async (origin, outcome) => {
+  ])('from origin %s tries to open a WebSocket to http://broker.example: %s', async (origin, outcome) => {
     const http = await startSasl();
     const headers = { host: 'broker.example', authorization: ALICE };
     const socket = new WebSocket(`ws://127.0.0.1:${http.httpPort}/topics/t/produce/ws`, { origin, headers });

@@ -28,7 +28,7 @@ const TLS = {
 const ANONYMOUS = 'PLAINTEXT://127.0.0.1:0';
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_carol="c";';
 
-/** The status of a request to create a topic, which only super users may do; null if the connection fails. */
+/** Tries to create a topic, which only super users may do. Returns the status, or null if the connection fails. */
 function statusFor(port: number, shown?: Issued, authorization?: string): Promise<number | null> {
   return new Promise((resolve) => {
     const headers = { 'content-type': 'application/json', ...(authorization === undefined ? {} : { authorization }) };
@@ -46,7 +46,7 @@ function statusFor(port: number, shown?: Issued, authorization?: string): Promis
 }
 
 describe('a client certificate over https://', () => {
-  test('determines the principal by the mapping rules if ssl.client.auth requests one', async () => {
+  test('is mapped to a principal by the mapping rules if ssl.client.auth requests certificates', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
     const { port } = http.listeners[0]!;
     expect(await statusFor(port, alice)).toBe(201);
@@ -78,7 +78,7 @@ describe('a client certificate over https://', () => {
     expect(await statusFor(http.listeners[0]!.port, alice)).toBe(403);
   });
 
-  test('is required if the broker listeners require one, and http:// then requires a password', async () => {
+  test('is required if the broker listeners require one, in which case http:// requires a password', async () => {
     const { http } = await startHttp({
       ...TLS,
       listeners: 'SSL://127.0.0.1:0',
@@ -169,7 +169,7 @@ describe('without a truststore, client certificates are not checked against publ
     });
   });
 
-  test('https:// keeps its truststore while it requests client certificates, even if ssl.client.auth changes too', async () => {
+  test('the https:// truststore cannot be removed while client certificates are requested, even if ssl.client.auth changes too', async () => {
     const prefix = 'listener.name.https.';
     const http = await startHttp({
       ...untrusting,

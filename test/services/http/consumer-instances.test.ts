@@ -3,7 +3,10 @@ import { expect, test } from 'vitest';
 import { ALICE, BOB, startSasl } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
 
-/** One client may use half of the 1,000 instances, since it must hold fewer than remain free. */
+/**
+ * One client may use at most half of the 1,000 instances, since it can add one only while it holds fewer than the
+ * number of free slots.
+ */
 const HALF = 500;
 
 /** Creates a consumer instance. Returns the status and the REST Proxy error code. */

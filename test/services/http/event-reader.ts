@@ -42,7 +42,7 @@ export class EventReader {
     }
   }
 
-  /** Reads `count` messages, and the ID after the last one. */
+  /** Reads `count` messages. Returns their values and the last event ID. */
   async messages(count: number) {
     const values: string[] = [];
     let id: string | undefined;

@@ -18,7 +18,7 @@ const V2 = 'application/vnd.kafka.json.v2+json';
 async function send(path: string, body?: string | Buffer, headers: Record<string, string> = {}) {
   const response = await fetch(broker.httpUrl + path, {
     headers: { 'content-type': 'application/json', ...headers },
-    // Send the body chunked, so that a Content-Length mismatch cannot reveal replaced bytes.
+    // Send the body chunked, so that invalid bytes cannot be rejected merely because of a Content-Length mismatch.
     ...(body !== undefined && { method: 'POST', body: new Blob([body]).stream(), duplex: 'half' }),
   });
   return { status: response.status, text: await response.text() };

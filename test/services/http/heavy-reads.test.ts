@@ -1,4 +1,7 @@
-/** Tests the read limits of ADR 0064 by counting work. The `fairness` suite measures how long other clients wait. */
+/**
+ * Tests the read limits of ADR 0064 by checking the amount of work done. The `fairness` suite measures how long other
+ * clients wait.
+ */
 import { expect, test, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
@@ -62,7 +65,7 @@ test('the newest of many records with headers is found without reading all earli
   run.mockRestore();
 });
 
-test('the partitions in a read share one budget, and none starves', async () => {
+test('all partitions in a read share one byte budget, and no partition starves', async () => {
   const { broker } = await holding([record(Buffer.alloc(600_000))], 6);
   const client = broker.localClient({});
   const partitions = [0, 1, 2, 3, 4, 5].map((partition) => ({ topic: 't', partition, offset: 0 }));

@@ -52,7 +52,7 @@ test('configured host names are accepted, and health checks accept any host', as
   expect(await statusFor('evil.example.com', http, {}, '/health')).toBe(200);
 });
 
-test('http.allowed.hosts allows more names, and authenticated requests may use any', async () => {
+test('http.allowed.hosts allows additional host names, and any name is allowed if authentication is required', async () => {
   const open = await startHttp({ 'http.allowed.hosts': 'broker.example.com,Other.example.com' });
   expect(await statusFor('broker.example.com', open)).toBe(200);
   expect(await statusFor('other.example.com:80', open)).toBe(200);
@@ -68,7 +68,7 @@ test('http.allowed.hosts allows more names, and authenticated requests may use a
   expect(await statusFor('evil.example.com', closed)).toBe(401);
 });
 
-test('requests from non-local addresses, such as through a published Docker port, are also checked', async () => {
+test('the Host header is also checked for non-local clients, such as those behind a published Docker port', async () => {
   const app = Fastify().addHook('onRequest', rejectUnknownHosts([]));
   app.get('/topics', async () => 'topics');
   const bodyFor = async (host: string) =>

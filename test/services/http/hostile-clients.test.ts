@@ -70,7 +70,7 @@ describe('connections', () => {
     await eventually(() => expect(flood.filter(({ destroyed }) => !destroyed)).toHaveLength(8));
   });
 
-  test('a user can use 80% of the connections for streams and WebSockets, which are not evicted', async () => {
+  test('one user can occupy 80% of the connections with streams and WebSockets, and these are not evicted', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     await http.broker.localClient().produce('t', [{ value: Buffer.from('x') }]);
     const streams: Socket[] = [];

@@ -45,7 +45,7 @@ describe('produce and consume', () => {
     });
   });
 
-  test('keys are partitioned as by the Java client', async () => {
+  test('keys are partitioned the same way as in the Java client', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'keyed', partitions: 101 });
     // Hashes from Apache Kafka's UtilsTest for Utils.murmur2. The partition is the hash with its sign bit cleared,
@@ -83,7 +83,7 @@ describe('produce and consume', () => {
     expect(base64[1].value).toEqual({ base64: Buffer.from('{"n":[1,null,"é"]}').toString('base64') });
   });
 
-  test('headers given as a list can have any key', async () => {
+  test('headers sent as a list can use any key, including __proto__', async () => {
     const { call } = await startHttp();
     const body = '{"topic":"t","value":"v","headers":[{"key":"__proto__","value":"p"},{"key":"n"}]}';
     expect((await call('POST', '/produce', body)).status).toBe(200);
@@ -241,7 +241,7 @@ describe('limits', () => {
     expect(await call('GET', '/consume?topic=t')).toMatchObject({ status: 200, body: { messages: [{ value }] } });
   });
 
-  test('http.max.in.flight.requests: a request above the limit gets a Retry-After', async () => {
+  test('http.max.in.flight.requests: a request above the limit is rejected with a Retry-After header', async () => {
     const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 'quiet' });
     const hold = new AbortController();
@@ -440,7 +440,7 @@ test('https:// presents an updated certificate to new connections and rejects an
   expect(await shown()).toBe('another');
 });
 
-test('https:// without a certificate fails with the configs to set', async () => {
+test('https:// without a certificate fails with an error that names the configs to set', async () => {
   await expect(startOwnHttp({ 'http.listeners': 'https://127.0.0.1:0', 'ssl.keystore.type': 'PEM' })).rejects.toThrow(
     'set ssl.keystore.location, or ssl.keystore.certificate.chain and ssl.keystore.key',
   );

@@ -203,7 +203,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(3);
   });
 
-  test('the producer ID is replaced after a rejected write only if the log has lost its sequence', async () => {
+  test('after a rejected write, the producer ID is replaced only if the log has lost the producer state', async () => {
     const errors = new Map<string, keyof typeof ErrorCode>();
     let producers = 0;
     const onClient = (client: LocalClient): void => {

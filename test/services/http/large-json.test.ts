@@ -1,6 +1,6 @@
 /**
- * Large JSON must not be passed to `JSON.parse` in one piece. These tests count work; the `hostile-input` suite
- * measures time.
+ * Large JSON must not be passed to `JSON.parse` in one piece. These tests check the amount of work done; the
+ * `hostile-input` suite measures elapsed time.
  */
 import fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -57,7 +57,7 @@ test.each([
   '',
 ])('skeletonOf rejects %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
 
-test('a skeleton omits the values kept as text and counts the rest', () => {
+test('a skeleton omits raw-text values, and only the remaining values count towards the limits', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
     skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
@@ -65,7 +65,7 @@ test('a skeleton omits the values kept as text and counts the rest', () => {
   expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
 });
 
-test.each(SHAPES)('record data with %s keeps its text without being parsed', (shape) => {
+test.each(SHAPES)('record data with %s is kept as text without being parsed', (shape) => {
   const data = JSON_SHAPES[shape](1_000_000);
   const parse = vi.spyOn(JSON, 'parse');
   onTestFinished(() => parse.mockRestore());
@@ -95,7 +95,7 @@ test.each([
     turns++;
     setImmediate(run);
   };
-  // Each step uses up a slice.
+  // This clock makes every step use up a time slice.
   const scheduler = new Scheduler({ monotonic: () => nowMs++, nextTurn } as Clock);
   expect(stringify(await parseInSlices(text, isJsonValue, scheduler.slices())) === text).toBe(true);
   expect(turns).toBeGreaterThanOrEqual(min);

@@ -7,8 +7,8 @@ const root = join(import.meta.dirname, '../../..');
 
 /**
  * Starts the HTTP server in a separate process, since this process has already loaded it. Prints the libraries loaded
- * in each event loop turn, and the package files that ran. In a bundled library, each such file is a function named
- * after its path.
+ * in each event loop turn, and the package files that were executed. In a bundled library, each file is a function
+ * named after its path.
  */
 const PROGRAM = `
   import { Session } from 'node:inspector/promises';

@@ -46,7 +46,7 @@ describe('a connection that a proxy shares between users', () => {
     expect(statuses).toEqual(names.map(() => '200'));
   });
 
-  test('closes all its clients if it closes before a queued request has started', async () => {
+  test('closes all its local clients if it is closed before a queued request has started', async () => {
     const seen = { opened: 0, closed: 0 };
     const http = await startSasl(
       {},
@@ -104,7 +104,7 @@ test.each([
   ],
   ['of the broker’s own address', { 'sec-fetch-site': 'same-origin' }, 409],
   ['that is none, but the address bar', { 'sec-fetch-site': 'none' }, 409],
-])('a consumer instance rejects reads by a web page %s: %o', async (_, headers, status) => {
+])('a consumer instance checks whether to allow reads by a web page %s: %o', async (_, headers, status) => {
   const http = await startSasl();
   await ask(http, '/consumers/g', ALICE, { name: 'c' });
   const path = '/consumers/g/instances/c/records';

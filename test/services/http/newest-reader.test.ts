@@ -134,7 +134,7 @@ describe('the newest messages', () => {
       { numRuns: 100 },
     ));
 
-  test('are returned exactly once and in partition order, even when memory is short', () =>
+  test('are returned exactly once and in order within each partition, even when memory is low', () =>
     fc.assert(
       fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const memory = { grow: () => false, shrink: () => {} };
@@ -161,7 +161,7 @@ describe('the newest messages', () => {
     expect(found[0]?.offset).toBe(19);
   });
 
-  test('need only a few fetches, regardless of partition and gap size', async () => {
+  test('are found in a few fetches, regardless of partition and gap size', async () => {
     const dense = { gap: 0, times: Array(500).fill(0), bytes: 1000 };
     const batches = [...Array(40).fill(dense), { ...dense, gap: 1_000_000, times: [1] }];
     const broker = new Broker([new Partition(0, batches, 1_000_000)]);

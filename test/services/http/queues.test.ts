@@ -31,7 +31,7 @@ const add = (...values: string[]) =>
     values.map((value) => ({ value })),
   );
 const receive = async (query = '') => (await post(`receive${query}`)).body.messages;
-/** Waits for a message. Without a wait, a slow broker may respond before it has loaded the partition. */
+/** Long-polls for messages. Without `wait`, a slow broker may respond before it has loaded the partition. */
 const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
@@ -84,7 +84,7 @@ describe('receive, acknowledge, extend', () => {
     expect((await get('/groups')).body.groups).toMatchObject([{ group: 'jobs', type: 'share', members: 1, lag: 2 }]);
   });
 
-  test('waiting requests each receive one new or released message', async () => {
+  test('long-polling requests each receive one new or released message', async () => {
     const waiting = [awaitMessages(), awaitMessages(), awaitMessages()];
     await add('a', 'b');
     const [first] = await Promise.race(waiting);
@@ -93,7 +93,7 @@ describe('receive, acknowledge, extend', () => {
     expect(all.sort()).toEqual(['a 1', 'b 1', `${first.value} 2`].sort());
   });
 
-  test('a lock expires unless it is extended, and the old receipt cannot acknowledge the redelivery', async () => {
+  test('a lock expires unless it is extended, and its receipt cannot acknowledge the redelivered message', async () => {
     await add('kept', 'dropped');
     const [kept, dropped] = await awaitMessages(2);
     await broker.clock.advance(15_000);
@@ -108,7 +108,7 @@ describe('receive, acknowledge, extend', () => {
     expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, retrying: 1 });
   });
 
-  test('a compressed batch is split across requests', async () => {
+  test('the messages of a compressed batch can be delivered across several requests', async () => {
     await broker.produce(
       'jobs',
       ['a', 'b', 'c', 'd'].map((value) => ({ value })),
@@ -201,7 +201,7 @@ describe('queue state', () => {
 describe('a WebSocket worker', () => {
   const connect = (query = '') => Client.open(`${broker.httpUrl}/queues/jobs/ws${query}`);
 
-  test('receives one message per permit, and releases them when it disconnects', async () => {
+  test('receives one message per permit, and its messages are released when it disconnects', async () => {
     await add('a', 'b', 'c');
     const client = await connect();
     client.send({ type: 'permit', count: 2 });
@@ -276,7 +276,7 @@ test('a request that waits for messages releases its http.max.in.flight.requests
   const client = http.broker.localClient({});
   await client.createTopics([{ name: 'jobs', numPartitions: 1, replicationFactor: 1 }]);
   const waiting = http.call('POST', `/queues/jobs/receive?wait=${HTTP_NEVER_MS}`);
-  // Once its consumer has joined the group, the request is waiting.
+  // The request starts waiting once its consumer has joined the group.
   const describeGroup = [shareGroupDescribeRequest, shareGroupDescribeResponse] as const;
   const members = async () => (await client.request(describeGroup, 1, { groupIds: ['jobs'] })).groups[0]!.members;
   await eventually(async () => expect(await members()).toHaveLength(1));

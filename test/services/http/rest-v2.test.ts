@@ -133,7 +133,7 @@ describe('REST Proxy v2: topics and producing', () => {
   });
 });
 
-/** The largest `timeout` of a request for records. */
+/** The maximum `timeout` for a request that reads records. */
 const LONGEST_WAIT_MS = 30_000;
 
 describe('REST Proxy v2: consumers', () => {
@@ -150,7 +150,7 @@ describe('REST Proxy v2: consumers', () => {
     return response.body;
   };
 
-  test('an instance can subscribe, read, commit and be deleted, and the next one resumes from its commit', async () => {
+  test('an instance can subscribe, read, commit and be deleted, and a new instance resumes from the committed offset', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ key: 'k', value: { n: 1 } }, { value: { n: 2 } }]));
     const settings = { name: 'mine', format: 'json', 'auto.offset.reset': 'earliest', 'auto.commit.enable': 'false' };
@@ -266,14 +266,14 @@ describe('REST Proxy v2: consumers', () => {
   test.each([
     [{ format: 'avro' }, 415, 415],
     [{ 'auto.offset.reset': 'middle' }, 422, 42_204],
-  ])('%j does not create a consumer', async (settings, status, code) => {
+  ])('creating a consumer with %j is rejected', async (settings, status, code) => {
     const http = await startHttp();
     const response = await rest(http, 'POST', '/consumers/g', { body: settings });
     expect(response).toMatchObject({ status, body: { error_code: code } });
   });
 });
 
-describe('REST Proxy v2: consumers lose no messages', () => {
+describe('REST Proxy v2: message delivery', () => {
   const subscribed = async (http: TestHttp, settings: object = {}, topics = ['t']) => {
     const given = { format: 'json', 'auto.offset.reset': 'earliest', ...settings };
     const { body } = await rest(http, 'POST', '/consumers/g', { body: given });
@@ -286,7 +286,7 @@ describe('REST Proxy v2: consumers lose no messages', () => {
     return status === 200 ? body.map(({ value }: { value: unknown }) => value) : body.error_code;
   };
 
-  test('that were fetched but not delivered when the subscription changed', async () => {
+  test('messages that were fetched but not delivered survive a subscription change', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }, { value: 'b' }, { value: 'c' }]));
     const path = await subscribed(http);
@@ -296,7 +296,7 @@ describe('REST Proxy v2: consumers lose no messages', () => {
     expect(await values(http, path)).toEqual(['b', 'c']);
   });
 
-  test('after the same partitions are assigned again', async () => {
+  test('no messages are lost when the same partitions are assigned again', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }]));
     const path = await subscribed(http, { 'auto.offset.reset': 'latest' }, []);
@@ -307,7 +307,7 @@ describe('REST Proxy v2: consumers lose no messages', () => {
     expect(await values(http, path)).toEqual(['b']);
   });
 
-  test('that were fetched together with a non-JSON message', async () => {
+  test('messages that were fetched together with a non-JSON message are not lost', async () => {
     const http = await startHttp();
     const text = (value: string) => ({ value });
     await http.call('POST', '/produce', { topic: 't', records: [text('"a"'), text('no JSON'), text('"c"')] });
@@ -319,7 +319,7 @@ describe('REST Proxy v2: consumers lose no messages', () => {
     expect(await values(http, path)).toEqual(['c']);
   });
 
-  test('that were fetched for a client that has disconnected', async () => {
+  test('messages that were fetched for a disconnected client are not lost', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const path = await subscribed(http);
@@ -346,7 +346,7 @@ describe('REST Proxy v2: consumers lose no messages', () => {
     expect((await rest(http, 'POST', `${path}/offsets`, { body })).status).toBe(200);
   });
 
-  test('from topics that are created after the subscription', async () => {
+  test('messages are delivered from topics that are created after the subscription', async () => {
     const http = await startHttp();
     const path = await subscribed(http, { 'auto.offset.reset': 'latest' }, ['t', 'later']);
     expect(await values(http, path, 'timeout=10')).toEqual([]);
@@ -359,7 +359,7 @@ describe('REST Proxy v2: consumers lose no messages', () => {
     expect(found).toContain('a');
   });
 
-  test('from partitions that were assigned together with a missing one', async () => {
+  test('messages are delivered even if the assignment includes a missing partition', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }]));
     const path = await subscribed(http, {}, []);

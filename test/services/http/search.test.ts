@@ -60,7 +60,7 @@ test('a search stops after half a second, or after the requested wait time', asy
   expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
 });
 
-test('a search examines what it has read, even if the fetch took longer than its time budget', async () => {
+test('a search examines all fetched messages, even if the fetch exceeded the time budget', async () => {
   expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10 });
 });
 
@@ -73,7 +73,7 @@ test('a search with an expensive pattern can stop partway through the fetched me
   expect(reader.offsets.get(0)).toBe(searched);
 });
 
-test('matches do not retain their batch buffers, and unexamined messages are read again', async () => {
+test('matching messages do not retain their batch buffers, and unexamined messages are read again', async () => {
   const reader = new EndlessReader(1);
   const { messages, searched } = await find(reader, 'NEEDLE');
   expect([messages.length, searched, reader.offsets.get(0)]).toEqual([15, 15, 15]);

@@ -78,7 +78,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toEqual({ '': 'nothing new', id: '0:0,1:1' });
   });
 
-  test('pick up new partitions up to 512; one more ends the stream with an error', {
+  test('pick up new partitions, and end with an error if there are more than 512', {
     tags: 'long',
   }, async () => {
     const clock = new AdjustableClock();

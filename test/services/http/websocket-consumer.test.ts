@@ -45,7 +45,7 @@ class OpenSocket extends EventEmitter {
   }
 }
 
-/** Creates a consumer that serves these reads, with enough permits for all of them. */
+/** Creates a consumer whose reader returns `reads` in order, with enough permits for all messages. */
 function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonWire()): WebSocketConsumer {
   const offsets = new Map(reads.flat().map(({ partition }) => [partition, 0]));
   const reader = {
@@ -132,8 +132,8 @@ describe('for a client that never reads', () => {
   });
 });
 
-describe('a message that cannot be encoded is not skipped', () => {
-  test('nor are the messages that were read with it', async () => {
+describe('an encoding failure does not skip the failed message', () => {
+  test('or other messages from the same read', async () => {
     const reads = [
       [message(0, 0), message(0, 1)],
       [message(0, 2), message(0, 3), message(1, 0)],
@@ -147,7 +147,7 @@ describe('a message that cannot be encoded is not skipped', () => {
     );
   });
 
-  test('nor are the messages that were due for redelivery with it', async () => {
+  test('or other messages that were due for redelivery', async () => {
     const consumer = await serveUntilUnspeakable(
       [[message(0, 0), message(1, 0)]],
       'nack',
@@ -188,7 +188,7 @@ describe('the server abort signal does not retain disconnected clients', () => {
     expect(lives[0]!.reason).toEqual(new Error('the server stops'));
   });
 
-  test('for reads, streams, WebSockets and requests', { tags: 'long' }, async () => {
+  test('after reads, streams, WebSockets and requests have ended', { tags: 'long' }, async () => {
     let stopping: AbortSignal | undefined;
     const { call, url } = await startHttp(
       {},

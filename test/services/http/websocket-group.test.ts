@@ -149,7 +149,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     ]);
   });
 
-  test('loses only the revoked partitions and keeps consuming the others', async () => {
+  test('loses only the revoked partitions in a rebalance and keeps consuming the rest', async () => {
     const http = await withMessages(2, 4);
     const first = await member(http);
     first.send({ type: 'permit', count: 100 });
@@ -167,7 +167,7 @@ describe('a group consumer', { tags: 'long' }, () => {
       { type: 'assigned', offset: '1:1' },
       { type: 'message', id: '1:1' },
     ]);
-    // Its member token from before the rebalance is still valid for the retained partition.
+    // The first member's token from before the rebalance is still valid for its retained partition.
     const commit = async (offset: string) => {
       const consumed = [{ group: 'readers', topic: 't', offset, member: name }];
       return (await http.call('POST', '/transaction', { records: [], consumed })).body.error;
@@ -293,7 +293,7 @@ describe('a group consumer', { tags: 'long' }, () => {
   });
 
   test('leaves immediately if its topic was deleted', async () => {
-    // Make sure that shutdown cannot complete through the server's grace period or by exhausting retries.
+    // Make sure that shutdown cannot complete merely because the grace period or the retries run out.
     const http = await withMessages(1, 1, { clock: new ShortTimersClock(100) }, startOwnHttp);
     const client = await member(http);
     await client.next();

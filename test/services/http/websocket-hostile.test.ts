@@ -20,7 +20,10 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-/** Uses a paced clock, because the clients run in this process and cannot respond to pings while it is stalled. */
+/**
+ * Starts a server with short heartbeats and a paced clock. The clients run in this process, so they cannot respond to
+ * pings while it is stalled.
+ */
 function startBeating(): Promise<TestHttp> {
   const clock = new PacedClock(new SystemClock());
   return startHttp({ ...ENDLESS_SESSIONS, 'http.stream.heartbeat.ms': '200' }, { clock });

@@ -81,7 +81,7 @@ describe('a consumer', () => {
     expect((await client.next())[0].value).toBe('new');
   });
 
-  test('receives the position below which everything is acknowledged', async () => {
+  test('is sent the position below which all messages are acknowledged', async () => {
     const { url } = await withMessages(3);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 3 });
@@ -93,7 +93,7 @@ describe('a consumer', () => {
     expect(positions).toEqual([...positions].sort());
   });
 
-  test('that rejects a message receives it again, using another permit, even without new messages', async () => {
+  test('that rejects a message receives it again at the cost of another permit, even if there are no new messages', async () => {
     const { url } = await withMessages(2);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 10 });
@@ -134,7 +134,7 @@ describe('a consumer', () => {
     expect(waitsMs.map((ms, at) => ms >= 100 * 2 ** at - 2)).toEqual([true, true, true]);
   });
 
-  test('counts rejected messages towards the unacknowledged limit', async () => {
+  test('has its rejected messages counted towards the limit on unacknowledged messages', async () => {
     const { url } = await withMessages(1100);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 1000 });

@@ -39,7 +39,7 @@ describe('subjects', () => {
     expect(await response('GET /schemas?latestOnly=true&subjectPrefix=a')).toMatchObject([{ version: 2 }]);
   });
 
-  test('the GUID is the MD5 digest of the text', async () => {
+  test('the GUID is the MD5 digest of the schema text', async () => {
     // printf '"string"' | md5sum
     const guid = '095d71cf-1255-6b9d-5e33-0ad575b3df5d';
     expect(await register('a', { schema: '{"type": "string"}' })).toMatchObject({ guid });
@@ -265,7 +265,7 @@ describe('access', () => {
   test('permissions are checked before values are encoded or schemas are parsed or compared', async () => {
     const http = await startSasl(WITH_ACLS);
     const [alice, bob] = [registryAt(http.url, { authorization: ALICE }), registryAt(http.url, { authorization: BOB })];
-    // Each of these would fail with a different error if the work were done first.
+    // Each of these requests would fail with a different error if it were processed before the permission check.
     const check = () => alice('POST /compatibility/subjects/a/versions', { schema: '{' });
     const register = () => alice('POST /subjects/a/versions', { schema: '"int"' });
     const body = { topic: 't', value: '{', valueSchema: { id: 1 } };

@@ -179,7 +179,7 @@ describe('Protobuf', () => {
     }
     service Shop { rpc Buy (Order) returns (stream First); }`;
 
-  test('a descriptor and its text are the same schema', () => {
+  test('a serialized descriptor and its .proto text have the same identity', () => {
     const schema = proto(text);
     expect(parser(parseProtobuf, String)(schema.serialized?.()).identity).toBe(schema.identity);
     expect(proto(text.replace('com.shop', 'org.shop')).identity).not.toBe(schema.identity);
@@ -200,7 +200,7 @@ describe('Protobuf', () => {
     'syntax = "proto2"; message M { optional group G = 1 { required int32 a = 2 [default = 5]; } extensions 10 to 20; }',
     'syntax = "proto3"; import "google/protobuf/api.proto"; message M { google.protobuf.Api api = 1; }',
     'edition = "2023"; option features.field_presence = IMPLICIT; message M { int32 a = 1; }',
-  ])('the descriptor and text of %s are the same schema', (file) => {
+  ])('the descriptor and text of %s have the same identity', (file) => {
     const parse = parser(parseProtobuf, String);
     expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);
     expect(parse(file).encode('{}')).toEqual(Buffer.alloc(1));
@@ -261,7 +261,7 @@ describe('hostile input', () => {
     const text = { name: 'text', type: 'string', default: 'x'.repeat(100) };
     const branch = (name: string, type: string) => ({ type: 'record', name, fields: [text, { name: 'n', type }] });
     const schema = avro([branch('A', 'boolean'), branch('B', 'string'), branch('C', 'int')]);
-    // The branch index, two bytes of length, the text, and n.
+    // The encoding consists of the branch index, a two-byte length, the text and `n`.
     expect(schema.encode('{"n":1}', undefined, 104)).toHaveLength(104);
     expect(() => schema.encode('{"n":1}', undefined, 103)).toThrow(ValueTooLargeError);
   });

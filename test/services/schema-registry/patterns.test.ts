@@ -47,7 +47,7 @@ test('a pattern that would crash the RegExp compiler is unsupported', () => {
   expect(patternOf(`${'(?='.repeat(100_000)}a${')'.repeat(100_000)}`)).toBeUndefined();
 });
 
-test('matches a pattern that takes the RegExp compiler exponential time', () => {
+test('a pattern on which the RegExp compiler takes exponential time can still be matched', () => {
   const pattern = patternOf(`(?=a)${'(?:\\b|\\B|)'.repeat(99)}abcd`);
   expect(['a', 'abcd'].map((text) => pattern?.(text))).toEqual([false, true]);
 });

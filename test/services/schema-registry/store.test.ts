@@ -67,7 +67,7 @@ describe('the _schemas topic', () => {
     expect((await ask(`DELETE /subjects/${subject}?permanent=true`)).body).toEqual(versions);
   });
 
-  test('may come from another registry, with differently serialized keys and unknown records', async () => {
+  test('can be read if another registry wrote it, with differently serialized keys and unknown records', async () => {
     const text = '{"fields":[{"name":"id","type":"string"}],"name":"Order","type":"record"}';
     await load([
       ['{"keytype":"NOOP","magic":0}', null],
@@ -154,7 +154,7 @@ describe('the _schemas topic', () => {
 
 describe('several brokers', () => {
   test.for([1, 2, 3, 4, 5])(
-    'a registration succeeds despite a concurrent one during its sandbox task %i',
+    'a registration succeeds even if another registration happens during its sandbox task number %i',
     async (nth) => {
       await ask('POST /subjects/a/versions', V1);
       const clock = new SystemClock();

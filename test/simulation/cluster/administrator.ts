@@ -15,7 +15,10 @@ export class Administrator {
   readonly #brokerIds: readonly number[];
   readonly #partitions: readonly TopicPartition[];
   readonly #replicas: number;
-  /** Whether each topic must exist (true) or must not (false). Undefined if the response to a change was lost. */
+  /**
+   * For each topic, whether it must exist (true) or must not (false). Undefined if a create or delete response was
+   * lost.
+   */
   readonly topics = new Map<string, boolean | undefined>();
 
   constructor(

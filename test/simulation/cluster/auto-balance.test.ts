@@ -1,6 +1,6 @@
 /**
- * `samsa.auto.balance`, and reassignments under failures. `npm run test:simulation -- balancing --seeds 100` checks
- * more histories.
+ * Tests `samsa.auto.balance` and reassignments under failures. `npm run test:simulation -- balancing --seeds 100`
+ * checks more histories.
  */
 
 import { expect, test } from 'vitest';
@@ -136,7 +136,7 @@ test('balancing assigns no replicas to a broker that is being removed', long, as
   expect(await world.status()).toEqual([expect.stringMatching(/^automatic/)]);
 });
 
-test.for(['dies', 'fills up'])('the command cancels reassignments to a broker that %s', long, async (trouble) => {
+test.for(['dies', 'fills up'])('manual balancing cancels reassignments to a broker that %s', long, async (trouble) => {
   const world = await threeNodes(1, 4, OFF);
   const machine = world.join(4);
   machine.disk.capacityBytes = 2 ** 30;

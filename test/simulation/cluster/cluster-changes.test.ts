@@ -1,4 +1,4 @@
-/** Changes to topics, features and nodes under failures. */
+/** Tests changes to topics, features and nodes under failures. */
 import { expect, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -38,7 +38,7 @@ async function wipe(world: GrowingCluster, id: number): Promise<void> {
 }
 
 test(
-  'topics get new replicas only on non-excluded brokers, and keep their min.insync.replicas despite interruptions',
+  'raising the replication factor skips excluded brokers, and preserves min.insync.replicas even if interrupted',
   long,
   async () => {
     const world = await threeNodes(1, 1, OFF);
@@ -77,18 +77,22 @@ test(
   },
 );
 
-test('an upgrade of kraft.version waits until the voters have reported to a new controller', long, async () => {
-  const voters = '1@node1:9093,2@node2:9093,3@node3:9093';
-  const settings = { ...OFF, 'controller.quorum.bootstrap.servers': '', 'controller.quorum.voters': voters };
-  const world = await threeNodes(1, 1, settings);
-  const wish = { direction: 'upgrade', levels: new Map([['kraft.version', 1]]), dryRun: false } as const;
-  const { controllerId } = world.image!;
-  await world.stop(controllerId);
-  await expect(world.finish(changeFeatures(world.client, wish))).rejects.toThrow('All voters must be running');
-  world.start(world.machine(controllerId));
-  const changes = await world.finish(changeFeatures(world.client, wish));
-  expect(changes).toEqual([{ feature: 'kraft.version', from: 0, to: 1 }]);
-});
+test(
+  'a kraft.version upgrade waits until the voters have reported their supported versions to the new controller',
+  long,
+  async () => {
+    const voters = '1@node1:9093,2@node2:9093,3@node3:9093';
+    const settings = { ...OFF, 'controller.quorum.bootstrap.servers': '', 'controller.quorum.voters': voters };
+    const world = await threeNodes(1, 1, settings);
+    const wish = { direction: 'upgrade', levels: new Map([['kraft.version', 1]]), dryRun: false } as const;
+    const { controllerId } = world.image!;
+    await world.stop(controllerId);
+    await expect(world.finish(changeFeatures(world.client, wish))).rejects.toThrow('All voters must be running');
+    world.start(world.machine(controllerId));
+    const changes = await world.finish(changeFeatures(world.client, wish));
+    expect(changes).toEqual([{ feature: 'kraft.version', from: 0, to: 1 }]);
+  },
+);
 
 test('a node is not removed while it hosts a topic that the user cannot describe', long, async () => {
   const settings = { ...OFF, ...SECURED, 'allow.everyone.if.no.acl.found': 'true' };
@@ -145,7 +149,7 @@ test('a replaced controller-only node becomes a voter again', long, async () => 
 });
 
 test(
-  'a node replacement reports lost records, and does not start while an empty node could be elected',
+  'replacing a node reports lost records, and is rejected while the empty node could be elected leader',
   long,
   async () => {
     const world = await threeNodes(1, 1, OFF);

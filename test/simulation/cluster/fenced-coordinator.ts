@@ -32,7 +32,7 @@ export async function runFencedCoordinator(seed: number): Promise<void> {
   const place = { topic: 'orders', partition: orders.partition };
   const { machine } = world.nodes.find(({ id }) => id === coordinator)!;
 
-  // Newer producers bump the epoch for each transaction, which would also fence the marker.
+  // Use transaction.version 1: version 2 bumps the producer epoch per transaction, which would also fence the marker.
   const options = { transactionalId: TRANSACTIONAL_ID, transactionVersion: 1, retryTimeoutMs: SOON_MS } as const;
   const producer = new TransactionalProducer(client, { ...options, transactionTimeoutMs: 20_000 });
   await world.finish(producer.init());

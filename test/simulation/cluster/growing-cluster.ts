@@ -37,7 +37,7 @@ const SETTINGS = {
   'log.dirs': '/data',
   'broker.session.timeout.ms': '3000',
   'broker.heartbeat.interval.ms': '1000',
-  // A throttle has no effect on the first fetch.
+  // Keep fetches small, because a throttle has no effect on the first fetch.
   'replica.fetch.max.bytes': '1000',
   'samsa.auto.balance': 'true',
   'samsa.auto.balance.interval.ms': `${INTERVAL_MS}`,
@@ -182,7 +182,7 @@ export class GrowingCluster extends World {
     });
   }
 
-  /** Creates the topic, with 3 replicas and 10 KB in each partition. */
+  /** Creates the topic `orders`, with 3 replicas and 10 KB in each partition. */
   async createOrders(numPartitions: number): Promise<void> {
     const configs = [{ name: 'min.insync.replicas', value: '2' }];
     const topics = [{ name: ORDERS, numPartitions, replicationFactor: 3, configs }];

@@ -15,7 +15,7 @@ const METADATA_LOG = '__cluster_metadata-0';
 
 /** Committed records that no replica had when a leader was elected. */
 export interface Loss {
-  /** As `topic-partition`. */
+  /** Formatted as `topic-partition`. */
   readonly partition: string;
   readonly leader: number;
   readonly leaderEpoch: number;
@@ -28,7 +28,9 @@ export interface Loss {
 
 export class LossWatch {
   readonly excused: Loss[] = [];
-  /** The high watermark that each leader epoch has reached, by partition. No history reuses a topic name. */
+  /**
+   * The high watermark reached in each leader epoch, by partition name. Topic names are never reused in a simulation.
+   */
   readonly #committed = new Map<string, Map<number, number>>();
   /** The log of the latest leader, by partition. It knows the epoch of each committed offset, even after a crash. */
   readonly #leaderLogs = new Map<string, { readonly leaderEpoch: number; readonly log: Partition['log'] }>();
@@ -56,7 +58,10 @@ export class LossWatch {
     }
   }
 
-  /** Call whenever a replica changes. Throws a `Violation` on failure. */
+  /**
+   * Call whenever a replica changes. Throws a `Violation` if a leader lacks committed records and the loss is not
+   * excused.
+   */
   check(node: Node, partition: Partition): void {
     if (partition.isLeader && partition.leader.hasBegun) this.#checkLeader(node, partition);
   }
@@ -78,14 +83,14 @@ export class LossWatch {
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
   }
 
-  /** Call when an acks=all producer receives its response. Throws a `Violation` on failure. */
+  /** Call when an acks=all write is acknowledged. Throws a `Violation` if it was not yet committed. */
   checkAcknowledged(partition: string, offset: number): void {
     const committed = Math.max(0, ...(this.#committed.get(partition)?.values() ?? []));
     if (offset < committed || this.took(partition, offset)) return;
     throw new Violation(`early acknowledgement: ${partition}:${offset}, while the high watermark is ${committed}`);
   }
 
-  /** Whether an excused loss affected this partition or, if given, this offset. */
+  /** Whether an excused loss affected this partition. If `offset` is given, the loss must include it. */
   took(partition: string, offset?: number): boolean {
     return this.excused.some(
       (loss) => loss.partition === partition && (offset === undefined || (loss.from <= offset && offset < loss.to)),

@@ -43,7 +43,7 @@ export class OrdinaryClients {
         partition,
         value: `${name}#${i}.${at}`,
       }));
-      // Crash now to test deduplication: the response may be lost, which forces a retry.
+      // Occasionally reset a connection to test deduplication: a lost response forces a retry.
       if (!isOver() && world.chance(0.05)) {
         const machine = world.pick(world.machines)!.name;
         world.time.after(world.between([0, 10]), () => world.network.reset(CLIENT, machine));
@@ -82,8 +82,8 @@ export class OrdinaryClients {
   }
 
   /**
-   * Consumes as a group member until `isOver`. Occasionally leaves and rejoins, more often while it receives nothing:
-   * as in Kafka's clients, a join can wait minutes for a coordinator that has lost power.
+   * Consumes as a group member until `isOver`. Occasionally leaves and rejoins, and does so more often while it
+   * receives no records, because a join can wait minutes for a coordinator that has lost power (as in Kafka's clients).
    */
   async consume(groupId: string, isOver: () => boolean): Promise<void> {
     const { world, topic } = this.#options;

@@ -21,7 +21,7 @@ export class ReplicaWatch {
     return this.#leaders.size;
   }
 
-  /** Call whenever a partition changes on its leader. Throws a `Violation` on failure. */
+  /** Call whenever a partition changes on its leader. Throws a `Violation` if an invariant is broken. */
   check({ id }: Node, partition: Partition): void {
     const { name, topicId, leaderEpoch, log } = partition;
     const key = `${topicId} ${name} ${leaderEpoch}`;
@@ -31,7 +31,7 @@ export class ReplicaWatch {
     const nodes = this.#nodes();
     const [newest] = nodes.map(imageOf).sort((a, b) => b.offset - a.offset);
     const registration = newest?.topicsById.get(topicId)?.partitions.get(partition.topicPartition.partition);
-    // The leader learns of ISR changes before they reach the nodes' metadata.
+    // Skip the check while the metadata is stale: the leader learns of ISR changes before they are published.
     if (registration?.leaderEpoch !== leaderEpoch || registration.partitionEpoch < partition.partitionEpoch) return;
     for (const other of nodes) {
       if (!registration.isr.includes(other.id)) continue;
@@ -75,7 +75,10 @@ export function intactBatches(disk: MemoryFileSystem, partition: string): BatchV
   return found;
 }
 
-/** Once followers have had time to truncate, their logs are prefixes of the leader's, even if they are not in sync. */
+/**
+ * Checks that each follower's log is a prefix of the leader's, even if it is out of sync. Call after followers have had
+ * time to truncate.
+ */
 export function checkFollowers(nodes: readonly Node[]): void {
   for (const leader of nodes) {
     for (const { name, isLeader, log } of leader.broker.replicas.all()) {

@@ -62,7 +62,7 @@ export async function runBalancing(seed: number): Promise<void> {
       throw failure instanceof Timeout ? new Violation(`the lost broker ${lost} still has replicas`) : failure;
     });
   await world.evenOn(...ids.filter((id) => id !== lost));
-  // Per-broker configs can be changed only while that broker is running.
+  // Ignore the lost broker: its configs can be changed only while it is running.
   const leftovers = (): string[] => world.leftovers.filter((each) => !each.startsWith(`4:${lost} `));
   await world
     .until('the throttles are removed', () => leftovers().length === 0, TIMEOUT_MS)

@@ -41,7 +41,7 @@ export const SETTINGS = {
   'transaction.state.log.num.partitions': '2',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
   'log.roll.ms': '1000',
-  // Brokers compact independently, so their replicas would no longer be byte-identical.
+  // Brokers compact independently, so with compaction the replicas would not be byte-identical.
   'log.cleaner.enable': 'false',
 };
 const ORDERS = 'orders';
@@ -68,7 +68,7 @@ export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
   /** Runs once, before the disks are cached for all histories. */
   prepare?(world: BrokerCluster): Promise<void>;
-  /** Makes the store fail for a while. */
+  /** Makes the remote store fail temporarily. */
   trouble?(world: BrokerCluster): void;
   /** Called when a node starts serving. */
   watch?(world: BrokerCluster, node: Node): void;
@@ -89,7 +89,7 @@ class WatchedCluster extends TroubledCluster {
   }
 }
 
-/** A seed that no history uses. Reusing it could make a broker regenerate its earlier incarnation ID. */
+/** A seed that no simulation run uses. A run with the same seed could generate the same broker incarnation IDs. */
 export const PREPARING_SEED = 2 ** 30;
 /** Cached disks of clusters whose topics already exist, by cluster size and settings. */
 const prepared = new Map<string, ReadonlyMap<number, MemoryFileSystem>>();

@@ -22,7 +22,7 @@ export async function runStraddlingAppend(seed: number): Promise<void> {
   const isReady = () => world.nodes.every((node) => partitionsOn(node).length > 0) && incomplete(world).length === 0;
   await world.until('all nodes know the topic', isReady, SOON_MS);
 
-  // The controller needs its disk for the election.
+  // Pick a leader other than the controller, whose disk must stay fast for the election.
   const { controller } = world;
   const { partition, leader } = partitionsOn(controller!).find((each) => each.leader !== controller!.id)!;
   const { machine, broker } = world.nodes.find(({ id }) => id === leader)!;

@@ -17,7 +17,7 @@ export class TroubledCluster extends BrokerCluster {
   readonly losses = new LossWatch((id) => this.machines.find(({ name }) => name === `node${id}`)!.disk);
   /** Functions that clear the injected disk faults. */
   readonly #diskRepairs = new Map<SimulatedMachine, () => void>();
-  /** Machines whose disk has been full since they last served. */
+  /** Machines whose disk has been full at some point since their broker last started serving. */
   readonly #refusedWrites = new Set<SimulatedMachine>();
 
   /** Injects one more temporary fault. */

@@ -37,7 +37,7 @@ export interface Excuses {
 const NO_EXCUSES: Excuses = { isLost: () => false, hasLostState: () => false };
 
 export class ShareHistory {
-  /** The values of the records whose producer got an acknowledgement. */
+  /** The values of the records that the broker acknowledged to the producer. */
   readonly produced = new Map<string, string>();
   readonly holds = new Map<string, Hold[]>();
 
@@ -70,7 +70,10 @@ export class ShareHistory {
   }
 }
 
-/** As in Kafka, locks do not survive a leader change, and an isolated leader does not know that it was replaced. */
+/**
+ * Checks two acquisitions of the same record. As in Kafka, locks do not survive a leader change, and an isolated leader
+ * does not know that it was replaced.
+ */
 function checkPair(one: Hold, other: Hold, excuses: Excuses): void {
   const { record, confirmed } = one;
   if (

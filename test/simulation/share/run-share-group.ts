@@ -48,7 +48,7 @@ const GROUPS = [
   },
 ];
 const TROUBLE_MS = 3000;
-/** A dead-letter write waits 30 s for an unresponsive broker. */
+/** How long recovery may take. A dead-letter write alone can wait 30 s for an unresponsive broker. */
 const CALM_MS = 60_000;
 
 export interface ShareGroupRun {
@@ -133,7 +133,10 @@ export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promi
   };
 }
 
-/** The first record of a partition that still has lag according to the stored state, as `partition:offset`. */
+/**
+ * The first unfinished record according to the stored share state, as `partition:offset`. Undefined if no partition has
+ * lag.
+ */
 async function firstUnfinished(
   world: TroubledCluster,
   client: Cluster,

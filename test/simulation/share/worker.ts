@@ -134,7 +134,7 @@ export class Worker {
       if (said.get(held) === RENEW && receivedMs < hold.lockedUntilMs) hold.lockedUntilMs = askedMs + LOCK_MS;
       if (hold.ending === undefined) continue;
       hold.confirmed = { atMs: receivedMs, leaderEpoch };
-      // Crash the broker now, to catch one that responded before persisting the state.
+      // Occasionally crash the broker, to detect whether it responded before persisting the state.
       if (!this.#options.isCalm() && world.chance(0.003)) world.crash(node.machine);
     }
     if (fetched === undefined) return true;

@@ -76,7 +76,7 @@ describe.each([
       await world.until('the objects are there', () => world.store.objects.size === objects, MINUTE_MS);
       world.crash(world.leader().machine, losesPower);
       await world.run(MINUTE_MS);
-      // The last record was not flushed. If it is lost, the next one gets its offset.
+      // The last record was not flushed. If the crash loses it, the next record reuses its offset.
       await world.write(5);
       await world.run(waitMs);
       expectOnly(world, [0, 4]);
@@ -85,7 +85,7 @@ describe.each([
   );
 });
 
-it('an object that arrives after its copy was abandoned is also deleted', { tags: 'long' }, async () => {
+it('an object whose upload completes after the copy was abandoned is deleted', { tags: 'long' }, async () => {
   const world = await TieredCluster.start();
   world.store.faults.latencyMs = 1000;
   await world.write(5);
@@ -116,7 +116,7 @@ describe('the objects of a deleted topic are deleted', () => {
   });
 });
 
-it('failed reads are reported until one succeeds', async () => {
+it('failed remote reads are reported until a read succeeds', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();
@@ -129,7 +129,7 @@ it('failed reads are reported until one succeeds', async () => {
   expect(await findings()).toEqual([]);
 });
 
-it('a broker without a store reports that, serves its local records, and deletes none of them', async () => {
+it('a broker with no store configured reports the problem, and keeps serving its local records without deleting any', async () => {
   const first = await TieredCluster.start();
   await first.write(5);
   await first.tiered();

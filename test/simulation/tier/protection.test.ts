@@ -30,7 +30,7 @@ it('a tiered topic keeps its records when compaction becomes the broker default'
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('partitions cannot be added to the metadata topic, because its records would no longer be found', async () => {
+it('partitions cannot be added to the remote log metadata topic, since its records would no longer be found', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -42,7 +42,7 @@ it('partitions cannot be added to the metadata topic, because its records would 
   expect(results[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
 });
 
-it('the metadata topic cannot be deleted while a topic is tiered', async () => {
+it('the remote log metadata topic cannot be deleted while any topic is tiered', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -56,7 +56,7 @@ it('the metadata topic cannot be deleted while a topic is tiered', async () => {
   expect([await remove(TOPIC), await remove('__remote_log_metadata')]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
 });
 
-it('records cannot be deleted from the metadata topic', async () => {
+it('records cannot be deleted from the remote log metadata topic', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -69,7 +69,7 @@ it('records cannot be deleted from the metadata topic', async () => {
   expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
 });
 
-it('a reset leaves no objects behind', async () => {
+it('resetting a broker deletes all of its objects from the store', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -91,7 +91,7 @@ it('a corrupt time index does not make a remote segment expire', async () => {
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('a corrupt segment is not copied while the replica that has its records is offline', async () => {
+it('a corrupt segment is not uploaded while the replica with the intact records is offline', async () => {
   const settings = { 'rlmm.config.remote.log.metadata.topic.min.isr': '1' };
   const world = await TieredCluster.start({ brokers: 3, configs: { 'min.insync.replicas': '1' }, settings });
   await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [2, 3] }]));

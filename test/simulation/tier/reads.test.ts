@@ -53,7 +53,7 @@ it('a slow store does not delay local records, and a later fetch returns the rem
   expect([old!.errorCode, old!.values.length, fresh!.values.length]).toEqual([ErrorCode.NONE, 0, 1]);
   expect(world.time.monotonic() - startMs).toBeLessThan(20);
   await world.run(7000);
-  // Both partitions have records now, so this fetch does not wait either.
+  // The remote read has completed, so this fetch returns records from both partitions without waiting.
   expect((await world.fetch([0, 0])).map(({ values }) => values.length)).toEqual([4, 1]);
   expect(await world.metric('remotefetchrequests_total')).toBe(1);
 });
@@ -69,7 +69,7 @@ it('a consumer that fetches rarely still gets remote records while another parti
   expect(await counts()).toEqual([4, 1]);
 });
 
-it('a second reader of the same remote records does not wait for the store either', async () => {
+it('a fetch returns local records without waiting for the store, even if another reader has just read the same remote records', async () => {
   const world = await TieredCluster.start({ partitions: 2 });
   await world.write(5);
   await world.write(1, { partition: 1 });
@@ -116,7 +116,7 @@ it('an in-process reader does not mistake a leader failure during a slow remote 
   expect(fetched!.messages.map(({ offset }) => offset)).toEqual([0, 1, 2, 3]);
 });
 
-it('only the local records of a partition are available until its remote metadata is loaded', async () => {
+it('a partition serves only its local records until its remote log metadata is loaded', async () => {
   const settings = { 'rlmm.config.remote.log.metadata.topic.replication.factor': '1' };
   const world = await TieredCluster.start({ brokers: 2, settings });
   await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [1] }]));

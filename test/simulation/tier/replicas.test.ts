@@ -97,7 +97,7 @@ it('a reassignment to a broker that cannot read the store is cancelled with a re
   );
 });
 
-it('an unfinished copy is replaced even though the new leader has its records in the active segment', async () => {
+it("an unfinished copy is replaced even if its records are in the new leader's active segment", async () => {
   const world = await TieredCluster.start({ brokers: 2 });
   await moveTo(world, [1]);
   world.store.faults.lostAfter = 1;
@@ -162,7 +162,7 @@ it('after an unclean election, readers get the records of the new leader, and th
   await world.tiered();
   expect(await world.readAll()).toEqual(world.written[0]);
 
-  // The old leader no longer has any of the common records on its disk.
+  // The old leader has already deleted its local copies of the records that both replicas share.
   world.start(old.machine);
   await world.until(
     'it is in sync',

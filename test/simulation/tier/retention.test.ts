@@ -1,6 +1,6 @@
 /**
- * When segments are copied, and when they are deleted from the disk and the store. A segment has four records and 1,080
- * bytes.
+ * Tests when segments are copied, and when they are deleted from the disk and the store. Each segment holds four
+ * records (1,080 bytes).
  */
 import { expect, it } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
@@ -83,7 +83,7 @@ it('uploads and downloads respect their bandwidth limits', async () => {
   expect(world.time.monotonic() - startMs).toBeGreaterThan(13_000);
 });
 
-it('remote.log.copy.disable keeps the copies readable, and disabling tiering deletes them', async () => {
+it('remote.log.copy.disable keeps remote segments readable, whereas disabling tiering deletes them', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();

@@ -90,7 +90,10 @@ export async function runTieredCluster(seed: number, troubleMs?: number): Promis
   return runCluster(seed, troubleMs, tiered);
 }
 
-/** The contiguous batches from offset 0 found in complete objects, determined without the remote log metadata. */
+/**
+ * The contiguous batches from offset 0 in fully uploaded segments. Reads the store directly, ignoring the remote log
+ * metadata.
+ */
 function storedBefore(
   { store }: BrokerCluster,
   { topic, partition }: { topic: string; partition: number },

@@ -82,7 +82,7 @@ export class TieredCluster extends BrokerCluster {
     return node.broker.replicas.get({ topic: TOPIC, partition }).log;
   }
 
-  /** Resolves with the result of work that may take minutes. */
+  /** Runs the simulation for up to five minutes until `work` settles, and returns its result. */
   within<T>(work: Promise<T>): Promise<T> {
     return this.time.finish(work, 5 * MINUTE_MS);
   }
@@ -114,7 +114,7 @@ export class TieredCluster extends BrokerCluster {
     }
   }
 
-  /** Runs until the leader has only its active segment. */
+  /** Runs the simulation until only the active segment is left on the leader's disk. */
   tiered(partition = 0): Promise<void> {
     const isTiered = (): boolean => {
       const node = this.nodes.length === 0 ? undefined : this.leader(partition);

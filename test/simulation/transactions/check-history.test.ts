@@ -14,7 +14,7 @@ function transaction(name: string, writes: readonly Write[], more: Partial<Trans
   return { name, writes, commitAt: 50, outcome: 'committed', ...more };
 }
 
-/** `values` at their offsets, read from the start of a partition. */
+/** A read from the start of a partition that returned `values`, keyed by offset. */
 function read(values: Readonly<Record<number, string>>, more: Partial<Read> = {}): Read {
   const messages = Object.entries(values).map(([offset, value]) => ({ offset: Number(offset), value }));
   return { ...{ reader: 'r', partition: 'p-0', from: 0, next: 10, messages, respondedAt: 100 }, ...more };
@@ -144,7 +144,7 @@ describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
     { partition: 'p-0', offset: 2, value: undefined },
   ];
 
-  it('accepts that both are missing and that their offsets are reused', () => {
+  it('accepts that both records are missing and that their offsets are reused', () => {
     const later = transaction('L', [write('l1', 1, 60), write('l2', 2, 62)]);
     const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 3 })];
     const finalReads = [read({ 0: 'a1', 1: 'l1', 2: 'l2' })];
@@ -180,8 +180,11 @@ it.each([
   ['another transactional ID', 'writer.3#0', 60, false],
   ['a producer without transactions', 'plain#3', 60, false],
   ['an earlier producer, whose record was replaced', 'copier.0#0', 1, false],
-])('only a reused producer epoch explains a write at an occupied offset: %s', (_, name, sentAt, isDeduplicated) => {
-  const transactions = [transaction('copier.1#0', [write('a', 0, 10)]), transaction(name, [write('b', 0, sentAt)])];
-  const expected = isDeduplicated ? [{ partition: 'p-0', offset: 0, value: 'b' }] : [];
-  expect(deduplicatedWrites([read({ 0: 'a' })], transactions)).toEqual(expected);
-});
+])(
+  'excuses a write acknowledged at an occupied offset only if the producer epoch was reused: %s',
+  (_, name, sentAt, isDeduplicated) => {
+    const transactions = [transaction('copier.1#0', [write('a', 0, 10)]), transaction(name, [write('b', 0, sentAt)])];
+    const expected = isDeduplicated ? [{ partition: 'p-0', offset: 0, value: 'b' }] : [];
+    expect(deduplicatedWrites([read({ 0: 'a' })], transactions)).toEqual(expected);
+  },
+);

@@ -32,7 +32,7 @@ export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: 
 
 /**
  * The anomalies seen by read_uncommitted readers. They receive every fully replicated record, including those of
- * aborted and open transactions, and such a record must never change. Nor may any write acknowledged with acks=all.
+ * aborted and open transactions. Neither these records nor writes acknowledged with acks=all may ever change.
  * @param lost the only records that may be missing
  */
 export function changesOf(
@@ -58,8 +58,8 @@ export function changesOf(
 }
 
 /**
- * Writes acknowledged at the offset of a write by an earlier producer with the same transactional ID. A coordinator
- * that has lost its latest records reuses a producer epoch, and the leader then mistakes the first batch for a retry.
+ * Writes that were wrongly deduplicated against an earlier producer with the same transactional ID. A coordinator that
+ * has lost its latest records reuses a producer epoch, and the leader then mistakes the first batch for a retry.
  */
 export function deduplicatedWrites(finalReads: readonly Read[], transactions: readonly Transaction[]): LostRecord[] {
   const contents = contentsOf(finalReads);
@@ -109,7 +109,7 @@ function contentsOf(reads: readonly Read[]): Contents {
   return contents;
 }
 
-/** A reader sees committed messages only, all of them, and in order. */
+/** Checks that a reader saw all committed messages, in order, and nothing else. */
 function readFaults(
   read: Read,
   contents: Contents,
@@ -146,7 +146,7 @@ function readFaults(
   return faults;
 }
 
-/** Each value appears exactly once, at its acknowledged offset. */
+/** Checks that each value appears exactly once, at its acknowledged offset. */
 function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>, isLost = NONE_LOST): string[] {
   const faults: string[] = [];
   const places = new Map<string, string>();

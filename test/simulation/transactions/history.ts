@@ -6,7 +6,7 @@
 export interface Write {
   /** Unique in the history. */
   readonly value: string;
-  /** As `topic-partition`. */
+  /** Formatted as `topic-partition`. */
   readonly partition: string;
   /** The value that was read and transformed into this one, in consume-transform-produce. */
   readonly copyOf: string | undefined;

@@ -105,8 +105,8 @@ export class TransactionClients {
   }
 
   /**
-   * Reads committed messages until `isOver`, with random fetch sizes. Often restarts, even in the middle of a
-   * transaction.
+   * Reads committed messages until `isOver`, with random fetch sizes. Often restarts at a new offset, which may be in
+   * the middle of a transaction.
    */
   async read(reader: string, isOver: () => boolean): Promise<void> {
     const { recorder, written, copyTopic, world } = this.#options;
@@ -179,8 +179,8 @@ export class TransactionClients {
       for (let batch = world.count(1, 4); batch > 0; batch--) {
         const place = world.pick(written)!;
         const values = Array.from({ length: world.count(1, 3) }, (_, i) => ({ value: `${name}/${batch}.${i}` }));
-        // With a short delay, the batch races with the end of its own transaction; with a long one, with later
-        // transactions.
+        // With a short delay, the batch races with the end of its own transaction. With a long delay, it races with
+        // later transactions.
         const lateByMs = world.chance(0.05) ? world.between([0, world.chance(0.5) ? 20 : LATEST_MS]) : undefined;
         const sending = this.#send(transaction, producer, place, values, lateByMs);
         if (hasSeveralInFlight) failures.push(sending.catch((failure) => failure));
@@ -189,7 +189,7 @@ export class TransactionClients {
       }
       // As in Kafka's clients, the transaction ends only after the last response, even if it is aborted.
       for (const failure of await Promise.all(failures)) if (failure !== undefined) throw failure;
-      // Meanwhile, a successor may begin its own transaction.
+      // Occasionally pause, so that a successor can begin its own transaction.
       if (world.chance(0.1)) await this.#pause(1000);
       // Occasionally crash a machine while the outcome is being persisted or the markers are in flight.
       if (world.chance(0.03)) world.time.after(world.between([0, 15]), () => world.crash(world.pick(world.machines)!));
@@ -225,7 +225,7 @@ export class TransactionClients {
         GROUP,
         full.map(({ nextOffset: offset, ...place }) => ({ ...place, offset })),
       );
-      // Its successor reads the same messages again.
+      // Occasionally abandon the transaction; the next producer then reads the same messages again.
       if (world.chance(0.1)) return false;
       if ((await transaction.commit(() => producer.commit())) !== 'committed') return false;
     }

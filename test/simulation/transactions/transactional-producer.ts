@@ -60,7 +60,7 @@ export class TransactionalProducer {
   readonly #sequences = new Map<string, number>();
   /** The partitions and groups that this producer has added to its transaction. */
   readonly #added = new Set<string>();
-  /** The latest update of `#added`. Partitions are added sequentially, so that batches keep their order. */
+  /** The latest pending update of `#added`. Partitions are added sequentially, so that batches keep their order. */
   #adding: Promise<void> = Promise.resolve();
   readonly #inFlight = new Set<BatchInFlight>();
   /** Whether a batch may still arrive after the producer has abandoned it. */
@@ -161,7 +161,7 @@ export class TransactionalProducer {
   async abort(): Promise<void> {
     const isUnsettled = this.#isUnsettled;
     await this.#retrying(() => this.#end(false));
-    // Newer clients have already received the next epoch.
+    // Bump the epoch to fence abandoned batches. With transaction.version 2, EndTxn has already done so.
     if (isUnsettled && this.#options.transactionVersion === 1) await this.init();
   }
 

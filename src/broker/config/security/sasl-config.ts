@@ -1,6 +1,6 @@
 /**
  * A listener's SASL configuration. As in Kafka, `listener.name.<listener>.…` overrides the unprefixed key. PLAIN users
- * must be set per listener and mechanism; `connections.max.reauth.ms` can optionally be set that way.
+ * must be configured per listener and mechanism; for `connections.max.reauth.ms` this is optional.
  */
 
 import { type ScramMechanismName, scramMechanisms } from '../../../../protocol/sasl/scram.ts';
@@ -15,7 +15,10 @@ export type SaslMechanismName = 'PLAIN' | ScramMechanismName | 'OAUTHBEARER';
 
 export interface SaslMechanismConfig {
   readonly name: SaslMechanismName;
-  /** Passwords by username: all PLAIN users or, for SCRAM, the credentials that controllers use with each other. */
+  /**
+   * Passwords by username. For PLAIN, these are all the users; for SCRAM, only the credentials that controllers use to
+   * authenticate with each other.
+   */
   readonly users: ReadonlyMap<string, string>;
   /** Only for OAUTHBEARER. */
   readonly oauth?: OAuthConfig;

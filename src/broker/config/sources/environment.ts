@@ -50,8 +50,8 @@ const STORES =
   'KAFKA_SSL_KEYSTORE_LOCATION, KAFKA_SSL_KEYSTORE_PASSWORD, KAFKA_SSL_KEY_PASSWORD, KAFKA_SSL_TRUSTSTORE_LOCATION, ' +
   'KAFKA_SSL_TRUSTSTORE_PASSWORD and KAFKA_SSL_CLIENT_AUTH';
 /**
- * Variables for features of other images that Samsa lacks. The broker refuses to start if one is set, since the user
- * relies on it.
+ * Variables for features that other images have but Samsa lacks. The broker refuses to start if one is set, since the
+ * user presumably relies on that feature.
  */
 const UNSUPPORTED_VARIABLES: readonly (readonly [pattern: RegExp, instead: string])[] = [
   [/^KAFKA_(?:CLIENT|INTER_BROKER|CONTROLLER|BROKER)_(?:USERS?|PASSWORDS?)(?:_FILE)?$/, USERS],

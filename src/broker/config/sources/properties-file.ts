@@ -25,7 +25,7 @@ const UTF_8 = new TextDecoder('utf-8', { fatal: true });
  * @param file the file path, for messages
  */
 export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile {
-  // Java would read UTF-16 keys with a zero byte after each letter and recognize none of them.
+  // Detect UTF-16. Java would read its keys with a zero byte after each letter and recognize none of them.
   if (bytes.includes(0)) {
     throw new ConfigError(
       `The configuration file ${file} is not saved as ASCII or UTF-8, but probably as UTF-16 ("Unicode" in editors on ` +
@@ -61,7 +61,10 @@ function readAsUtf8(text: string): string {
   }
 }
 
-/** Prefers the path that contains broker data, then the path with fewer missing directories, then Java's spelling. */
+/**
+ * Chooses between two spellings of a path. Prefers the one that contains broker data, then the one with fewer missing
+ * directories, then Java's.
+ */
 function existingOf(key: string, java: string, asUtf8: string): string {
   const [javaHasData, utf8HasData] = [java, asUtf8].map((path) => existsSync(join(path, 'meta.properties')));
   if (javaHasData && utf8HasData) {

@@ -1,4 +1,4 @@
-/** Lists and describes groups from committed records. */
+/** Lists and describes groups, based on committed state. */
 import type { Offset } from '../runtime/timeline.ts';
 import type { ClassicGroup } from './classic/group.ts';
 import { EMPTY_ASSIGNMENT } from './classic/member.ts';
@@ -26,7 +26,7 @@ export function listGroups(state: GroupState, filter: GroupFilter, committed: Of
   return listed;
 }
 
-/** Kafka's filter expects not_ready, but its own client sends NotReady, so both are accepted. */
+/** Kafka's broker expects the state `not_ready`, but its client sends `NotReady`, so accept both. */
 function normalized(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.map((name) => name.trim().toLowerCase().replace('not_ready', 'notready')));
 }
@@ -42,7 +42,7 @@ export function describeGroup(state: GroupState, groupId: string, committed: Off
   throw state.notFound(groupId, 'classic', committed);
 }
 
-/** Metadata and assignments are valid only in a stable group. */
+/** Member metadata and assignments are included only if the group is stable. */
 function describedGroup(group: ClassicGroup): DescribedGroup {
   const isStable = group.isIn('STABLE');
   const protocolName = isStable ? (group.protocolName ?? '') : '';

@@ -1,7 +1,7 @@
 /**
- * The group coordinator. Routes each group to its shard among the __consumer_offsets partitions that this broker leads.
- * Methods reject with a `KafkaError` if the whole request fails. A `payer` is the client that is charged for the state
- * that a request adds (`StateBudget`).
+ * The group coordinator. Each __consumer_offsets partition that this broker leads is a shard, and requests are routed
+ * to their group's shard. Methods reject with a `KafkaError` if the whole request fails. A `payer` is the client whose
+ * `StateBudget` is charged for the state that a request adds.
  */
 
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -171,7 +171,7 @@ export class GroupCoordinator implements Coordinator {
     }
   }
 
-  /** Resolves when the member has joined a generation or been rejected. The promise never rejects. */
+  /** Resolves when the member has joined a generation or has been denied. Never rejects. */
   async join(request: JoinRequest, payer?: string): Promise<JoinResult> {
     const { groupId, memberId, sessionTimeoutMs } = request;
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#config;
@@ -242,7 +242,6 @@ export class GroupCoordinator implements Coordinator {
     });
   }
 
-  /** Handles a heartbeat from a consumer group member (KIP-848). */
   async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatResult> {
     const { subscribedTopicRegex: pattern } = request;
     // Write operations are synchronous, so the pattern is validated beforehand.
@@ -255,7 +254,6 @@ export class GroupCoordinator implements Coordinator {
     ).catch(rethrowForHeartbeat);
   }
 
-  /** Handles a heartbeat from a streams group member (KIP-1071). */
   streamsHeartbeat(request: StreamsHeartbeat, client: StreamsClient, payer?: string): Promise<StreamsOutcome> {
     return this.#write(
       request.groupId,
@@ -299,7 +297,7 @@ export class GroupCoordinator implements Coordinator {
       await this.#runtime.endTransaction(partition, end);
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
-      // The transaction coordinator sends markers to partitions, so it understands only partition errors.
+      // The transaction coordinator treats a marker as a partition write, so it does not understand coordinator errors.
       if (!UNAVAILABLE.has(error)) throw failure;
       throw new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { cause: failure });
     }
@@ -365,7 +363,6 @@ export class GroupCoordinator implements Coordinator {
     );
   }
 
-  /** Deletes an empty group and its offsets. */
   async delete(groupId: string): Promise<void> {
     const hasShareState = await this.#write(groupId, 'delete-group', (state) =>
       state.shareGroup(groupId) === undefined
@@ -407,7 +404,10 @@ export class GroupCoordinator implements Coordinator {
     }
   }
 
-  /** Runs an operation that responds later, through `reply`. Fails if its records cannot be committed. */
+  /**
+   * Runs an operation that responds later by calling `reply`. Responds with an error if its records cannot be
+   * committed.
+   */
   #parked<T>(
     groupId: string,
     operation: (state: GroupState, reply: (result: T) => void) => GroupWrite<void>,

@@ -44,12 +44,12 @@ const OFFSET_COMMIT = 1;
 const GROUP_METADATA = 2;
 
 const KEY_VERSION = 0;
-/** The versions that Kafka writes. */
+/** The record versions that Kafka writes. */
 const GROUP_METADATA_VERSION = 3;
 const OFFSET_COMMIT_VERSION = 4;
-/** The last version without a topic ID. Kafka 3.3 and 3.4 cannot load a partition that contains a later version. */
+/** The last offset record version without a topic ID. Kafka 3.3 and 3.4 cannot load later versions. */
 const INFLEXIBLE_OFFSET_COMMIT_VERSION = 3;
-/** The only version with an expiry time, which OffsetCommit up to version 4 may request. */
+/** The only offset record version with an expiry time. Clients can set one in OffsetCommit versions up to 4. */
 const EXPIRING_OFFSET_COMMIT_VERSION = 1;
 const NO_EXPIRY = -1;
 
@@ -117,9 +117,9 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
   },
 });
 
-/** The heap size of a group's empty maps and sets. */
+/** The heap bytes used by a group's maps and sets when they are empty. */
 export const GROUP_BYTES = 3000;
-/** The heap size of a share partition's state on its share coordinator and its leader. */
+/** The heap bytes used by a share partition's state on its share coordinator and its leader. */
 export const SHARE_PARTITION_BYTES = 2000;
 
 /** Estimates the memory used by state that is derived from a record but not stored in it. */

@@ -1,4 +1,4 @@
-/** The state of a partition of __consumer_offsets, for the coordinator runtime. */
+/** The state of one __consumer_offsets partition, as managed by the coordinator runtime. */
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { logList } from '../../../common/platform/logging/log-list.ts';
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
@@ -182,7 +182,7 @@ function expireGroups(state: GroupState): GroupWrite<void> {
   return { records, response: undefined, isDivisible: true };
 }
 
-/** Appends tombstones for expired offsets. Returns true if none remain. */
+/** Appends tombstones for expired offsets. Returns true if the group has no offsets left. */
 function expireOffsets(state: GroupState, groupId: string, group: Group, records: GroupRecord[]): boolean {
   const nowMs = state.expiryClock.now();
   let isAllExpired = true;

@@ -103,19 +103,16 @@ export class GroupState {
     return new ClassicAsGroup(this.classic, this.classic.peek(groupId, stored.metadata));
   }
 
-  /** Undefined if the group does not exist or has a different type. */
   consumerGroup(groupId: string, at: Offset = LATEST): ConsumerGroup | undefined {
     const stored = this.groups.get(groupId, at);
     return stored?.type === 'consumer' ? stored : undefined;
   }
 
-  /** Undefined if the group does not exist or has a different type. */
   shareGroup(groupId: string, at: Offset = LATEST): ShareGroup | undefined {
     const stored = this.groups.get(groupId, at);
     return stored?.type === 'share' ? stored : undefined;
   }
 
-  /** Undefined if the group does not exist or has a different type. */
   streamsGroup(groupId: string, at: Offset = LATEST): StreamsGroup | undefined {
     const stored = this.groups.get(groupId, at);
     return stored?.type === 'streams' ? stored : undefined;

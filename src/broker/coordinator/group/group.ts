@@ -1,6 +1,6 @@
 /**
- * The interface that each group type implements, in its own folder. Code shared by all types (offsets, retention,
- * deletion and listing) depends only on this interface.
+ * The interface that every group type implements. Shared code (offsets, retention, deletion and listing) depends only
+ * on this interface.
  */
 import type { Offset } from '../runtime/timeline.ts';
 import type { GroupRecord } from './group-records.ts';
@@ -26,7 +26,7 @@ export interface Group {
   readonly protocolType: string;
   /** The state name that clients see. */
   stateName(at: Offset): string;
-  /** An empty group can be deleted. */
+  /** Only empty groups can be deleted. */
   isEmpty(): boolean;
   /**
    * Whether the empty group is retained after its last offset expires, for example because a member is about to join.
@@ -41,7 +41,7 @@ export interface Group {
   checkCommit(committer: Committer, isTransactional: boolean): PartitionCheck | null;
   /** Throws NON_EMPTY_GROUP if the members' subscriptions are unknown. */
   checkOffsetDeletion(): void;
-  /** Whether any member subscribes to the topic. If so, its offsets neither expire nor can be deleted. */
+  /** Whether any member subscribes to the topic. If so, the topic's offsets do not expire and cannot be deleted. */
   isSubscribedTo(topic: string): boolean;
   /** When the offset's retention period started; null if it has not started. */
   idleSince(offset: CommittedOffset): number | null;

@@ -23,7 +23,7 @@ export interface MemberProtocol {
 
 export interface JoinRequest extends MemberIdentity {
   readonly clientId: string;
-  /** In Kafka's format: "/127.0.0.1". */
+  /** The client address in Kafka's format, such as "/127.0.0.1". */
   readonly clientHost: string;
   readonly protocolType: string;
   /** The group retains these buffers, so they must stay valid after the request. */
@@ -65,7 +65,6 @@ export interface JoinResult {
 
 export interface SyncRequest extends MemberIdentity {
   readonly generationId: number;
-  /** Null if the client did not send one. */
   readonly protocolType: string | null;
   readonly protocolName: string | null;
   /** The leader's assignments by member ID. The group retains these buffers, as with `JoinRequest.protocols`. */
@@ -92,7 +91,7 @@ export interface LeavingMember {
 
 export interface OffsetToCommit extends TopicIdPartition {
   readonly offset: number;
-  /** −1 if the client sent none. */
+  /** The leader epoch of the last consumed record, or −1 if the client sent none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
@@ -102,7 +101,7 @@ export interface CommitRequest extends MemberIdentity {
   readonly generationId: number;
   /** Whether the client's OffsetCommit version supports member epochs. */
   readonly knowsMemberEpochs: boolean;
-  /** Null if the broker's retention applies. */
+  /** How long to retain the offsets; null if the broker's retention period applies. */
   readonly retentionMs: number | null;
   readonly offsets: readonly OffsetToCommit[];
 }

@@ -48,8 +48,8 @@ export interface PipelineOptions<R> {
 }
 
 /**
- * A retriable error for operations queued behind a rejected transactional write, whose own error applies only to its
- * producer.
+ * The retriable error for operations queued behind a rejected transactional write. The original error applies only to
+ * that write's producer.
  */
 const TRANSACTION_REJECTED = new KafkaError(
   'COORDINATOR_LOAD_IN_PROGRESS',
@@ -182,7 +182,10 @@ export class AppendPipeline<R> {
     if (this.#stopping !== null) this.#deferred.failAll(this.#stopping);
   }
 
-  /** Even an operation that writes no records may have read earlier, uncommitted records. */
+  /**
+   * Completes an operation once all earlier records are committed. Even an operation that writes nothing may have read
+   * them.
+   */
   #completeAfterPending(completion: Completion): void {
     const last = this.#batches.at(-1);
     if (last !== undefined) last.addCompletion(completion);
@@ -298,8 +301,8 @@ function failAll(batch: CoordinatorBatch, error: KafkaError): void {
 }
 
 /**
- * Length, attributes, timestamp delta, offset delta, key and value lengths, and header count, assuming maximum-size
- * varints.
+ * The worst-case size of a record's varint and attribute fields: length, attributes, timestamp delta, offset delta, key
+ * length, value length and header count.
  */
 const RECORD_OVERHEAD_BYTES = 5 + 1 + 10 + 5 + 5 + 5 + 1;
 
@@ -326,7 +329,7 @@ class CoordinatorBatch {
   readonly baseOffset: Offset;
   /** Null for non-transactional batches. */
   readonly transaction: BatchTransaction | null;
-  /** Whether the linger time has elapsed. */
+  /** Whether the batch has finished lingering and can be written. */
   isDue = false;
   readonly #timestampMs: number;
   readonly #records: SerializedRecord[] = [];
@@ -340,7 +343,6 @@ class CoordinatorBatch {
     this.#timestampMs = timestampMs;
   }
 
-  /** The offset after the batch's last record. */
   get nextOffset(): Offset {
     return this.baseOffset + (this.transaction?.kind === 'end' ? 1 : this.#records.length);
   }

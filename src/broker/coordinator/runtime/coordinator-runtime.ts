@@ -46,8 +46,8 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   }
 
   /**
-   * Unloads a partition, unless this broker was elected in `leaderEpoch` or later. A null epoch unloads it
-   * unconditionally.
+   * Unloads a partition, unless this broker was elected in `leaderEpoch` or later. If `leaderEpoch` is null, always
+   * unloads it.
    */
   resign(partition: number, leaderEpoch: number | null): void {
     const runner = this.#runners.get(partition);
@@ -59,7 +59,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   /**
    * Runs an operation and writes its records. Rejects with a `KafkaError`: the operation's own error, the reason its
    * records were not committed, or NOT_COORDINATOR.
-   * @param client charged for the state that the operation adds (`StateBudget`)
+   * @param client whose `StateBudget` is charged for any added state
    */
   write<T>(name: string, partition: number, operation: WriteOperation<S, R, T>, client?: string): Promise<T> {
     const runner = this.#runners.get(partition);
@@ -78,13 +78,13 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     const { topic, writer } = this.#options;
     if (!this.#runners.has(partition)) throw this.#absent(partition);
     await writer.verify({ topic, partition }, producer);
-    // Leadership may have moved in the meantime.
+    // Leadership may have moved during verification.
     const runner = this.#runners.get(partition);
     if (runner === undefined) throw this.#absent(partition);
     return runner.write(name, operation, client, producer);
   }
 
-  /** Writes a transaction marker to a partition, and applies or discards the transaction's records there. */
+  /** Writes a transaction marker to a partition, and applies or discards the transaction's pending records. */
   endTransaction(partition: number, end: TransactionEnd): Promise<void> {
     const runner = this.#runners.get(partition);
     if (runner === undefined) return Promise.reject(this.#absent(partition));

@@ -8,6 +8,6 @@ export interface Decision<R, T> {
   readonly response: T;
   /** Whether the records may be split across batches, in which case a crash may persist only a prefix of them. */
   readonly isDivisible?: boolean;
-  /** Called before the response is returned, with null if the records were committed and otherwise with the error. */
+  /** Called just before responding. `error` is null if the records were committed. */
   readonly onCompleted?: ((error: KafkaError | null) => void) | undefined;
 }

@@ -2,7 +2,7 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { Offset } from './timeline.ts';
 
-/** An operation that completes once. Further completions are ignored. */
+/** An operation that completes exactly once. Later calls to `complete` are ignored. */
 export interface Completion {
   readonly name: string;
   readonly isDone: boolean;

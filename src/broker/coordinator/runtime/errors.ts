@@ -42,7 +42,7 @@ export function notCoordinator(what: string): KafkaError {
   return new KafkaError('NOT_COORDINATOR', `this broker does not coordinate ${what}`);
 }
 
-/** Collects the results of loaded partitions and ignores rejections. */
+/** Resolves with the values of the fulfilled promises, ignoring rejections. */
 export async function fulfilled<T>(results: readonly Promise<T>[]): Promise<T[]> {
   const outcomes = await Promise.allSettled(results);
   return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? [outcome.value] : []));

@@ -42,7 +42,7 @@ export interface PartitionWriter {
   highWatermark(partition: TopicPartition): Offset;
   /** Calls `listener` for each new high watermark. Returns a function that unsubscribes it. */
   onHighWatermark(partition: TopicPartition, listener: (highWatermark: Offset) => void): () => void;
-  /** Resolves when the appends and truncations that the replica started as a follower have completed. */
+  /** Resolves when any appends and truncations that the replica started while it was a follower have completed. */
   settled(partition: TopicPartition): Promise<void>;
   /** Reads batches from `startOffset` up to the log end offset; empty if there are none. */
   read(

@@ -30,8 +30,8 @@ export class ShardBackground<R> {
   }
 
   /**
-   * Runs `job`, then calls `decide` with its result. If either fails, the next request that needs the result restarts
-   * the job.
+   * Runs `job`, then calls `decide` with its result. If either one fails, the next request that needs the result
+   * restarts the job.
    */
   run<Input, Output>(
     key: string,

@@ -39,14 +39,14 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
-  /** If omitted, the state is unlimited. */
+  /** If omitted, memory usage is not limited. */
   readonly budget?: StateBudget;
   readonly buildShard: (ports: ShardPorts<R>) => S;
   readonly appendLingerMs: number;
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
   readonly loadBufferBytes: number;
-  /** Runs the callback once all current work has been queued, which ends an adaptive linger. */
+  /** Runs the callback once all pending work has been queued. Used to end the adaptive linger. */
   readonly afterQueuedWork: (callback: () => void) => void;
 }
 
@@ -114,8 +114,8 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   /**
-   * @param client charged for the state that the operation adds (`StateBudget`)
-   * @param producer if set, the records belong to its transaction, which the caller must have verified
+   * @param client whose `StateBudget` is charged for any added state
+   * @param producer if set, the records belong to this producer's transaction, which the caller must have verified
    */
   write<T>(
     name: string,

@@ -10,7 +10,7 @@ export type TimerOperation<R> = () => Decision<R, void>;
 export type TimerExecutor<R> = (name: string, operation: TimerOperation<R>, client?: string) => Promise<void>;
 
 const NOTHING = { records: [], response: undefined } as const;
-/** The heap size of a timer and its callbacks. */
+/** The heap bytes used by a timer and its callbacks. */
 export const TIMER_BYTES = 1000;
 
 export class ShardTimers<R> {
@@ -46,7 +46,7 @@ export class ShardTimers<R> {
     if (this.#isClosed) return;
     const earlier = this.#timers.get(key);
     earlier?.timer.cancel();
-    // The operation retains the same IDs as the key, so the charge covers both copies.
+    // The IDs in the key are also retained by the operation, so charge for two copies.
     const charge = earlier?.charge ?? this.#ledger.charge(TIMER_BYTES + 4 * key.length);
     const timer = this.#clock.after(delayMs, () => {
       const run = (): Decision<R, void> => {

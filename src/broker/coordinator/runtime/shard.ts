@@ -29,13 +29,12 @@ export interface Shard<R> {
   onUnloaded(): void;
 }
 
-/** Converts records to and from key and value bytes. */
 export interface RecordSerde<R> {
   encode(record: R): { readonly key: Buffer; readonly value: Buffer | null };
   /** Returns null for unknown records that can be skipped. Throws for corrupt records. */
   decode(key: Buffer | null, value: Buffer | null): R | null;
   /**
-   * Estimates the heap size of the state that a record creates. If omitted, only keys count towards the `StateBudget`.
+   * Estimates the heap usage of the state that a record creates. If omitted, only keys count towards the `StateBudget`.
    */
   heapBytes?(record: R): number;
 }

@@ -18,8 +18,8 @@ const UNKNOWN_CLIENT = 'an unknown client';
 /** The per-record overhead in the shard's and the ledger's timeline structures. See ADR 0078 for measurements. */
 const RECORD_BYTES = 600;
 /**
- * Existing state may grow until a client holds this multiple of the free space: 89% of the budget, versus 80% for new
- * state.
+ * A client's existing state may grow until it is this many times larger than the free space. A single client can thus
+ * reach 89% of the budget, compared with 80% by adding new state.
  */
 const GROWTH_SHARE_OF_FREE = 8;
 const MAX_PLAIN_KEY = 128;
@@ -65,7 +65,7 @@ interface Cost {
   readonly bytes: number;
 }
 
-/** The cost of state that is not backed by a record. */
+/** A memory charge for state that is not backed by a record. */
 export interface Charge extends Cost {
   /** Releases the charge. Safe to call more than once. */
   release(): void;
@@ -125,8 +125,8 @@ export class StateLedger {
   }
 
   /**
-   * Accounts for a replayed record. A key keeps its owner unless another client increases its size.
-   * @param valueBytes the heap size of the record's state; null for a tombstone
+   * Accounts for a replayed record. A key stays charged to the same client unless another client increases its size.
+   * @param valueBytes the heap usage of the record's state; null for a tombstone
    */
   recorded(key: Buffer, valueBytes: number | null, producerId: number): void {
     if (this.#budget === undefined) return;
@@ -187,7 +187,7 @@ export class StateLedger {
   }
 }
 
-/** Hashes long keys, because clients choose the IDs in them and very long strings collide in a `Map`. */
+/** Hashes long keys, because they contain client-chosen IDs and very long strings cause hash collisions in a `Map`. */
 function keyText(key: Buffer): string {
   return key.length <= MAX_PLAIN_KEY ? key.toString('latin1') : hash('sha256', key, 'base64');
 }

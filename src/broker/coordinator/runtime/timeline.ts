@@ -8,7 +8,7 @@
 /** A log offset. It also identifies the state after all records below that offset. */
 export type Offset = number;
 
-/** Reads the latest state, committed or not. */
+/** The offset to pass to read the latest state, including uncommitted changes. */
 export const LATEST: Offset = Number.POSITIVE_INFINITY;
 
 const BEFORE_ALL: Offset = Number.NEGATIVE_INFINITY;

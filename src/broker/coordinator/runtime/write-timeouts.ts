@@ -1,4 +1,4 @@
-/** Fails operations that are not committed in time. They all share the same timeout, so one timer is enough. */
+/** Fails operations that are not committed in time. All operations have the same timeout, so one timer is enough. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Completion } from './deferred-queue.ts';

@@ -1,6 +1,6 @@
 /**
- * The client for all share coordinators, including the local one. Each share partition has a queue of calls with only
- * the first in flight, so a retry cannot be reordered with a later request.
+ * The client for all share coordinators, including the local one. Calls are queued per share partition and sent one at
+ * a time, so a retry cannot be reordered with a later request.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { exponentialBackoff } from '../../../common/async/retry.ts';
@@ -17,7 +17,7 @@ export interface ClusterPersisterOptions {
   readonly clock: Clock;
   readonly image: () => MetadataImage;
   readonly send: SendToBroker;
-  /** Creates __share_group_state. Concurrent callers share a single attempt. */
+  /** Creates the __share_group_state topic. Concurrent callers share a single attempt. */
   readonly createStateTopic: () => Promise<void>;
 }
 

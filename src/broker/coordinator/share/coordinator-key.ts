@@ -8,7 +8,6 @@ export function coordinatorKey({ groupId, topicId, partition }: SharePartitionKe
   return `${groupId}:${topicId}:${partition}`;
 }
 
-/** Returns null if the text is not a valid key. */
 export function parseCoordinatorKey(text: string): SharePartitionKey | null {
   const [, groupId = '', topicId = '', digits] = KEY.exec(text) ?? [];
   const partition = Number(digits);

@@ -14,14 +14,14 @@ export interface SharePartitionKey {
 export interface StateBatch {
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** 0 available, 2 acknowledged, 3 archiving, 4 archived. An acquired record (1) is stored as available. */
+  /** 0 = available, 2 = acknowledged, 3 = archiving, 4 = archived. Acquired records (1) are stored as available. */
   readonly deliveryState: number;
   readonly deliveryCount: number;
 }
 
 /**
- * For a start offset, this value lets the leader apply `share.auto.offset.reset`. For `deliveryCompleteCount`, it means
- * unknown.
+ * As a start offset, this value makes the leader apply `share.auto.offset.reset`. As a `deliveryCompleteCount`, it
+ * means that the count is unknown.
  */
 export const UNINITIALIZED = -1;
 
@@ -37,7 +37,7 @@ export interface ReadState {
 export interface StateWrite {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  /** A value of -1, or below the stored start offset, leaves the stored value unchanged. */
+  /** If this is -1 or below the stored start offset, the stored start offset is kept. */
   readonly startOffset: number;
   /** The number of acknowledged and archived records from `startOffset` onwards. Used to compute the group's lag. */
   readonly deliveryCompleteCount: number;
@@ -54,8 +54,8 @@ export interface StateSummary {
 }
 
 /**
- * Each call targets one share partition. Calls for the same coordinator and group are batched, and calls for the same
- * share partition take effect in order. Only summary reads do not wait for other calls.
+ * Each call targets one share partition. Calls for the same coordinator and group are batched. Calls for the same share
+ * partition take effect in order, except that summary reads do not wait for other calls.
  *
  * A call resolves when the change is committed to `__share_group_state`. While the coordinator is moving, loading or
  * unreachable, the call is retried for several seconds. It rejects with a `KafkaError`:

@@ -34,7 +34,10 @@ import { ShareShard, type StoredState } from './share-shard.ts';
 
 export interface ShareCoordinatorOptions {
   readonly writer: PartitionWriter & {
-    /** Advances the log start offset to a committed offset. Throws a `KafkaError` if this broker is not the leader. */
+    /**
+     * Advances the log start offset to `offset`, which must be committed. Throws a `KafkaError` if this broker is not
+     * the leader.
+     */
     deleteRecordsBefore(partition: TopicPartition, offset: number): void;
   };
   readonly clock: Clock;
@@ -125,7 +128,6 @@ export class ShareCoordinator implements Coordinator, Persister {
     return this.#decide('read-summary', key, summarizeState);
   }
 
-  /** Summarizes the loaded partitions for metrics. */
   summary(): Promise<ShardSummary[]> {
     return fulfilled(
       this.#runtime.readAll(({ partition, states }, committed) => ({
@@ -146,7 +148,7 @@ export class ShareCoordinator implements Coordinator, Persister {
     this.#upkeep.stop();
   }
 
-  /** Runs an operation. Reads use this too, so that they return only committed state. */
+  /** Runs an operation as a write. Reads also take this path, so that they respond only with committed state. */
   async #decide<T>(
     name: string,
     key: SharePartitionKey,
@@ -185,7 +187,7 @@ export class ShareCoordinator implements Coordinator, Persister {
 
   async #prune(): Promise<void> {
     const { writer } = this.#options;
-    // Topics may have been deleted while no coordinator had their state loaded.
+    // Topics may have been deleted while no coordinator had their share state loaded.
     await this.#deleteOrphans();
     await this.#writeAll('prune', (shard) => {
       const partition = { topic: SHARE_GROUP_STATE_TOPIC, partition: shard.partition };
@@ -208,8 +210,8 @@ export class ShareCoordinator implements Coordinator, Persister {
 }
 
 /**
- * Rewrites the snapshots of idle share partitions. __share_group_state is not compacted but truncated up to the oldest
- * live snapshot, so an idle partition would block its cleanup.
+ * Rewrites the snapshots of idle share partitions. __share_group_state is not compacted. Instead, records before the
+ * oldest live snapshot are deleted, so an idle share partition would block cleanup.
  */
 function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
   const all = [...states.values()];
@@ -226,7 +228,6 @@ function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: n
   return { records, response: undefined, isDivisible: true };
 }
 
-/** Removes the state of topics that no longer exist. */
 function deleteOrphans({ states }: ShareShard, { topicsById }: MetadataImage): ShareDecision<void> {
   const records: ShareRecord[] = [];
   for (const { key } of states.values()) {
@@ -235,7 +236,7 @@ function deleteOrphans({ states }: ShareShard, { topicsById }: MetadataImage): S
   return { records, response: undefined, isDivisible: true };
 }
 
-/** The offset of the first record that the latest state needs. */
+/** The offset of the oldest record that the current state depends on. */
 function firstNeededOffset({ states }: ShareShard, logEndOffset: Offset): Offset {
   let first = logEndOffset;
   for (const { snapshotOffset } of states.values()) first = Math.min(first, snapshotOffset);

@@ -1,4 +1,4 @@
-/** The state of a partition of __share_group_state, for the coordinator runtime. */
+/** The state of one __share_group_state partition, as managed by the coordinator runtime. */
 import type { Shard, ShardPorts } from '../runtime/shard.ts';
 import { type Offset, TimelineMap } from '../runtime/timeline.ts';
 import { coordinatorKey } from './coordinator-key.ts';
@@ -17,7 +17,10 @@ export interface StoredState {
   readonly snapshotOffset: Offset;
 }
 
-/** The base state for updates whose snapshot was pruned. A later snapshot or tombstone follows them in the log. */
+/**
+ * The placeholder state used to replay updates whose snapshot was pruned. A later snapshot or tombstone always replaces
+ * it.
+ */
 const PRUNED: ShareSnapshot = {
   snapshotEpoch: 0,
   stateEpoch: 0,
@@ -65,7 +68,7 @@ export class ShareShard implements Shard<ShareRecord> {
   onUnloaded(): void {}
 }
 
-/** Kafka before 4.4 wrote −1 for an unchanged start offset or epoch. */
+/** Applies an update to a snapshot. Kafka versions before 4.4 wrote −1 for an unchanged start offset or epoch. */
 export function updated(state: ShareSnapshot, update: ShareUpdate): ShareSnapshot {
   const startOffset = update.startOffset === -1 ? state.startOffset : update.startOffset;
   return {

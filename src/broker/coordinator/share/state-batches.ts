@@ -11,7 +11,7 @@ export function combineBatches(batches: readonly StateBatch[], startOffset: numb
     const firstOffset = Math.max(batch.firstOffset, startOffset);
     const { lastOffset } = batch;
     if (firstOffset > lastOffset) continue;
-    // No earlier batch starts after this one, so the batches that overlap it are contiguous.
+    // Batches are processed in order of first offset, so the ones that overlap this batch are contiguous.
     const overlapped = combined.splice(combined.findLastIndex((old) => old.lastOffset < firstOffset) + 1);
     for (const old of overlapped) {
       append(combined, old, old.firstOffset, firstOffset - 1);

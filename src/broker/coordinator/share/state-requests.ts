@@ -16,8 +16,8 @@ import {
 } from './persister.ts';
 
 /**
- * Sends a request without retrying. Rejects with a `KafkaError` if the broker rejects it, and with another error if
- * there is no response.
+ * Sends a request without retrying. Rejects with a `KafkaError` if the broker returns an error, or with a different
+ * error type if there is no response.
  */
 export type SendToBroker = <Req extends Message, Res extends Message>(
   brokerId: number,
@@ -54,8 +54,8 @@ const APIS = {
 type StateApi = (typeof APIS)[keyof typeof APIS];
 
 /**
- * Sends calls of the same kind and group in one request. Resolves with a response or an error for each call:
- * NETWORK_EXCEPTION if the broker is unreachable.
+ * Sends calls of the same kind and group in one request. Resolves with a response or an error for each call. The error
+ * is NETWORK_EXCEPTION if the broker is unreachable.
  */
 export async function sendCalls(
   send: SendToBroker,

@@ -1,4 +1,7 @@
-/** Handles EndTxn for clients with and without epoch bumps (transaction.version 2). */
+/**
+ * Handles EndTxn, both for clients whose epoch is bumped after each transaction (transaction.version 2) and for older
+ * clients.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
   concurrentTransactions,
@@ -22,8 +25,8 @@ import {
 const NO_IDENTITY: ProducerIdentity = { producerId: NONE, producerEpoch: NONE };
 
 /**
- * The response is the producer ID and epoch for the next transaction; −1 for clients before transaction.version 2,
- * which keep their current values.
+ * Responds with the producer ID and epoch for the next transaction. Clients older than transaction.version 2 receive −1
+ * and keep their current values.
  * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, INVALID_TXN_STATE
  */
 export function endTransaction(
@@ -77,8 +80,8 @@ function endWithNewEpoch(
     known.previousProducerId === producerId && known.producerEpoch === 0 && isEpochExhausted(producerEpoch);
   if (known.producerId !== producerId && !hadPreviousId) throw unknownProducerId(transactionalId);
   const isComplete = known.state === 'COMPLETE_COMMIT' || known.state === 'COMPLETE_ABORT';
-  // Check the transaction version, unlike Kafka. Otherwise this producer and an older client that replaced it could
-  // share an epoch, and commit each other's aborted records.
+  // Unlike Kafka, also check the transaction version. Otherwise this producer and an older client that replaced it
+  // could share an epoch and commit each other's aborted records.
   const mayBeRepeated = isComplete && bumpsEpoch(known.transactionVersion);
   const isRepeated = mayBeRepeated && (hadPreviousId || known.producerEpoch === producerEpoch + 1);
   if (isRepeated) {

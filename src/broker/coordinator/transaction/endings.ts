@@ -27,8 +27,7 @@ export interface EndingsOptions {
   /**
    * Writes the completion record, unless the transaction's state has changed. The in-memory state is updated before the
    * record is committed. Rejects with NOT_COORDINATOR after a leader change.
-   * @param isOutdated whether partitions have seen later transactions from the producer, in which case it needs a new
-   * ID
+   * @param isOutdated whether a partition already has later transactions from this producer, which then needs a new ID
    */
   readonly complete: (transactionalId: string, transaction: Transaction, isOutdated: boolean) => Promise<void>;
 }

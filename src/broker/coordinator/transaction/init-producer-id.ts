@@ -72,7 +72,7 @@ function mayContinue(transaction: Transaction, { producerId, producerEpoch }: Pr
   );
 }
 
-/** Undefined if the producer's epoch is too old. */
+/** Returns the producer's next ID and epoch, or undefined if its current epoch is too old. */
 function newIdentity(
   { producerId, producerEpoch, lastProducerEpoch }: Transaction,
   current: ProducerIdentity | null,

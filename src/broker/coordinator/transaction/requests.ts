@@ -76,7 +76,7 @@ export interface TransactionSummary {
 export interface DescribedTransaction extends TransactionalProducer {
   readonly transactionState: string;
   readonly transactionTimeoutMs: number;
-  /** −1 outside a transaction. */
+  /** When the transaction started; −1 if there is no transaction. */
   readonly transactionStartTimeMs: number;
   /** The transaction's partitions. While it is completing, only those that still need a marker. */
   readonly partitions: readonly TopicPartition[];

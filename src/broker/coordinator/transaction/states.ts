@@ -48,13 +48,12 @@ export const STATES: Readonly<Record<TransactionState, StateRow>> = {
   COMPLETE_ABORT: { id: 5, name: 'CompleteAbort', predecessors: ['PREPARE_ABORT'], isIdle: true },
 };
 
-/** States that are valid in filters, although no transaction is ever listed in them. */
+/** State names that filters accept, although no listed transaction ever has these states. */
 const TRANSIENT_NAMES: readonly string[] = ['Dead', 'PrepareEpochFence'];
 
 const BY_ID = new Map(entries().map(([state, { id }]) => [id, state]));
 const NAMES: ReadonlySet<string> = new Set([...entries().map(([, { name }]) => name), ...TRANSIENT_NAMES]);
 
-/** Returns undefined for an unknown state code. */
 export function stateWithId(id: number): TransactionState | undefined {
   return BY_ID.get(id);
 }

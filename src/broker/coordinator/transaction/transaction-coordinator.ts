@@ -62,7 +62,7 @@ export interface TransactionCoordinatorOptions {
   readonly markers: MarkerChannel;
 }
 
-/** How long to wait for a record to be committed. Kafka uses the transaction timeout instead. */
+/** How long to wait for a record to be committed. Kafka waits for the transaction timeout instead. */
 const WRITE_TIMEOUT_MS = 30_000;
 
 export class TransactionCoordinator implements Coordinator {
@@ -173,7 +173,7 @@ export class TransactionCoordinator implements Coordinator {
 
   /**
    * Commits or aborts a transaction. Resolves once the prepare record is committed, before the markers are written. The
-   * result is the producer ID and epoch for the next transaction, or −1 for clients before transaction.version 2.
+   * result is the producer ID and epoch for the next transaction, or −1 for clients older than transaction.version 2.
    */
   async endTransaction(request: EndTransactionRequest): Promise<ProducerIdentity> {
     requireId(request.transactionalId);
@@ -199,7 +199,6 @@ export class TransactionCoordinator implements Coordinator {
     return { transactions, unknownStates };
   }
 
-  /** Summarizes the transactions in all loaded partitions. */
   async summary(): Promise<TransactionSummary> {
     const found = await fulfilled(this.#runtime.readAll(({ transactions }) => [...transactions.values()]));
     return summarize(found.flat(), this.#options.clock.now());
@@ -286,7 +285,7 @@ export class TransactionCoordinator implements Coordinator {
     else if (error.error === 'REQUEST_TIMED_OUT') void this.#endWhenCommitted(transactionalId, transaction);
   }
 
-  /** A new leader completes the transactions that its predecessor prepared. */
+  /** Completes the transactions that the previous coordinator left in a prepared state. */
   #continueEndings({ transactions }: TransactionShard): void {
     for (const [transactionalId, transaction] of transactions.entries()) {
       if (isEnding(transaction)) void this.#endWhenCommitted(transactionalId, transaction);
@@ -348,7 +347,6 @@ function requireId(transactionalId: string): void {
 
 type TransactionPredicate = (transaction: Transaction) => boolean;
 
-/** Builds the predicate for a ListTransactions filter. */
 function matching(filter: TransactionFilter, nowMs: number): TransactionPredicate {
   const { states, producerIds, longerThanMs } = filter;
   return ({ state, producerId, startMs }) =>

@@ -5,7 +5,7 @@ import { TimelineMap } from '../runtime/timeline.ts';
 import type { Transaction } from './transaction.ts';
 import { type TransactionRecord, transactionKey } from './transaction-records.ts';
 
-/** The state of a partition of __transaction_state, for the coordinator runtime. */
+/** The state of one __transaction_state partition, as managed by the coordinator runtime. */
 export class TransactionShard implements Shard<TransactionRecord> {
   readonly transactions: TimelineMap<string, Transaction>;
   readonly ledger: StateLedger;
@@ -38,7 +38,7 @@ export class TransactionShard implements Shard<TransactionRecord> {
     }
   }
 
-  /** A no-op, because these records are never transactional themselves. */
+  /** A no-op, because __transaction_state records are never written in a transaction. */
   replayEndTransaction(): void {}
 
   onLoaded(): void {

@@ -19,7 +19,7 @@ export interface Transaction extends ProducerIdentity {
   readonly lastProducerEpoch: number;
   readonly timeoutMs: number;
   readonly partitions: TransactionPartitions;
-  /** −1 before the first transaction. */
+  /** When the latest transaction started; −1 if there has been none. */
   readonly startMs: number;
   readonly updatedMs: number;
   /** The client's transaction.version, or the cluster's for a coordinator-initiated abort. */
@@ -117,7 +117,8 @@ export function decided(
 }
 
 /**
- * A coordinator-initiated abort, which fences the producer with an epoch bump regardless of its transaction version.
+ * Aborts a transaction on the coordinator's initiative. Always bumps the epoch to fence the producer, regardless of the
+ * transaction version.
  */
 export function fenced(
   transaction: Transaction,

@@ -1,4 +1,4 @@
-/** Access checks for handlers. Without an authorizer everything is allowed, at the cost of one comparison. */
+/** Access checks for handlers. Without an authorizer, every check passes immediately. */
 import {
   AclOperation,
   CLUSTER_NAME,
@@ -53,7 +53,7 @@ export function isAllowed(
   );
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
-  // Denials have a higher limit, so that successful checks cannot crowd them out.
+  // The limit is doubled for denials, so that successful checks cannot crowd them out of the audit log.
   if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }

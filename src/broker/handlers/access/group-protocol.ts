@@ -1,4 +1,4 @@
-/** Checks whether a group type is enabled. As in Kafka, the APIs of disabled types are still advertised. */
+/** Checks whether a group type is enabled. As in Kafka, the APIs of disabled group types are still advertised. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { GROUP_VERSION, SHARE_VERSION, STREAMS_VERSION } from '../../metadata/features.ts';
 import type { BrokerContext } from '../context.ts';

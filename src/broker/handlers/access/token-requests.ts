@@ -4,8 +4,8 @@ import { ANONYMOUS, type Principal, principalName, splitPrincipal } from '../../
 import type { RequestContext } from '../request-context.ts';
 
 /**
- * Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client is unauthenticated (unless another broker forwarded the
- * request) or authenticated with a token.
+ * Throws DELEGATION_TOKEN_REQUEST_NOT_ALLOWED if the client authenticated with a token, or did not authenticate at all.
+ * Requests forwarded by another broker count as authenticated.
  */
 export function checkTokenRequest({ principal, securityProtocol, isForwarded }: RequestContext): void {
   const isUnknown =

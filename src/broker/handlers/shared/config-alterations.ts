@@ -37,7 +37,9 @@ export interface Alteration<R extends Resource> {
 }
 
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
-/** These configs trigger reassignments, so changing them also requires the AlterPartitionReassignments permission. */
+/**
+ * These configs trigger reassignments, so changing them also requires the permission for AlterPartitionReassignments.
+ */
 const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
 /** The resource types that the controller stores. */
@@ -202,7 +204,8 @@ function preprocess<R extends Resource>(
 }
 
 /**
- * A broker accepts changes only to its own configs and the cluster defaults; each broker must validate its own configs.
+ * A broker accepts changes only to its own configs and the cluster defaults, because it cannot validate another
+ * broker's.
  */
 function checkNodeId(name: string, nodeId: number): void {
   if (!/^[+-]?\d+$/.test(name)) throw invalid(`Node id must be an integer, but it is: ${name}`);

@@ -9,8 +9,8 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ConfigEntry } from '../../config/describe.ts';
 
 /**
- * The maximum number of configs in a response (up to 200 MB). A resource takes only ten bytes in the request but can
- * have 300 configs.
+ * The maximum number of configs in a response, about 200 MB. A limit is needed because a ten-byte resource in the
+ * request can yield 300 configs.
  */
 const MAX_CONFIGS = 500_000;
 
@@ -24,7 +24,7 @@ export async function describeResources(
   slices: Slices,
 ): Promise<Result[]> {
   const responded = new Set<string>();
-  /** Caches converted entries by their source description, which most resources of a type share. */
+  /** Caches the response entries for each config list, since most resources of a type share the same list. */
   const known = new WeakMap<readonly ConfigEntry[], readonly ConfigEntry[]>();
   const results: Result[] = [];
   let count = 0;

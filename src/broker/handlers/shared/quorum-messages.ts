@@ -1,4 +1,7 @@
-/** Helpers shared by the quorum APIs, whose messages carry a single partition and, in responses, the current leader. */
+/**
+ * Helpers shared by the quorum APIs. Their messages carry a single partition, and their responses name the current
+ * leader.
+ */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import type { LeaderView } from '../../raft/messages.ts';
@@ -30,7 +33,7 @@ export function metadataPartition<P extends PartitionLike>(topics: readonly Topi
   return partition;
 }
 
-/** The leader's address on the listener that received the request, in versions that have the field. */
+/** The leader's address on the listener that received the request. */
 export function nodeEndpoints(
   { leaderId, leaderEndpoints }: LeaderView,
   listenerName: string,

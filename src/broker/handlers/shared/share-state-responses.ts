@@ -7,7 +7,7 @@ interface StateRequest<P extends { readonly partition: number }> {
   readonly topics: readonly { readonly topicId: string; readonly partitions: readonly P[] }[];
 }
 
-/** The handler properties common to these APIs. */
+/** The handler properties common to the share coordinator APIs. */
 export const SHARE_STATE_API = {
   access: { cluster: 'CLUSTER_ACTION' },
   pieces: [{ entries: ['topics', 'partitions'], responses: ['results', 'partitions'] }],

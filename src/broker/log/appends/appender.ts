@@ -19,7 +19,7 @@ export type AppendOrigin = 'client' | 'coordinator' | 'raft';
 export interface AppendInfo {
   readonly baseOffset: number;
   readonly lastOffset: number;
-  /** −1 if the topic uses CreateTime. */
+  /** The timestamp that the broker assigned, or −1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: number;
   readonly logStartOffset: number;
   /** The batch is a duplicate of an earlier one, so nothing was written. */
@@ -31,7 +31,7 @@ export interface AppendInfo {
  * listener is only logged: the records stay written, and other appends are not affected.
  */
 export interface AppendListener {
-  /** See `RunOptions.client`. Read only if the batches need a worker thread. */
+  /** See `RunOptions.client`. Used only if the batches need a worker thread. */
   readonly client?: string;
   appended(info: AppendInfo): void;
   refused(error: unknown): void;
@@ -51,7 +51,7 @@ export interface FollowerAppend {
 export interface PendingAppend {
   readonly records: Buffer;
   readonly source: LeaderAppend | FollowerAppend;
-  /** Completes before the append is staged; `undefined` if the batches need no preparation. */
+  /** Work that must finish before the append is staged; `undefined` if the batches need none. */
   readonly preparation: Preparation | undefined;
   readonly listener: AppendListener;
 }
@@ -60,7 +60,7 @@ export interface PendingAppend {
 interface StagedAppend {
   readonly pending: PendingAppend;
   readonly info: AppendInfo;
-  /** `null` for a duplicate. */
+  /** The bytes to write; `null` for a duplicate. */
   readonly bytes: Buffer | null;
 }
 
@@ -211,7 +211,7 @@ export class Appender {
       const info = { baseOffset: lastOffset, lastOffset, logAppendTimeMs: -1, isDuplicate: false };
       return { pending, info: { ...info, logStartOffset: this.#log.logStartOffset }, bytes: null };
     }
-    // If an empty log starts in the middle of a leader's batch, accept the whole batch.
+    // An empty log may start in the middle of one of the leader's batches. In that case, accept the whole batch.
     const isEmpty = this.#log.nextOffset === this.#log.logStartOffset && this.#log.active.stagedBytes === 0;
     if (first.baseOffset < this.#log.nextOffset && !(isEmpty && first.lastOffset >= this.#log.nextOffset)) {
       throw new KafkaError(
@@ -248,7 +248,7 @@ export class Appender {
     if (aborted !== undefined) this.#log.active.stageAborted(aborted);
   }
 
-  /** Whether these batches need a new segment. Stores its base offset in `#rollOffset`. */
+  /** Whether these batches need a new segment. Also stores the new segment's base offset in `#rollOffset`. */
   #needsRoll(
     found: readonly BatchView[],
     bytes: number,
@@ -321,7 +321,10 @@ export class Appender {
     );
   }
 
-  /** Advances the high watermark once for the whole write, before the first acknowledgement. */
+  /**
+   * Notifies the append watcher once for the whole write, so that the high watermark advances before the first
+   * acknowledgement.
+   */
   #committed(staged: readonly StagedAppend[], bytes: number, messages: number): void {
     try {
       this.#onAppended(bytes, messages);

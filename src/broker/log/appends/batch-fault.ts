@@ -6,9 +6,9 @@ import type { BatchView } from '../../../../protocol/records/batch.ts';
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 
 /**
- * Returns a phrase that describes the fault and follows "the batch has", or `undefined` for a valid batch. `nextOffset`
- * is the offset after the previous batch, or the segment's base offset. Pass `isValid` if the checksum is already
- * verified.
+ * Describes what is wrong with the batch, as a phrase that completes "the batch has ...". Returns `undefined` for a
+ * valid batch. `nextOffset` is the offset after the previous batch, or the segment's base offset. Pass `isValid` if the
+ * checksum is already verified.
  */
 export function batchFault(
   batch: BatchView,

@@ -1,9 +1,9 @@
 /**
- * Schedules the writes of one log directory. A write to the page cache takes microseconds, less than a handoff to the
- * thread pool, so it runs on the event loop, with two exceptions:
+ * Schedules the writes of one log directory. Writing to the page cache takes microseconds, less than a handoff to the
+ * thread pool, so writes run on the event loop, with two exceptions:
  *
- * - If several logs have large writes in the same turn, up to two of them run in the thread pool concurrently.
- * - After a slow write, the thread pool does all writes for a while.
+ * - If several logs have large writes in the same event loop turn, up to two of them run in the thread pool.
+ * - After a slow write, all writes run in the thread pool for a while.
  */
 import type { Clock } from '../../../common/platform/clock.ts';
 
@@ -15,7 +15,7 @@ const MIN_PARALLEL_BYTES = 32 * 1024;
 const MAX_PARALLEL_WRITES = 2;
 const SLOW_MS = 5;
 /**
- * The backoff duration as a multiple of the slow write's duration, so the event loop is blocked at most 10% of the
+ * After a slow write, back off for this multiple of its duration, so that the event loop is blocked at most 10% of the
  * time.
  */
 const BACKOFF_FACTOR = 10;

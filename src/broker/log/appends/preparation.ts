@@ -1,7 +1,7 @@
 /**
- * Prepares a batch before its append if the work is expensive: the batch is compressed, must be compressed, or has many
- * records. A large batch goes to a worker thread while its append waits in the log's queue. The append itself still
- * validates the header and checksum (ADR 0008).
+ * Prepares a batch ahead of its append if that is expensive, which is when the batch is compressed, must be compressed,
+ * or has many records. Large batches go to a worker thread while the append waits in the log's queue. The append itself
+ * still validates the header and checksum (ADR 0008).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches } from '../../../../protocol/records/batch.ts';
@@ -16,15 +16,18 @@ export interface PreparationInput extends PrepareRules {
   readonly records: Uint8Array;
 }
 
-/** Batches are almost always unchanged, and returning a copy would only create garbage on the main thread. */
+/**
+ * Most batches are unchanged by preparation, and returning a copy of them would only create garbage on the main thread.
+ */
 type Prepared = Uint8Array | 'unchanged';
 
 export const preparation = decompression('preparation', (input: PreparationInput, maxBytes): Prepared => {
   const buffer = bufferOf(input.records);
   const found = allBatches(buffer);
-  // Correcting the header would give a corrupt batch a valid checksum.
+  // Leave corrupt batches untouched, because correcting the header would give them a valid checksum.
   if (!found.every((batch) => batch.isValid())) return 'unchanged';
-  // Compare whole headers: a client can craft a wrong timestamp whose correction leaves the checksum unchanged.
+  // Compare whole headers rather than checksums: a client could craft a wrong timestamp whose correction leaves the
+  // checksum unchanged.
   const headers = found.map((batch) => Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES)));
   const prepared = prepare(buffer, found, input, maxBytes);
   const isSame = found.every(({ start }, at) => headers[at]!.compare(buffer, start, start + headers[at]!.length) === 0);
@@ -32,19 +35,22 @@ export const preparation = decompression('preparation', (input: PreparationInput
 });
 
 /**
- * Batches below this size block the event loop for at most 0.2 ms, and a worker would add 0.1 ms of latency (ADR 0008).
- * Recompression is slower, so it has a lower limit.
+ * Smaller batches are prepared on the event loop, which takes at most 0.2 ms, whereas a worker would add 0.1 ms of
+ * latency (ADR 0008). Recompression is slower, so it has a lower limit.
  */
 const PREPARED_HERE_BYTES = 4096;
 const CONVERTED_HERE_BYTES = 1024;
 
 /**
- * Validating up to this many uncompressed records blocks the event loop for at most 0.3 ms. A request can contain a
- * hundred batches.
+ * Uncompressed batches with up to this many records are validated on the event loop. Each takes at most 0.3 ms, and a
+ * request can contain a hundred of them.
  */
 const CHECKED_HERE_RECORDS = 20_000;
 
-/** A cheap check of the first batch. Most appends have one uncompressed batch, which is validated in place. */
+/**
+ * A cheap test that looks only at the first batch. Most appends consist of one uncompressed batch, which needs no
+ * preparation.
+ */
 export function mayNeedPreparation(records: Buffer, { compressionType }: LogConfig): boolean {
   if (compressionType !== 'producer') return true;
   if (records.length < BATCH_HEADER_BYTES) return false;

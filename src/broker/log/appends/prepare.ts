@@ -1,6 +1,6 @@
 /**
  * Prepares batches for a leader append: validates client records, and converts batches to the topic's codec.
- * Corresponds to Kafka's `LogValidator`, minus the header validation.
+ * Corresponds to Kafka's `LogValidator`, except for header validation.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, type BatchView, recordBytes } from '../../../../protocol/records/batch.ts';
@@ -52,8 +52,8 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
 let lastMemory: WeakRef<Buffer> | undefined;
 
 /**
- * A scratch buffer for records that are only validated. Allocating and collecting a new one would cost more than the
- * validation.
+ * Returns a reusable buffer for records that are decompressed only for validation. Allocating and garbage-collecting a
+ * new buffer would cost more than the validation itself.
  */
 function reused(bytes: number): Buffer {
   const last = lastMemory?.deref();
@@ -64,8 +64,8 @@ function reused(bytes: number): Buffer {
 }
 
 /**
- * The target codec. Markers are never converted, and a batch that already uses the target codec keeps its compression
- * level.
+ * The codec to store the batch with. Transaction markers are never converted, and a batch that already uses this codec
+ * keeps its compression level.
  */
 function targetOf({ compression, isControl }: BatchView, { compressionType }: LogConfig): CompressionType {
   if (compressionType === 'producer' || (isControl && compression === 'none')) return compression;
@@ -80,7 +80,7 @@ function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
   if (config.maxDecompressedMessageBytes < defaultLogConfig.maxDecompressedMessageBytes) return true;
   if (batch.timestampType === 'LogAppendTime') return true;
   if (config.messageTimestampType === 'LogAppendTime') return false;
-  // The batch header has no minimum timestamp, so a lower bound requires reading the records.
+  // The batch header has no minimum timestamp, so enforcing a lower bound requires reading the records.
   const hasLowerBound = config.messageTimestampBeforeMaxMs < nowMs;
   return hasLowerBound || batch.maxTimestamp - nowMs > config.messageTimestampAfterMaxMs;
 }

@@ -1,4 +1,4 @@
-/** Validates a producer's batches before the leader appends them. Kafka's `ProducerAppendInfo`. */
+/** Validates a producer's batches before the leader appends them, like Kafka's `ProducerAppendInfo`. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { type EndTxnMarker, readEndTxnMarker } from '../../../../protocol/records/control.ts';
@@ -85,8 +85,8 @@ export class ProducerChecks {
   }
 
   /**
-   * Checks that the first batch of a transaction has the lowest sequence number sent. Otherwise a later batch could
-   * overtake one that is being retried, which would then be permanently out of order.
+   * Checks that a transaction's first batch has the lowest sequence number received so far. Otherwise a later batch
+   * could overtake one that is being retried, leaving it permanently out of order.
    */
   #checkFirst(entry: ProducerEntry | undefined, batch: BatchView, source: BatchSource, offset: number): void {
     const { producerId, baseSequence } = batch;

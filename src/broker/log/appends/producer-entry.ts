@@ -12,7 +12,7 @@ export interface ProducerEntry {
   readonly producerEpoch: number;
   readonly coordinatorEpoch: number;
   readonly lastTimestamp: number;
-  /** −1 outside a transaction. */
+  /** The first offset of the producer's open transaction, or −1 if there is none. */
   readonly currentTransactionFirstOffset: number;
   /** The most recent batches (at most `BATCHES_KEPT`), oldest first. */
   readonly batches: readonly ProducedBatch[];

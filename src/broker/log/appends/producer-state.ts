@@ -13,9 +13,9 @@ import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './p
 import type { TransactionalBatch, Verification } from './verification.ts';
 
 /**
- * The number of batches retained per producer. An idempotent client may have 5 in flight per broker, and may retry
- * batches sent to the old leader after the new leader has received later ones. Apache Kafka retains only 5, so those
- * retries create duplicates there.
+ * The number of batches retained per producer. An idempotent producer can have 5 batches in flight per broker, and may
+ * retry those sent to an old leader after the new leader has received later ones. Apache Kafka retains only 5, so it
+ * fails to deduplicate such retries.
  */
 const BATCHES_KEPT = 10;
 
@@ -60,7 +60,7 @@ export class ProducerState {
     return this.#producers.values();
   }
 
-  /** Resets the state as for an empty log that starts at `offset`. */
+  /** Resets the state to the given producer entries (none by default), as of `offset`. */
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();
     this.#ongoing.clear();

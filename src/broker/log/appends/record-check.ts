@@ -15,7 +15,7 @@ export interface RecordRules {
   readonly name: string;
 }
 
-/** Limits the size of the Produce response. */
+/** The maximum number of record errors reported, which limits the size of the Produce response. */
 const MAX_RECORD_ERRORS = 1000;
 
 /**
@@ -98,7 +98,7 @@ function timestampFault(batch: BatchView, { timestamp: sent, index }: RecordCurs
   return `Timestamp ${timestamp} of message with offset ${index} is out of range. The timestamp should be within [${earliest}, ${latest}]`;
 }
 
-/** Consumers and compaction rely on per-record offsets being consecutive. */
+/** The error for a record whose offset is out of sequence. Consumers and compaction rely on consecutive offsets. */
 function outOfOrder({ offsetDelta, index }: RecordCursor, { name }: RecordRules): InvalidRecordError {
   const message = `Inner record with offset delta ${offsetDelta} inside the record batch does not have incremental offsets, expected ${index} in topic partition ${name}.`;
   return new InvalidRecordError('INVALID_RECORD', [{ batchIndex: index, message }]);

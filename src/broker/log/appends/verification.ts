@@ -23,8 +23,9 @@ export interface VerificationListener {
 }
 
 /**
- * The verification of one transaction. A marker or the first record invalidates it, so a late coordinator response
- * cannot admit a batch of a completed transaction. Kafka's `VerificationStateEntry` with its `VerificationGuard`.
+ * Tracks the verification of one transaction. Appending a marker or the transaction's first record invalidates it, so
+ * that a late coordinator response cannot admit a batch into a completed transaction. Corresponds to Kafka's
+ * `VerificationStateEntry` and `VerificationGuard`.
  */
 export class Verification {
   readonly producerEpoch: number;
@@ -58,8 +59,8 @@ export class Verification {
 
 export class Verifications {
   /**
-   * Verifications by producer, usually one each. Different epochs are independent: any client can send a batch with a
-   * higher epoch, and only the coordinator knows which epoch is valid.
+   * Verifications by producer ID, usually one per producer. Each epoch is verified independently, because any client
+   * can claim a higher epoch and only the coordinator knows which one is valid.
    */
   readonly #byProducer = new Map<IntegerKey, Verification[]>();
 
@@ -85,7 +86,7 @@ export class Verifications {
   onAppended({ producerId, producerEpoch, isControl }: BatchView): void {
     const running = this.#byProducer.get(integerKey(producerId));
     if (running === undefined) return;
-    // The marker has the epoch of the producer's next transaction, which may be waiting already.
+    // A marker carries the epoch of the producer's next transaction, whose verification may already be in progress.
     const isOfNext = (each: Verification): boolean =>
       isControl && each.addsPartition && each.producerEpoch === producerEpoch;
     this.#keep(

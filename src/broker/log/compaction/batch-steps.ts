@@ -1,7 +1,7 @@
 /**
- * The two compaction passes, batch by batch: collect the latest offset of each key, then drop obsolete records. They
- * deal only with bytes and offsets, and are generators so that they can yield every few records. Kafka's
- * `Cleaner.buildOffsetMapForSegment` and `cleanInto`, `MemoryRecords.filterTo`.
+ * The two compaction passes: first collect the latest offset of each key, then drop obsolete records. Both work on one
+ * batch at a time without I/O, and are generators so that they can yield periodically. See Kafka's
+ * `Cleaner.buildOffsetMapForSegment`, `Cleaner.cleanInto` and `MemoryRecords.filterTo`.
  */
 
 import {
@@ -52,7 +52,7 @@ export function* indexBatch(batch: BatchView, options: IndexOptions): Generator<
 }
 
 export interface LastRecord {
-  /** −1 if the producer's last record is a transaction marker. */
+  /** The offset of the producer's last data record, or −1 if its last record is a transaction marker. */
   readonly lastDataOffset: number;
   readonly producerEpoch: number;
 }
@@ -134,7 +134,7 @@ function* keptOf(all: Iterable<Record>, isKept: Uint8Array): Generator<Record> {
 function isLastOf(batch: BatchView, last: LastRecord | undefined): boolean {
   if (last === undefined || batch.producerId < 0) return false;
   if (last.lastDataOffset >= 0) return batch.lastOffset === last.lastDataOffset;
-  // Keep the marker: its epoch is the producer's latest and fences earlier ones.
+  // Keep the marker, because it carries the producer's latest epoch, which fences earlier epochs.
   return batch.isControl && batch.producerEpoch === last.producerEpoch;
 }
 

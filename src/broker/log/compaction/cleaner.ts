@@ -19,7 +19,7 @@ import {
   type SegmentOptions,
 } from './compaction-job.ts';
 
-/** With a smaller ring, a batch would be sent in too many pieces. */
+/** The minimum ring buffer size. A smaller buffer would split each batch into too many chunks. */
 const MIN_RING_BYTES = 64 * 1024;
 
 export interface CleanerOptions {
@@ -114,7 +114,7 @@ class Cleaning {
     this.#checkLog = checkLog;
     this.#toJob = new ChannelWriter(inbound);
     this.#fromJob = new ChannelReader(outbound);
-    // Small enough that several chunks fit into the ring while the job works on one.
+    // Use chunks small enough that more can be queued in the ring buffer while the job processes one.
     this.#chunkBytes = Math.floor(this.#toJob.maxBytes / 2);
   }
 
@@ -296,7 +296,7 @@ class Cleaning {
   }
 }
 
-// Decides which adjacent segments are merged. Kafka's `Cleaner.groupSegmentsBySize`.
+// Decides which adjacent segments are merged, like Kafka's `Cleaner.groupSegmentsBySize`.
 
 interface SegmentSizes {
   readonly baseOffset: number;

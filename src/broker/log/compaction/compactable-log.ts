@@ -6,7 +6,7 @@ import { Segment } from '../segments/segment.ts';
 import { type AbortedTransaction, abortedBetween } from '../segments/transaction-index.ts';
 import type { LastRecord } from './batch-steps.ts';
 
-/** The compaction was aborted by a truncation, a deletion, a cleanup policy change, or broker shutdown. */
+/** Thrown when a compaction is aborted by a truncation, a deletion, a cleanup policy change or broker shutdown. */
 export class CompactionAborted extends Error {
   readonly code = 'COMPACTION_ABORTED';
   override readonly name = 'CompactionAborted';

@@ -33,7 +33,7 @@ export interface CompactionInput {
 
 /** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
 export type CompactionCommand =
-  /** All keys of the segment have been sent. The next segment starts after this offset. */
+  /** Signals the end of a segment's keys. The next segment starts after `latestOffset`. */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
   | { readonly type: 'end-of-index' }
   | { readonly type: 'group'; readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord> }
@@ -47,7 +47,7 @@ export type CompactionResponse =
   | { readonly type: 'full' }
   | { readonly type: 'index'; readonly latestOffset: number }
   | { readonly type: 'aborted'; readonly transaction: AbortedTransaction }
-  /** Sent after the bytes of retained batches: the size, last offset and max timestamp of each. */
+  /** Sent after the bytes of the retained batches, with the size, last offset and max timestamp of each batch. */
   | { readonly type: 'kept'; readonly batches: Float64Array }
   | { readonly type: 'end-of-group' };
 

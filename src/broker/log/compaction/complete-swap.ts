@@ -1,8 +1,8 @@
 /**
- * Completes or rolls back a segment swap that a crash interrupted. A swap has these steps: the new segment has the
- * suffix `.cleaned` while it is written and `.swap` once it is complete; then the old segments become `.deleted`; then
- * the new one loses its suffix. Startup therefore removes `.cleaned` files, along with the `.swap` files of the same
- * segment, and moves each complete `.swap` segment into place. Kafka's `LogLoader.load`.
+ * Completes or rolls back a segment swap that a crash interrupted, like Kafka's `LogLoader.load`. The new segment has
+ * the suffix `.cleaned` while it is written and `.swap` once it is complete. The old segments are then renamed to
+ * `.deleted`, and finally the new one loses its suffix. Startup therefore removes all files of a segment that still has
+ * a `.cleaned` file, and moves each complete `.swap` segment into place.
  */
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { offsetOfFile } from '../directories/file-names.ts';
@@ -38,7 +38,8 @@ export async function completeSwap(
     const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
     if (isReplaced && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
   }
-  // Rename the `.log` files first. The next startup would remove an index whose log is still a `.swap`.
+  // Rename the `.log` files first. After a crash, the next startup would remove an index whose log file still has the
+  // `.swap` suffix.
   const logsFirst = [...whole.filter(isLogSwap), ...whole.filter((name) => !isLogSwap(name))];
   for (const name of logsFirst) await fs.rename(`${directory}/${name}`, `${directory}/${name.slice(0, -SWAP.length)}`);
   logger.info({ directory, files: whole }, 'completed a segment swap that was interrupted by a crash');

@@ -13,7 +13,7 @@ export interface DirtyRange extends DirtyPart {
   readonly ratio: number;
   /** How far the oldest dirty record is past `max.compaction.lag.ms`; 0 if it is not overdue. */
   readonly overdueMs: number;
-  /** Why the checkpoint is no longer valid and must be set to `firstDirtyOffset`; null if it is valid. */
+  /** The reason for resetting the checkpoint to `firstDirtyOffset`; null if the checkpoint is still valid. */
   readonly resetReason: string | null;
 }
 
@@ -44,7 +44,6 @@ export async function dirtyRange(
   };
 }
 
-/** Whether the log should be compacted now. */
 export function isDue({ overdueMs, cleanableBytes, ratio }: DirtyRange, minCleanableDirtyRatio: number): boolean {
   return (overdueMs > 0 && cleanableBytes > 0) || ratio > minCleanableDirtyRatio;
 }
@@ -56,7 +55,7 @@ function firstDirty(
   const from = checkpoint ?? logStartOffset;
   if (from < logStartOffset)
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is below the log start offset' };
-  // The log was truncated below the checkpoint, so it may have new records below that offset.
+  // The log was truncated below the checkpoint, so the records before the checkpoint may no longer be compacted.
   if (from > logEndOffset)
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is above the log end offset' };
   return { firstDirtyOffset: from, resetReason: null };

@@ -1,6 +1,7 @@
 /**
- * Compacts the broker's logs, dirtiest first. Also applies retention to compacted logs, so that the two never run
- * concurrently. Kafka's `LogCleaner` and `LogCleanerManager`, with tasks on the event loop instead of threads.
+ * Compacts the broker's logs, dirtiest first. Also applies retention to compacted logs, so that compaction and
+ * retention never run on the same log concurrently. Corresponds to Kafka's `LogCleaner` and `LogCleanerManager`, but
+ * uses event loop tasks instead of threads.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -75,7 +76,8 @@ export class LogCleaner {
   readonly #busy = new Set<Log>();
   /**
    * Logs whose compaction failed, with their config at the time. They are skipped until the config changes, since the
-   * cause may be a record above `max.decompressed.message.bytes`. Apache Kafka skips them until it restarts.
+   * cause may be a record that exceeds `max.decompressed.message.bytes`. Apache Kafka skips them until the broker
+   * restarts.
    */
   readonly #uncleanable = new WeakMap<Log, LogConfig>();
   /** Consecutive compaction failures per log that were caused by a dead worker. */
@@ -194,7 +196,6 @@ export class LogCleaner {
     }
   }
 
-  /** Runs `run`, then clears the log's busy flag. */
   async #whileBusy(log: Log, run: () => Promise<void>): Promise<void> {
     try {
       await this.#guarded(log, run);

@@ -28,7 +28,7 @@ export class OffsetMap {
   #size = 0;
   #table: Table;
 
-  /** @param maxBytes the maximum table size; growing briefly needs 50% more */
+  /** @param maxBytes the maximum table size. Memory usage briefly exceeds it by 50% while the table grows. */
   constructor(maxBytes: number) {
     this.slots = Math.floor(maxBytes / ENTRY_BYTES);
     this.#table = newTable(Math.min(FIRST_CAPACITY, this.slots));

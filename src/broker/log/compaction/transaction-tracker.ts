@@ -13,7 +13,10 @@ interface Aborted {
 }
 
 export class TransactionTracker {
-  /** Called for each aborted transaction that still has data. Readers need it in the new segment's index. */
+  /**
+   * Called for each aborted transaction that still has data, so that it can be added to the new segment's transaction
+   * index.
+   */
   onAborted: (transaction: AbortedTransaction) => void = () => {};
   /** Producers with records in transactions that will be committed. */
   readonly #committed = new Set<number>();
@@ -26,7 +29,10 @@ export class TransactionTracker {
     for (const transaction of transactions) this.#pending.set(transaction.firstOffset, transaction);
   }
 
-  /** Reads a batch. Returns true for aborted data, and for a marker without any data before it. */
+  /**
+   * Processes the next batch. Returns true if it holds aborted data, or is a marker for a transaction with no remaining
+   * data.
+   */
   pass(batch: BatchView): boolean {
     this.#begin(batch.lastOffset);
     if (batch.isControl) return this.#passControl(batch);

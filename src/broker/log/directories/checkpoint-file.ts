@@ -1,10 +1,10 @@
 /**
- * Kafka's checkpoint files: a version, a count, then one entry per line. Used for the offsets of many logs (such as
- * `recovery-point-offset-checkpoint`) and for the epochs of one log (`leader-epoch-checkpoint`).
+ * Kafka's checkpoint files consist of a version, a count and one entry per line. They store either the offsets of many
+ * logs (such as `recovery-point-offset-checkpoint`) or the epochs of one log (`leader-epoch-checkpoint`).
  *
- * Kafka's format has no checksum, and one corrupt digit in a log start offset would hide records permanently. So offset
- * checkpoints end with an entry for an illegal topic name, whose offset is the checksum of the other entries. Apache
- * Kafka ignores it.
+ * The format has no checksum, yet one corrupt digit in a log start offset would hide records permanently. Samsa
+ * therefore ends offset checkpoints with a checksum, stored as the offset of an illegal topic name. Apache Kafka
+ * ignores that entry.
  */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';

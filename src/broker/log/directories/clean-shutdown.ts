@@ -5,7 +5,10 @@
 export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown';
 export const NO_BROKER_EPOCH = -1;
 
-/** The epoch is stored twice, because a corrupt value could be mistaken for an epoch from a newer metadata log. */
+/**
+ * The epoch is stored twice to detect corruption, because a corrupt value could be mistaken for an epoch from a newer
+ * metadata log.
+ */
 export function formatCleanShutdown(brokerEpoch: number): string {
   return JSON.stringify({ version: 0, brokerEpoch, sameBrokerEpoch: brokerEpoch });
 }

@@ -8,8 +8,8 @@ import type { LogDirectory } from './log-directory.ts';
 
 const PARALLELISM = 8;
 /**
- * Below this many modified logs, each file is flushed individually. Flushing the whole file system would also wait for
- * other programs' writes.
+ * If fewer logs than this were modified, each file is flushed individually, because flushing the whole file system also
+ * waits for other programs' writes.
  */
 const MANY_CHANGED = 50;
 
@@ -32,7 +32,7 @@ export async function closeLogs(
       logger.error({ err, log }, 'failed to close a log; it will be recovered at the next startup');
     };
     const isMany = !home.isOffline && inside.filter((log) => log.needsCleanStop).length >= MANY_CHANGED;
-    // A disk error can be ignored here: it recurs when the first log is closed.
+    // Ignore disk errors here, because they will recur when the first log is closed.
     const batch = isMany ? await WriteBatch.begin(fs, home.path).catch(() => undefined) : undefined;
     await inParallel(inside, PARALLELISM, (log) => log.close(batch).catch((error) => failed(error, log.directory)));
     await batch?.flush().catch((error) => failed(error, home.path));

@@ -40,8 +40,8 @@ export async function forgetEpoch(fs: FileSystem, directory: string): Promise<vo
 }
 
 /**
- * Call this only after all logs in the directory are recovered. Otherwise, after an interrupted startup, the next one
- * would mistake writes lost in a power failure for bit rot, and keep the records that follow them.
+ * Call this only after all logs in the directory are recovered. Otherwise, if startup were interrupted, the next
+ * startup would mistake writes lost in a power failure for bit rot and keep the records that follow them.
  */
 export async function recordSession(fs: FileSystem, directory: string): Promise<void> {
   if (!isSameSession(fs, directory)) await writeSession(fs, directory);

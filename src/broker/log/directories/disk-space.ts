@@ -1,8 +1,8 @@
 /**
  * Reserves disk space in a log directory so that the broker can recover from a full disk. When the disk is nearly full,
- * appends are rejected, but reads and metadata changes continue, so topics can be deleted. A reserve file protects this
- * space from other programs. If they fill the disk, half of the remaining reserve is released at a time, also at
- * startup, which needs some space itself.
+ * appends are rejected, but reads and metadata changes continue, so topics can still be deleted. A reserve file keeps
+ * other programs from using this space. Whenever they fill the disk, the broker releases half of the remaining reserve.
+ * It also does so at startup, which needs some free space.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
@@ -30,11 +30,11 @@ const REACT_INTERVAL_MS = 5_000;
 const REACTION = 'low disk space handling';
 /** On small disks, the reserve is capped at this fraction of the disk. */
 const MAX_PART = 1 / 20;
-/** The free space at which appends resume, as a multiple of the reserve size. This includes the reserve file itself. */
+/** Appends resume when the free space plus the reserve file exceeds this multiple of the reserve size. */
 const ENOUGH_RESERVES = 2.5;
 const MIN_RESERVE_BYTES = 64 * 1024;
 /**
- * If the free space exceeds this multiple of the reserve, the reserve file is not written right at startup, so
+ * If the free space exceeds this multiple of the reserve, writing the reserve file is delayed after startup, so that
  * short-lived brokers never write it.
  */
 const PLENTY_OF_RESERVES = 64;
@@ -61,8 +61,8 @@ export function isOutOfSpace(error: unknown): boolean {
 export class DiskSpace {
   readonly directory: string;
   /**
-   * Called when the disk becomes nearly full, periodically while it is, and when space is available again. Retried on
-   * failure.
+   * Called when the disk becomes nearly full, periodically while it stays that way, and when space is available again.
+   * Retried on failure.
    */
   react: () => Promise<void> = async () => {};
   readonly #options: DiskSpaceOptions;
@@ -183,7 +183,10 @@ export class DiskSpace {
     this.#checkBelowBytes = this.#leftBytes / 2;
   }
 
-  /** Releases half of the reserve. If other programs consume that too, the other half remains for the next startup. */
+  /**
+   * Releases half of the reserve. If other programs use up that space, the other half is still available for the next
+   * startup.
+   */
   async #release(): Promise<void> {
     if (this.#heldBytes === 0) return;
     const { fs } = this.#options;

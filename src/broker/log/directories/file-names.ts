@@ -27,7 +27,7 @@ const OFFSET_DIGITS = 20;
 /** The maximum length of a directory name. */
 export const MAX_NAME = 255;
 
-/** `00000000000000000042.log` */
+/** A segment file name, such as `00000000000000000042.log`. */
 export function segmentFileName(baseOffset: number, suffix: SegmentSuffix): string {
   return String(baseOffset).padStart(OFFSET_DIGITS, '0') + suffix;
 }
@@ -58,7 +58,7 @@ export function removedDirectoryName(
   return topic.slice(0, MAX_NAME - tail.length) + tail;
 }
 
-/** `orders-0.<32 hex digits>-future`: a future replica, which will replace the current log. */
+/** The directory name of a future replica, which will replace the current log: `orders-0.<32 hex digits>-future`. */
 export function futureDirectoryName(tp: TopicPartition, uniqueId: string): string {
   return `${partitionName(tp)}.${uniqueId}-future`;
 }
@@ -67,7 +67,7 @@ export type DirectoryName =
   | { readonly kind: 'log'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'future'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'delete' }
-  /** Has no topic name, because the directory name may have truncated it. */
+  /** A stray has no topic name, because the name may have been truncated in the directory name. */
   | { readonly kind: 'stray'; readonly partition: number }
   | undefined;
 

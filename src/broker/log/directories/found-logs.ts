@@ -60,7 +60,7 @@ export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
   }
 }
 
-/** Whether a broker has used this log directory, even without topics. */
+/** Whether a broker has used this log directory before, even if it holds no topics. */
 export function wasUsed(fs: FileSystem, logDir: string): boolean {
   return fs.startup.list(logDir).some(({ name }) => LOG_DIR_CHECKPOINTS.has(name)) || findLogs(fs, logDir).length > 0;
 }

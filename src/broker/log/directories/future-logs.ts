@@ -2,10 +2,9 @@
  * Moves logs between log directories (KIP-113, KIP-858). A future log in a `-future` directory replaces the current log
  * once it has caught up.
  *
- * The order of the steps makes this crash-safe. The metadata points to the new directory only once the future log is
- * complete and flushed, and appends are blocked from then until it has taken over. The future log gets its final name
- * before the old log is renamed for deletion. If two logs have the same name, the one in the directory assigned by the
- * metadata wins.
+ * The order of the steps makes this crash-safe. The metadata points to the new directory only after the future log is
+ * complete and flushed. Appends are then blocked until the future log takes over. It gets its final name before the old
+ * log is renamed for deletion. If two logs have the same name, the one in the directory assigned by the metadata wins.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -26,9 +25,7 @@ export interface FutureLogsOptions {
   readonly uniqueId: () => string;
   readonly opener: LogOpener;
   readonly remover: LogRemover;
-  /** Returns the partition's current log. */
   readonly current: (tp: TopicPartition) => HeldLog | undefined;
-  /** Makes the future log the current log. */
   readonly serve: (held: HeldLog) => void;
 }
 
@@ -154,14 +151,14 @@ export class FutureLogs {
         await this.#putInPlace(current, held);
         return held.log;
       };
-      // A log in an offline directory cannot hand over, and has no appends to forward.
+      // Skip the handover if the current log is offline, since it has no appends to forward.
       await (current.home.isOffline ? replace() : current.log.handOver(replace));
       await this.#discard(current);
     } else {
       // If the current log lost records in a crash or a truncation, the future log must drop them too.
       const end = Math.min(held.log.logEndOffset, commonEnd(held.log, current.log));
-      // While the future log's directory was offline, compaction may have removed tombstones for keys that the future
-      // log still has. Nothing on disk records whether it was offline, so restart the copy.
+      // If the future log's directory was offline, compaction may have removed tombstones for keys that the future log
+      // still has. There is no record of whether it was offline, so restart the copy.
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
       await held.log.truncateTo(mayLackTombstones ? 0 : end);
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
@@ -169,8 +166,8 @@ export class FutureLogs {
   }
 
   /**
-   * Replaces the current log with its nearly caught-up future log. Appends wait and are then redirected to it. If a
-   * step fails, rejects, keeps the old log, and reverts the metadata.
+   * Replaces the current log with its nearly caught-up future log. Appends wait during the swap and are then
+   * redirected. If a step fails, the old log is kept, the metadata is reverted and the promise rejects.
    */
   async swap(tp: TopicPartition, { catchUp, assign, onSwapped }: SwapSteps): Promise<void> {
     const name = partitionName(tp);
@@ -211,7 +208,10 @@ export class FutureLogs {
     }
   }
 
-  /** Renames the future log and promotes it. Rejects if its disk fails or the log was deleted in the meantime. */
+  /**
+   * Renames the future log and makes it the current log. Rejects if its disk fails or the log was deleted in the
+   * meantime.
+   */
   async #putInPlace(current: HeldLog | undefined, held: HeldLog): Promise<void> {
     const { fs, serve, directories, logger } = this.#options;
     const { log, home } = held;

@@ -16,7 +16,10 @@ export interface LogCopyOptions {
 
 export class LogCopy {
   readonly #options: LogCopyOptions;
-  /** The source's truncation count. Starts at 0, because a resumed copy may predate a truncation. */
+  /**
+   * The source log's truncation count when the copy started. Initially 0, because a resumed copy may predate a
+   * truncation.
+   */
   #truncations = 0;
 
   constructor(options: LogCopyOptions) {
@@ -34,8 +37,8 @@ export class LogCopy {
   }
 
   /**
-   * Copies the remainder, unthrottled, while appends are blocked. Rejects with `CopyOutdated` instead of restarting the
-   * copy, which is slow and can block on the log's queue.
+   * Copies the remaining records without throttling, while appends are blocked. If the copy is outdated, rejects with
+   * `CopyOutdated`, because restarting it would be slow and could block on the log's queue.
    */
   async finish(): Promise<void> {
     do {
@@ -77,7 +80,7 @@ export class LogCopy {
   }
 }
 
-/** The copy has become stale and must catch up again. */
+/** Thrown when the copy has become stale and must catch up again. */
 export class CopyOutdated extends Error {
   override readonly name = 'CopyOutdated';
 }

@@ -49,7 +49,7 @@ export class LogDirectory {
   /** The contents of each checkpoint, including in-flight writes, keyed by partition directory name. */
   readonly #checkpoints = new Map<CheckpointName, ReadonlyMap<string, OffsetEntry>>();
   /**
-   * The latest write of each checkpoint, which the next write waits for. If it failed, the file may differ from
+   * The latest write of each checkpoint, which the next write waits for. If that write failed, the file may differ from
    * `#checkpoints`.
    */
   readonly #writes = new Map<CheckpointName, Promise<void>>();
@@ -234,7 +234,8 @@ export class LogDirectory {
   }
 
   /**
-   * Lowers the checkpointed log start offset for a truncation. The old value would hide newer records after a crash.
+   * Lowers the checkpointed log start offset before a truncation. Otherwise the old value would hide new records after
+   * a crash.
    */
   async lowerLogStart(tp: TopicPartition, offset: number): Promise<void> {
     await this.#writes.get(LOG_STARTS);
@@ -282,7 +283,8 @@ export class LogDirectory {
   }
 
   /**
-   * An unreadable checkpoint is treated as empty. This slows recovery or exposes deleted records, but never loses any.
+   * An unreadable checkpoint is treated as empty. This may slow recovery or expose deleted records, but it never loses
+   * data.
    */
   #readOffsets(checkpoint: CheckpointName): ReadonlyMap<string, OffsetEntry> {
     const path = `${this.path}/${checkpoint}`;

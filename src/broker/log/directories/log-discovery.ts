@@ -90,8 +90,8 @@ export class LogDiscovery {
   }
 
   /**
-   * Whether the directory belongs to another program, despite its name. An empty directory counts as a new log only if
-   * its topic exists.
+   * Whether the directory belongs to another program, even though it is named like a partition. An empty directory
+   * counts as a new log only if its topic exists.
    */
   #isForeign(directory: string, { topic }: TopicPartition): boolean {
     const { fs, topicId } = this.#options;
@@ -112,8 +112,8 @@ export class LogDiscovery {
   }
 
   /**
-   * Restores a stray log if the metadata turns out to assign it to this directory. The earlier startup that set it
-   * aside had stale metadata.
+   * Restores a stray log if the metadata now assigns it to this directory. This happens if an earlier startup set it
+   * aside based on stale metadata.
    */
   async #loadStray(home: LogDirectory, { partition, directory }: StrayDirectory): Promise<void> {
     const { logs, fs, logger, topicName, assignedDirectory } = this.#options;
@@ -133,7 +133,10 @@ export class LogDiscovery {
     );
   }
 
-  /** A log without a topic ID, as a power failure can leave, is not a stray: `getOrCreate` assigns the ID later. */
+  /**
+   * A power failure can leave a log without a topic ID. Such a log is not a stray, and `getOrCreate` assigns its ID
+   * later.
+   */
   #isStray(topicId: string): boolean {
     const { topicName } = this.#options;
     return topicId !== ZERO_UUID && topicName !== undefined && topicName(topicId) === undefined;
@@ -147,9 +150,9 @@ export class LogDiscovery {
   }
 
   /**
-   * Chooses between two logs of one partition: the log assigned by the metadata wins, unless the other has the same
-   * records and more. Duplicates come from a crash late in a move, a temporarily missing log directory, or an old copy
-   * of a directory. No records are discarded.
+   * Chooses between two logs of the same partition without discarding any records. The log assigned by the metadata
+   * wins, unless the other has all of its records and more. Duplicates result from a crash late in a move, a
+   * temporarily missing log directory, or an old copy of a directory.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
     const { remover, assignedDirectory } = this.#options;
@@ -200,8 +203,8 @@ export class LogDiscovery {
   }
 
   /**
-   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID also counts as corrupt if it differs
-   * in just one character from the topic's ID in the metadata.
+   * Reads the topic ID, and rewrites `partition.metadata` if it is corrupt. An ID that differs from the one in the
+   * cluster metadata by exactly one character also counts as corrupt.
    */
   async #topicIdIn(directory: string, topicPartition?: TopicPartition): Promise<string> {
     const { fs, topicId: idOf, logger } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Recognizes the files that a broker creates in a partition directory. A directory name such as `postgres-16` can look
- * like a partition, and an operator may keep a backup next to a segment, so only these files are ever deleted (ADR
- * 0068).
+ * Recognizes the files that a broker creates in a partition directory. Only these files are ever deleted, because an
+ * unrelated directory such as `postgres-16` can look like a partition, and operators may keep backups next to segments
+ * (ADR 0068).
  */
 import { codeOf } from '../../../common/platform/failure.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';

@@ -40,7 +40,7 @@ export interface DescribedDirectory {
 }
 
 const DEFAULT_PARALLELISM = 4;
-/** The thread pool runs four file operations at a time, and other I/O must not queue behind thousands of deletions. */
+/** Limits concurrent deletions, so that other I/O does not queue behind thousands of them in the four-thread pool. */
 const MAX_CONCURRENT_DELETIONS = 8;
 const FIRST_CHECK_DELAY_MS = 30_000;
 const TRIM_INTERVAL_MS = 10_000;
@@ -197,7 +197,10 @@ export class LogManager {
     );
   }
 
-  /** The broker epoch at the last clean shutdown; −1 if any directory has none, for instance after a crash. */
+  /**
+   * The broker epoch at the last clean shutdown; −1 if any directory lacks a clean shutdown marker, for instance after
+   * a crash.
+   */
   get previousBrokerEpoch(): number {
     return Math.min(...this.#directories.all.map(({ previousBrokerEpoch }) => previousBrokerEpoch));
   }
@@ -301,7 +304,6 @@ export class LogManager {
     return held;
   }
 
-  /** Checkpoints the recovery points and log start offsets in all directories. */
   async checkpointOffsets(): Promise<void> {
     await this.#directories.forEachOnline(async (home) => {
       await home.writeRecoveryPoints(() => recoveryPoints(this.#logsIn(home)));
@@ -419,7 +421,7 @@ export class LogManager {
     });
   }
 
-  /** A failure in one log does not affect the others. */
+  /** Runs `run` on each open log. A disk failure in one log does not affect the others. */
   async #forEachOpen(run: (log: Log) => Promise<void>): Promise<void> {
     for (const log of [...this.all()]) {
       if (log.isClosed) continue;
@@ -432,7 +434,6 @@ export class LogManager {
     }
   }
 
-  /** All logs, including future logs. */
   #everyLog(): HeldLog[] {
     return [...this.#logs.values(), ...this.futures.all()];
   }

@@ -33,8 +33,8 @@ export class LogRemover {
   }
 
   /**
-   * Renames a log's directory, and removes it later. The caller removes the log from the checkpoints. If the disk
-   * fails, the log is only closed, and the first startup after the repair finds it as a stray.
+   * Renames a log's directory and removes it later. The caller must remove the log from the checkpoints. If the disk
+   * fails, the log is just closed, and is treated as a stray once the disk is repaired.
    */
   async remove({ log, home }: HeldLog): Promise<void> {
     const { clock, fs, logger, tasks } = this.#options;

@@ -1,7 +1,7 @@
 /**
- * Removes corrupt ranges from a segment. Valid batches after a corrupt one prove that it is not a torn write, and they
- * stay in the log. An empty batch, like those left by compaction, covers the offsets of the lost records, so that the
- * log has no gap. The corrupt bytes are saved in a `.log.damaged` file next to the segment. See ADR 0043.
+ * Removes corrupt ranges from a segment (ADR 0043). If valid batches follow a corrupt one, the damage cannot be a torn
+ * write, so they stay in the log. An empty batch, like those left by compaction, takes the place of the lost records so
+ * that offsets have no gap. The corrupt bytes are saved in a `.log.damaged` file next to the segment.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../../protocol/records/batch.ts';
@@ -39,9 +39,9 @@ const COPY_BYTES = 1024 ** 2;
 const MAX_TORN_BYTES = 2 ** 30;
 
 /**
- * Finds the corrupt ranges, starting at the first invalid batch. Empty if no valid batch follows, in which case it may
- * be a torn write.
- * @param limit the base offset of the next segment; undefined for the last one
+ * Finds the corrupt ranges, starting at the first invalid batch. Returns an empty list if no valid batch follows, in
+ * which case the damage may be a torn write.
+ * @param limit the base offset of the next segment; undefined for the last segment
  */
 export async function findDamage(segment: Segment, first: DamageAt, limit: number | undefined): Promise<DamagedPart[]> {
   const parts: DamagedPart[] = [];
@@ -77,8 +77,9 @@ async function walkValid(segment: Segment, from: DamageAt): Promise<DamageAt> {
 }
 
 /**
- * Whether the tail of a log may be a write interrupted by a process kill: the batch length exceeds the remaining bytes.
- * If those bytes match the checksum, the batch is complete and only its length field is corrupt.
+ * Whether the end of the log may be a write that was cut short when the process was killed, meaning that the batch
+ * length exceeds the remaining bytes. If those bytes match the checksum, the batch is complete and only its length
+ * field is corrupt.
  */
 export async function isTornEnd(segment: Segment, position: number): Promise<boolean> {
   const left = segment.sizeInBytes - position;
@@ -196,7 +197,7 @@ async function copy(
   return at + done;
 }
 
-// Finds the next valid batch after a corrupt one. If only the payload is corrupt, the batch length points to the next
+// Finds the next valid batch after a corrupt one. If only the payload is corrupt, the length field leads to the next
 // batch. Otherwise every byte position is tried.
 
 /** The range that the offsets of the next valid batch must fall in. */

@@ -129,7 +129,10 @@ export class SegmentRecovery {
     this.#end = { position: position + batch.sizeInBytes, offset: lastOffset + 1, leaderEpoch };
   }
 
-  /** Detects a corrupt base offset, which the checksum does not cover, by an overlap with the next batch or segment. */
+  /**
+   * The checksum does not cover the base offset, so detect a corrupt one by checking whether the batch overlaps the
+   * next batch or segment.
+   */
   #offsetFault({ lastOffset }: BatchView, next: BatchView | undefined): string | undefined {
     const { offset } = this.#end;
     const { limit = Number.POSITIVE_INFINITY } = this.#options;
@@ -140,7 +143,7 @@ export class SegmentRecovery {
       : undefined;
   }
 
-  /** The first batch of the next chunk. */
+  /** Reads the batch that follows the last batch of a chunk. */
   async #batchAfter({ batch, position }: LocatedBatch): Promise<BatchView | undefined> {
     try {
       for await (const [next] of this.#segment.scan(position + batch.sizeInBytes)) return next?.batch;

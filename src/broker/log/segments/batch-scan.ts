@@ -45,7 +45,10 @@ export async function* scanBatches(readAt: ReadAt, position: number, end: number
   }
 }
 
-/** The highest timestamp among the batches, and the last offset of its batch; `known` if none is higher. */
+/**
+ * The highest timestamp among the batches and the last offset of the batch that has it, or `known` if no timestamp is
+ * higher.
+ */
 export async function largestTimestampIn(
   scan: AsyncIterable<readonly LocatedBatch[]>,
   known: TimestampOffset,

@@ -25,7 +25,7 @@ export interface Cut {
   readonly firstBatchBytes: number;
 }
 
-/** The size of the batch at `at`, whose first 12 bytes must exist. */
+/** The size of the batch at `at`. The buffer must contain its first 12 bytes. */
 export function batchSizeAt(buffer: Buffer, at: number): number {
   return LOG_OVERHEAD_BYTES + readInt32(buffer, at + LENGTH);
 }
@@ -35,13 +35,13 @@ export function baseOffsetAt(buffer: Buffer, at: number): number {
   return readInt64(buffer, at);
 }
 
-/** The last offset of the batch at `at`, whose header must exist. */
+/** The last offset of the batch at `at`. The buffer must contain its header. */
 export function lastOffsetAt(buffer: Buffer, at: number): number {
   const offset = readInt64(buffer, at);
   return buffer[at + MAGIC]! >= 2 ? offset + readInt32(buffer, at + LAST_OFFSET_DELTA) : offset;
 }
 
-/** The smallest legacy message: magic 0 with no key or value. */
+/** The size of the smallest legacy message, which has magic 0 and no key or value. */
 export const MIN_BATCH_BYTES = 26;
 
 /** Whether the bytes from `at` to `end` suffice to call `batchSizeAt` and `lastOffsetAt`. */

@@ -1,4 +1,4 @@
-/** Locates batches in a segment, so that they can be sent without being read. */
+/** Locates batches in a segment file, so that they can be sent without being read into memory. */
 import { baseOffsetAt, batchSizeAt, checkedSizeAt, hasHeaderAt, lastOffsetAt } from './batch-walk.ts';
 import type { Segment } from './segment.ts';
 

@@ -1,6 +1,7 @@
 /**
  * A segment's `.index`: a sparse mapping from a batch's last offset (relative to the segment's base offset) to its
- * position in the `.log`. Both are 4 bytes, big-endian and increasing. The in-memory layout matches the file.
+ * position in the `.log`. Both fields are 4-byte big-endian integers that increase from entry to entry. The in-memory
+ * layout matches the file.
  */
 import { countWhile } from '../../../common/collections/binary-search.ts';
 
@@ -41,7 +42,7 @@ export class OffsetIndex {
     this.#count++;
   }
 
-  /** The number of entries that exceed neither `offset` nor `position`. */
+  /** The number of entries at or below both `offset` and `position`. */
   countUpTo(offset: number, position = Number.POSITIVE_INFINITY): number {
     const count = countWhile(this.#count, (entry) => this.#offsetAt(entry) <= offset);
     return position === Number.POSITIVE_INFINITY
@@ -57,7 +58,6 @@ export class OffsetIndex {
     return this.#count === 0 ? 0 : this.#positionAt(this.#count - 1);
   }
 
-  /** A copy that does not share its buffer. */
   copy(): OffsetIndex {
     return new OffsetIndex(this.#baseOffset, Buffer.from(this.bytes));
   }

@@ -17,7 +17,7 @@ interface Handle {
 
 export class OpenFiles {
   readonly #maxFiles: number;
-  /** Includes files that are being opened or closed. */
+  /** The number of open files, including those that are being opened or closed. */
   #count = 0;
   #busy = 0;
   readonly #handles = new Set<Handle>();

@@ -3,10 +3,13 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Segment } from './segment.ts';
 
 export interface RetentionBounds {
-  /** For both retention limits, −1 means unlimited. */
+  /** For this limit and `retentionBytes`, −1 means unlimited. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
-  /** In a tiered log, a segment with future timestamps expires by its file's modification time, as in Kafka. */
+  /**
+   * Whether the log is tiered. If so, segments with future timestamps expire based on their file modification time, as
+   * in Kafka.
+   */
   readonly isTiered?: boolean;
   readonly nowMs: number;
   readonly logStartOffset: number;
@@ -55,7 +58,7 @@ export async function confirmedTimestamp(segment: Segment): Promise<number> {
     }
     return largest >= 0 ? largest : await segment.lastModifiedMs();
   } catch (error) {
-    // The log is corrupt too, so there is nothing to verify against.
+    // The segment is corrupt, so the index cannot be verified against it.
     if (!(error instanceof KafkaError)) throw error;
     return segment.retentionTimestamp();
   }

@@ -22,7 +22,7 @@ export interface LogStorage {
   deleted?: Map<number, SegmentFiles>;
 }
 
-/** Renames the directory of an open log. Opening a file waits for the rename. */
+/** Renames the directory of an open log. Attempts to open its files wait until the rename completes. */
 export async function renameDirectory(storage: LogStorage, directory: string): Promise<void> {
   const renamed = storage.fs.rename(storage.directory, directory).then(() => {
     storage.directory = directory;
@@ -37,7 +37,7 @@ const SUFFIXES = ['.log', '.index', '.timeindex', '.txnindex'] as const;
 export class SegmentFiles {
   readonly storage: LogStorage;
   readonly baseOffset: number;
-  /** The file name suffix while compaction is creating the segment, or after its removal from the log. */
+  /** The suffix that the files have while compaction creates the segment, or after it is removed from the log. */
   #suffix: TransientSuffix | '';
   #renamed: Promise<void> = Promise.resolve();
   readonly #mutex = new Mutex();

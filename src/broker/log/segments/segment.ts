@@ -14,7 +14,9 @@ import { type ActiveIndexes, SegmentIndex } from './segment-index.ts';
 import type { TimestampOffset } from './time-index.ts';
 import type { AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
-/** Reads start at an index entry before the requested offset. This many extra bytes usually cover the gap. */
+/**
+ * Reads start at the index entry before the requested offset, so this many extra bytes are read to cover the distance.
+ */
 const READ_SLACK_BYTES = 8192;
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 /** The position just past the max timestamp field in a batch header or legacy message. */
@@ -108,7 +110,7 @@ export class Segment {
 
   /**
    * Prepares the segment for appending: creates the file if necessary and loads the indexes into memory.
-   * @param preallocateBytes the initial size of an empty file, filled with zeros until `trim`
+   * @param preallocateBytes the size to which an empty file is zero-filled, until `trim` removes the unused part
    */
   async activate(preallocateBytes = 0): Promise<void> {
     if (this.isActive) return;
@@ -180,7 +182,6 @@ export class Segment {
     this.#index.seal();
   }
 
-  /** Writes the index files, and flushes them if `sync` is set. */
   writeIndexes(sync: boolean): Promise<void> {
     return this.#index.write(sync);
   }
@@ -241,8 +242,8 @@ export class Segment {
   }
 
   /**
-   * Like `File.sendNow`, but sends nothing while a write is in flight. The write may block on the disk, and on XFS
-   * `sendfile` would block on the write.
+   * Like `File.sendNow`, but sends nothing while a write is in flight. On XFS, `sendfile` waits for concurrent writes,
+   * which may be blocked on the disk.
    */
   send(socket: number, position: number, bytes: number): number {
     if (this.#stagedBytes > this.#sizeInBytes) return 0;
@@ -261,19 +262,17 @@ export class Segment {
     );
   }
 
-  /** Reads into `buffer` starting at `position`. Returns the number of bytes read. */
   readInto(buffer: Buffer, position: number): Promise<number> {
     return this.use((file) => file.read(buffer, 0, buffer.length, position));
   }
 
-  /** Yields the batches starting at `position`; see `scanBatches`. */
   scan(position = 0): AsyncGenerator<LocatedBatch[]> {
     return scanBatches((at, buffer) => this.#readAt(at, buffer), position, this.#sizeInBytes);
   }
 
   /**
-   * The position, at most `limit`, from which to scan for `offset`. The index has no checksum and a corrupt entry would
-   * hide valid records, so entries are verified against the log.
+   * The position from which to scan for `offset`, no higher than `limit`. Index entries are verified against the log,
+   * because the index has no checksum and a corrupt entry would hide valid records.
    */
   async startFor(offset: number, limit = Number.POSITIVE_INFINITY): Promise<number> {
     const entryAt = (at: number) =>
@@ -304,7 +303,7 @@ export class Segment {
     return this.#sizeInBytes;
   }
 
-  /** The highest timestamp and the last offset of its batch; −1 if no record has a timestamp. */
+  /** The highest timestamp and the last offset of the batch that has it. The timestamp is −1 if no record has one. */
   async largestTimestamp(): Promise<TimestampOffset> {
     if (this.#stagedBytes > this.#sizeInBytes) return this.#writtenLargest!;
     this.#largest ??= await this.withIndexes(({ times }) => times.last());

@@ -1,6 +1,7 @@
 /**
  * A segment's `.timeindex`: a sparse mapping from the max timestamp so far (8 bytes) to a batch's last offset relative
- * to the segment's base offset (4 bytes). Both are big-endian and increasing. The in-memory layout matches the file.
+ * to the segment's base offset (4 bytes). Both fields are big-endian and increase from entry to entry. The in-memory
+ * layout matches the file.
  */
 
 import { readInt64, writeInt64 } from '../../../../protocol/wire/integers.ts';
@@ -10,7 +11,7 @@ import { ensureCapacity } from './offset-index.ts';
 const ENTRY_BYTES = 12;
 
 export interface TimestampOffset {
-  /** Rounded to the nearest double beyond 2^53. */
+  /** Timestamps beyond 2^53 are rounded to the nearest double. */
   readonly timestamp: number;
   readonly offset: number;
 }
@@ -40,7 +41,7 @@ export class TimeIndex {
     return this.#count >= Math.floor(maxBytes / ENTRY_BYTES) - 1;
   }
 
-  /** The last entry; timestamp −1 at the base offset if there is none. */
+  /** The last entry, or timestamp −1 at the base offset if the index is empty. */
   last(): TimestampOffset {
     return this.#count === 0 ? { timestamp: -1, offset: this.#baseOffset } : this.at(this.#count - 1);
   }
@@ -55,13 +56,12 @@ export class TimeIndex {
     this.#count++;
   }
 
-  /** The last entry with a timestamp ≤ `timestamp`; timestamp −1 at the base offset if there is none. */
+  /** The last entry at or before `timestamp`, or timestamp −1 at the base offset if there is none. */
   lookup(timestamp: number): TimestampOffset {
     const count = countWhile(this.#count, (entry) => this.#timestampAt(entry) <= timestamp);
     return count === 0 ? { timestamp: -1, offset: this.#baseOffset } : this.at(count - 1);
   }
 
-  /** A copy that does not share its buffer. */
   copy(): TimeIndex {
     return new TimeIndex(this.#baseOffset, Buffer.from(this.bytes));
   }

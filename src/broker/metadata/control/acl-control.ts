@@ -22,7 +22,7 @@ import { metadataVersionName } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_REMOVED_PER_REQUEST = 10_000;
-/** Limits on the cost and response size of a DeleteAcls request. They do not apply to its first filter. */
+/** Limits on the cost and response size of a DeleteAcls request. The request's first filter is exempt. */
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;
 
@@ -113,7 +113,7 @@ function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly Acl
 }
 
 /**
- * Throws `KafkaError` INVALID_REQUEST if the filter contains UNKNOWN. Enum codes added in later Kafka versions match
+ * Throws INVALID_REQUEST if the filter contains an UNKNOWN enum code. Codes added in later Kafka versions match
  * nothing.
  */
 export function describeAcls(state: MetadataImage, filter: AclFilter): Acl[] {

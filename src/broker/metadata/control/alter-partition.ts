@@ -17,7 +17,7 @@ export interface PartitionAlteration {
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
   readonly leaderRecoveryState: number;
-  /** A broker epoch of −1 is not checked. */
+  /** A `brokerEpoch` of −1 skips the epoch check for that replica. */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
 }
 
@@ -84,7 +84,7 @@ function whyNot(
   partition: PartitionRegistration,
   { leaderEpoch, partitionEpoch, leaderRecoveryState, newIsr }: PartitionAlteration,
 ): ErrorName | undefined {
-  // The leader has newer metadata, so this node is no longer the controller.
+  // If the leader's epochs are newer than the controller's, this node is no longer the active controller.
   if (leaderEpoch > partition.leaderEpoch || partitionEpoch > partition.partitionEpoch) return 'NOT_CONTROLLER';
   if (leaderEpoch < partition.leaderEpoch) return 'FENCED_LEADER_EPOCH';
   if (brokerId !== partition.leader) return 'INVALID_REQUEST';

@@ -17,7 +17,7 @@ const BATCH_OVERHEAD_BYTES = 128;
 
 /**
  * With `isAtomic`, the records take effect together, in a transaction if necessary (KIP-868). Throws
- * RECORD_LIST_TOO_LARGE for a record that fits into no batch, because appending it would fail the log and the node.
+ * RECORD_LIST_TOO_LARGE if a single record exceeds the batch size limit, because appending it would stop the node.
  */
 export function inBatches(
   records: readonly MetadataRecord[],

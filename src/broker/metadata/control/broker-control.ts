@@ -1,6 +1,6 @@
 /**
- * Registers, fences, unfences and removes brokers, and moves the leadership of their partitions. Records are in the
- * same order as Kafka's, so that leader and partition epochs are the same after restarts.
+ * Registers, fences, unfences and removes brokers, and moves partition leadership. Records are written in the same
+ * order as in Kafka, so that broker restarts produce the same leader and partition epochs.
  */
 
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
@@ -72,7 +72,6 @@ export function registerBroker(
   return { records, response: { brokerEpoch: epoch }, writing: NON_ATOMIC };
 }
 
-/** Throws `KafkaError` for an invalid registration. */
 export function checkRegistration(state: MetadataImage, request: BrokerRegistrationRequest, hasSession: boolean): void {
   if (!sameClusterId(request.clusterId, state.clusterId)) {
     throw new KafkaError(
@@ -133,7 +132,7 @@ export function fenceBroker(state: MetadataImage, config: ControllerConfig, brok
   ];
 }
 
-/** Removes a broker from the cluster, alive or not, and from the ISR of its partitions. */
+/** Removes a broker from the cluster and from all ISRs, whether or not it is still running. */
 export function unregisterBroker(state: MetadataImage, config: ControllerConfig, brokerId: number): Decision<null> {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined) {

@@ -38,7 +38,7 @@ export function alterClientQuotas(
   for (const { entity, ops } of alterations) {
     const key = quotaKey(entity);
     const hasKeyTwice = new Set(ops.map((op) => op.key)).size < ops.length;
-    // As in Kafka, if an entity occurs twice, the first change is applied but the second determines the response.
+    // As in Kafka, if an entity occurs twice, its first change is applied, but the response reports a duplicate error.
     if (responses.has(key) || hasKeyTwice) {
       const error = new KafkaError('INVALID_REQUEST', `Ignoring duplicate entity ${described(entity)}`);
       responses.set(key, { entity, error });

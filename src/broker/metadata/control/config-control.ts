@@ -67,7 +67,7 @@ function alterAll<R extends Resource>(
     if (count === 0) continue;
     let error: KafkaError | null = null;
     if (count > 1) {
-      // Reject all duplicates with a single error.
+      // Report only one error per duplicated resource.
       times.set(key, 0);
       error = new KafkaError('INVALID_REQUEST', 'Duplicate resource.');
     } else {
@@ -190,7 +190,7 @@ export function alterResource(
   const records: MetadataRecord[] = [];
   let touchesMinIsr = false;
   for (const [name, value] of changes) {
-    // Broker configs are written even if unchanged, so that the broker reloads the files they refer to.
+    // Broker configs are written even if unchanged, so that the broker reloads any files that the configs refer to.
     if (resourceType !== ConfigResourceType.BROKER && (current.get(name) ?? null) === value) continue;
     records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));
     touchesMinIsr ||= name === MIN_ISR;

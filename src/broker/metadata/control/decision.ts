@@ -1,4 +1,4 @@
-/** Types shared by controller operations. A decision consists of records and a response. */
+/** Types shared by controller operations. Each operation returns a decision: the records to write and the response. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Encodable } from '../../../../protocol/schema/table.ts';
 import type { Clock } from '../../../common/platform/clock.ts';

@@ -12,8 +12,8 @@ import { type Decision, NON_ATOMIC, RecordWriter } from './decision.ts';
 import { leaderAndIsrChanges } from './leader-and-isr.ts';
 
 /**
- * As in Kafka, a replica in an offline directory leaves the ISR. A partition that was leaderless because of an offline
- * directory regains its leader immediately, whereas Kafka waits for the next election.
+ * As in Kafka, a replica assigned to an offline directory leaves the ISR. If the new assignment brings a leaderless
+ * partition's replica back online, a leader is elected immediately; Kafka waits for the next election.
  */
 export function assignReplicasToDirs(
   state: MetadataImage,

@@ -56,7 +56,7 @@ export function updateFeatures(
     checkUpdate(state, context, update, proposed);
     const { feature: name, level: featureLevel, upgradeType } = update;
     if (name !== KRAFT_VERSION) records.push(writer.write('FeatureLevelRecord', { name, featureLevel }));
-    // As in Kafka, write a NoOpRecord so that there is an offset to wait for.
+    // As in Kafka, a kraft.version upgrade writes a NoOpRecord, so that there is an offset to wait for.
     else if (upgradeType === UpgradeType.UPGRADE) records.push(writer.write('NoOpRecord', {}));
     if (name === ELR_VERSION) records.unshift(...recordsForElr(state, context, featureLevel));
   }

@@ -1,9 +1,10 @@
 /**
- * Adds replicas to internal topics that have no configured replication factor as brokers join, using ordinary
- * reassignments.
+ * As brokers join, uses ordinary reassignments to add replicas to internal topics that have no configured replication
+ * factor.
  *
- * Meanwhile it lowers their `min.insync.replicas`, because Kafka's cap at the replica count includes replicas that are
- * not in sync yet. Otherwise writes would wait for the new brokers, and fail permanently if one of them is lost.
+ * While a topic grows, its `min.insync.replicas` is lowered. Kafka caps that value at the replica count, which includes
+ * replicas that are not in sync yet, so writes would otherwise wait for the new brokers and fail permanently if one
+ * were lost.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig, GrowingTopic } from '../controller-config.ts';

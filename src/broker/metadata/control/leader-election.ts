@@ -1,6 +1,6 @@
 /**
- * ElectLeaders (KIP-460): elects the preferred replica, or any replica if there is no leader. The controller also runs
- * both election types periodically.
+ * ElectLeaders (KIP-460). A preferred election elects the first replica; an unclean election elects any replica of a
+ * leaderless partition. The controller also runs both types periodically.
  */
 
 import { ElectionType, NO_LEADER } from '../../../../protocol/constants.ts';

@@ -108,9 +108,9 @@ function assignmentChanges(situation: PartitionSituation, assignment: Assignment
 }
 
 /**
- * Replicas that left the ISR while it was below min.insync.replicas, and so still have all acknowledged records. Apache
- * Kafka also keeps replicas removed by a reassignment; those can never lead, but block the election of the last known
- * leader.
+ * The replicas that left the ISR while it was below min.insync.replicas, and so have all acknowledged records. Unlike
+ * in Kafka, replicas removed by a reassignment are excluded: they can never lead, and would block the election of the
+ * last known leader.
  */
 function eligibleReplicas(
   situation: PartitionSituation,
@@ -156,7 +156,7 @@ function elect(
   return unclean === undefined ? { leader: NO_LEADER, unclean: false } : { leader: unclean, unclean: true };
 }
 
-/** Remembers the last known leader until a new one is elected. Undefined means no change. */
+/** The new `lastKnownElr`, which holds the last leader while the partition is leaderless. Undefined means no change. */
 function lastKnown({ leader, lastKnownElr }: PartitionRegistration, newLeader: number): readonly number[] | undefined {
   if (newLeader === NO_LEADER) return lastKnownElr.length === 0 ? [leader] : undefined;
   return lastKnownElr.length > 0 ? [] : undefined;

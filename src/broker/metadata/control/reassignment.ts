@@ -13,8 +13,8 @@ export function isReassigning({ removingReplicas, addingReplicas }: Assignment):
 }
 
 /**
- * The assignment during a reassignment from `current` to `target`. It fully replaces any earlier reassignment. Kafka
- * keeps the earlier `addingReplicas` if `target` adds none, and such a reassignment never completes.
+ * The assignment during a reassignment from `current` to `target`. It fully replaces any earlier reassignment, whereas
+ * Kafka keeps the earlier `addingReplicas` if `target` adds no replicas, and then never completes the reassignment.
  */
 export function reassignment(current: readonly number[], target: readonly number[]): Assignment {
   const missing = (from: readonly number[], others: readonly number[]): number[] =>
@@ -24,9 +24,9 @@ export function reassignment(current: readonly number[], target: readonly number
 }
 
 /**
- * The final assignment once all added replicas are in sync. If the replication factor decreases, all remaining replicas
- * must be in sync, so that the ISR does not shrink needlessly. Undefined until then, or if no reassignment is in
- * progress.
+ * Returns the final assignment, or undefined if there is no reassignment to complete yet. All added replicas must be in
+ * sync. If the replication factor decreases, all remaining replicas must be in sync, so that the ISR does not shrink
+ * needlessly.
  */
 export function completedReassignment(
   assignment: Assignment,

@@ -1,6 +1,6 @@
 /**
- * Places the replicas of new partitions: leaders rotate over racks and brokers, followers go to the following racks,
- * and fenced brokers come last and never lead. The order is that of Kafka's striped placement.
+ * Kafka's striped replica placement: leaders rotate across racks and brokers, and followers are placed on subsequent
+ * racks. Fenced brokers are chosen last, and never as leaders.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { replicationFactor } from '../../../common/config/cluster-size.ts';
@@ -105,7 +105,7 @@ class Racks {
   }
 
   place(replicationFactor: number): number[] {
-    // Shuffle once every broker has been a leader, so that the follower combinations vary too.
+    // After every broker has been chosen as a leader, shuffle the brokers so that the follower combinations vary.
     if (this.#round === this.#unfencedBrokers && this.#unfencedBrokers > 1) {
       shuffle(this.#racks, this.#random);
       for (const { unfenced, fenced } of this.#racks) {

@@ -96,7 +96,7 @@ export function expiredTokens(state: MetadataImage, nowMs: number): MetadataReco
     .map(({ tokenId }) => writer.write('RemoveDelegationTokenRecord', { tokenId }));
 }
 
-/** The token's password: the HMAC-SHA-512 of its ID under the cluster's secret key. */
+/** The token's password: the HMAC-SHA-512 of its ID, keyed with the cluster's secret key. */
 export function tokenHmac(secretKey: string, tokenId: string): Buffer {
   return createHmac('sha512', secretKey).update(tokenId).digest();
 }

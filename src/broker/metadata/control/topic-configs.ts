@@ -1,5 +1,6 @@
 /**
- * Topic configs that the controller itself uses. As in Kafka, the precedence is topic, node, cluster default, static.
+ * Topic configs used by the controller. As in Kafka, the order of precedence is topic config, dynamic node config,
+ * dynamic cluster default, static config.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig } from '../controller-config.ts';

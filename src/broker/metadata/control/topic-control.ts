@@ -275,7 +275,7 @@ export function deleteTopics(
 
 /**
  * Blocks deletion of the remote log metadata topic while any topic is tiered, because it holds the only list of remote
- * segments. Apache Kafka allows it.
+ * segments. Apache Kafka has no such check.
  */
 function checkNothingIsTiered(state: MetadataImage): void {
   for (const { name } of state.topicsByName.values()) {
@@ -402,7 +402,7 @@ function tooManyPartitions(): KafkaError {
   return new KafkaError('POLICY_VIOLATION', 'Excessively large number of partitions per request.');
 }
 
-/** Separates unique items from duplicate names, which Kafka rejects. */
+/** Splits `items` into those with a unique name and the set of duplicated names. */
 function splitByRepetition<T>(items: readonly T[], nameOf: (item: T) => string): { once: T[]; repeated: Set<string> } {
   const repeated = repeatedValues(items.map(nameOf));
   return { once: items.filter((item) => !repeated.has(nameOf(item))), repeated };

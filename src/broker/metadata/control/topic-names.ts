@@ -43,7 +43,6 @@ export class CollidingNames {
   }
 }
 
-/** Whether `name` is the metadata topic, which clients cannot create. */
 export function isMetadataTopic(name: string): boolean {
   return name === METADATA_TOPIC;
 }

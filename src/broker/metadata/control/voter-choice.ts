@@ -5,7 +5,7 @@
 import { controllerCount, MAX_CONTROLLERS } from '../../../common/config/cluster-size.ts';
 import type { ReplicaKey } from '../../raft/replica-key.ts';
 
-/** A controller's replica of the metadata log. A node that has lost its disk appears twice, once per directory ID. */
+/** A controller's replica of the metadata log. A node whose disk was replaced appears twice, once per directory ID. */
 export interface QuorumSeat extends ReplicaKey {
   /** The host of its controller listener. */
   readonly machine: string;
@@ -23,8 +23,8 @@ export interface VoterChange<Seat> {
 }
 
 /**
- * The next single-voter change, or undefined if none is needed. Every change leaves a majority of voters ready, so that
- * it can be committed. The leader is never removed.
+ * The next single-voter change, or undefined if none is needed. After every change, a majority of voters is still
+ * ready, so the change can be committed. The leader is never removed.
  */
 export function nextVoterChange<Seat extends QuorumSeat>(
   seats: readonly Seat[],
@@ -48,7 +48,7 @@ export function nextVoterChange<Seat extends QuorumSeat>(
     return { kind: 'remove', seat: silent[0]!, reason: 'it is down and another machine can replace it' };
   }
 
-  // With a voter on each of two machines, the loss of either would stop the quorum.
+  // Voters are never split across only two machines, because losing either machine could stop the quorum.
   const beside = byPreference(ready, leader).filter(({ machine }) => machine === leader.machine);
   const wanted = isSpread ? apart : beside.slice(0, controllerCount(beside.length));
   const reason = isSpread

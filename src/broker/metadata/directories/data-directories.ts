@@ -1,6 +1,6 @@
 /**
- * Validates a node's directories before anything is opened: all must belong to the same cluster and to this node, and
- * have distinct IDs. If all are new, the node is formatted; otherwise new directories are added to the existing ones.
+ * Validates a node's directories before anything is opened. They must all belong to this node and the same cluster, and
+ * have distinct IDs. If all directories are new, the node is formatted; otherwise only the new ones are.
  */
 
 import { join } from 'node:path';
@@ -88,7 +88,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     first ??= begin({ clusterId: known, hasData, keepId });
     return first;
   };
-  // A member of a multi-node quorum fetches the metadata from its peers, even after losing its disk.
+  // A node that joins a multi-node quorum can fetch the metadata from its peers, so its own copy may be missing.
   const joins = async (): Promise<boolean> => isNew && (await firstStart()).voters !== 'self';
   await checkMetadataLog(fs, paths, { metadataLogDir, joins }, found);
   if (found.size > 0 && isNew && !(await joins())) {

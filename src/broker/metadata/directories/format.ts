@@ -15,8 +15,8 @@ import { checkMetadataLog } from './metadata-log-check.ts';
 import { bootstrapRecords, voterAt, writeMetadata } from './write-metadata.ts';
 
 /**
- * The initial voters: only this node (`standalone`), an explicit list (`controllers`), none (`join`), or those in
- * `controller.quorum.voters` (`static`), which are not stored in the log.
+ * The initial voters: only this node (`standalone`), an explicit list (`controllers`), none (`join`), or the voters in
+ * `controller.quorum.voters` (`static`). Static voters are not stored in the log.
  */
 export type InitialQuorum =
   | { readonly kind: 'standalone' | 'join' | 'static' }
@@ -32,7 +32,7 @@ export interface FormatOptions {
   readonly controllerEndpoint: VoterEndpoint;
   readonly quorum: InitialQuorum;
   readonly metadataVersion: number;
-  /** Levels that differ from the defaults of `metadataVersion`. */
+  /** Feature levels that override the defaults for `metadataVersion`. */
   readonly features: ReadonlyMap<string, number>;
   readonly scram: readonly ScramUpsertion[];
   /** Skips formatted directories instead of failing. */

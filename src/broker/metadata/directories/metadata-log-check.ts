@@ -1,6 +1,6 @@
 /**
- * Checks that the metadata directory holds the complete metadata log for this node's data. With a new or outdated
- * metadata log, existing topics would be missing.
+ * Checks that the metadata directory holds the complete metadata log for this node's data. Starting with a new or
+ * outdated metadata log would lose existing topics.
  */
 import { join } from 'node:path';
 import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
@@ -115,7 +115,7 @@ function severalMetadataLogs(fs: FileSystem, logDirs: readonly string[], holders
   );
 }
 
-/** The number of topic IDs that occur in the files of a metadata log, which store them as raw bytes. */
+/** Counts how many of `topicIds` occur in a metadata log, by searching its files for each ID's raw bytes. */
 function countMentioned(fs: FileSystem, logDir: string, topicIds: ReadonlySet<string>): number {
   const directory = join(logDir, METADATA_DIRECTORY);
   const missing = new Set(topicIds);

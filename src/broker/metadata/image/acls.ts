@@ -9,7 +9,7 @@ import {
 } from '../../../../protocol/acls.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 
-/** Null and ANY match everything. */
+/** A field that is null or ANY matches every value. */
 export interface AclFilter {
   readonly resourceType: number;
   readonly resourceName: string | null;

@@ -19,7 +19,7 @@ export interface ClientQuotas {
   readonly values: ReadonlyMap<string, number>;
 }
 
-/** Converts an entity from its form in messages and records. If a type occurs twice, the last name wins. */
+/** Converts an entity from the list form used in messages and records. If a type occurs twice, the last name wins. */
 export function quotaEntity(
   parts: readonly { readonly entityType: string; readonly entityName: string | null }[],
 ): QuotaEntity {
@@ -61,7 +61,7 @@ export interface QuotaFilter {
  * UNSUPPORTED_VERSION for an invalid filter.
  */
 export function matchingQuotas(quotas: Iterable<ClientQuotas>, { components, strict }: QuotaFilter): ClientQuotas[] {
-  /** Undefined matches any name. */
+  /** The requested name for each entity type; undefined matches any name. */
   const wanted = new Map<string, string | null | undefined>();
   for (const { entityType, matchType, match } of components) {
     if (entityType === '') throw invalid('Invalid empty entity type.');

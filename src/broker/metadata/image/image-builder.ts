@@ -317,8 +317,8 @@ function changesBetween<K, V>(from: ReadonlyMap<K, V>, to: ReadonlyMap<K, V>): R
   return changes;
 }
 
-// Identifies records that the image stores without interpreting them, so that later records replace or remove earlier
-// ones.
+// The key of a record that the image stores without interpreting it. A later record with the same key replaces or
+// removes it.
 
 interface KeptIdentity {
   readonly key: string;

@@ -9,8 +9,8 @@ import type { MetadataRecord } from './records.ts';
 import type { ScramCredential } from './scram-credentials.ts';
 
 /**
- * Reserved directory IDs, for replicas that predate directory IDs, have no directory yet, or are in an offline
- * directory.
+ * Reserved directory IDs. MIGRATING: the replica predates directory IDs. UNASSIGNED: it has no directory yet. LOST: its
+ * directory is offline.
  */
 export const DirectoryId = {
   MIGRATING: ZERO_UUID,
@@ -150,7 +150,6 @@ export function configKey(resourceType: number, name: string): string {
   return `${resourceType}:${name}`;
 }
 
-/** Parses a `configKey`. */
 export function configResource(key: string): { readonly type: number; readonly name: string } {
   const colon = key.indexOf(':');
   return { type: Number(key.slice(0, colon)), name: key.slice(colon + 1) };

@@ -1,6 +1,6 @@
 /**
- * The records of `__cluster_metadata-0`. A decoded record keeps its frame (`record-frame.ts`), so that unsupported records can
- * be passed on unchanged.
+ * The records of `__cluster_metadata-0`. A decoded record keeps its encoded bytes (see `record-frame.ts`), so that
+ * unsupported records can be passed on unchanged.
  */
 import {
   abortTransactionRecord,

@@ -1,4 +1,4 @@
-/** SCRAM credentials (KIP-554) by mechanism and user, against which passwords are checked. */
+/** SCRAM credentials (KIP-554) used to verify passwords, keyed by mechanism and user. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { scramMechanisms } from '../../../../protocol/sasl/scram.ts';
 

@@ -18,7 +18,7 @@ interface SecurityRecords {
 
 const views = new WeakMap<MetadataImage['kept'], SecurityRecords>();
 
-/** Returns the same maps as long as the stored records are the same. */
+/** The result is cached until the image's stored records change. */
 export function securityRecords({ kept }: Pick<MetadataImage, 'kept'>): SecurityRecords {
   return getOrInsert(views, kept, () => {
     const acls = new Map<string, Acl>();

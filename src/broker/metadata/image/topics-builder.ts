@@ -23,7 +23,7 @@ interface EditedTopic {
   readonly changed: Set<number>;
 }
 
-/** A shared instance for the many empty lists. */
+/** A shared empty list, to save memory. */
 const NONE: readonly never[] = Object.freeze([]);
 
 export class TopicsBuilder {

@@ -23,7 +23,7 @@ import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 
 /** The number of partitions reassigned concurrently. Repairs use larger batches because they are more urgent. */
 const BATCH_SIZE = { balance: 10, repair: 50 };
-/** A stored batch must fit in a config value, even with maximum-length topic names. */
+/** The size limit for a batch of reassignments, which is stored in a config value. Long topic names can reach it. */
 const MAX_BATCH_CHARACTERS = 30_000;
 /** The maximum time for which a repair samples traffic. */
 const SHORT_SAMPLE_MS = 3_000;
@@ -123,7 +123,7 @@ export class AutoBalancer {
     } catch (failure) {
       if (cluster.isClosed) return;
       this.#failed(failure);
-      // The next image starts a new term, which retries.
+      // Back off; the next metadata image starts a new term, which retries the cancellation.
       await rest(this.#stopping);
     }
   }
@@ -153,7 +153,7 @@ export class AutoBalancer {
       return false;
     }
     if (await this.#awaitsOthers(cluster, lost)) return false;
-    // Remove leftover throttles, which later reassignments would mistake for an operator's and keep.
+    // Remove leftover throttles. Later reassignments would assume that an operator had set them, and keep them.
     for (const bytesPerSecond of this.#history.leftoverRates(image))
       await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves: [], bytesPerSecond }));
     const missed = lost.filter((id) => hasReplicas(image, id));
@@ -206,7 +206,10 @@ export class AutoBalancer {
     return hasOthers;
   }
 
-  /** Replaces the replicas on lost brokers. Returns null if it reassigned any, else the number of stuck partitions. */
+  /**
+   * Replaces the replicas on lost brokers. Returns null if any were reassigned, otherwise the number of partitions that
+   * cannot be repaired.
+   */
   async #replace(term: Term, lost: readonly number[]): Promise<number | null> {
     const { cluster, ending } = term;
     const { disturbances } = this.#history;
@@ -248,7 +251,8 @@ export class AutoBalancer {
         const fields = { partition: partitionName(move), from, to, bytes, why: REASONS[reason] };
         this.#logger.info(fields, 'automatic balancing is reassigning a partition');
       }
-      // Add the write traffic to the throttle: in-sync replicas consume it too, so a lower rate would never catch up.
+      // Add the write traffic to the throttle rate. In-sync replicas count against it too, so new replicas might
+      // otherwise never catch up.
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
       const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
       await storeBatch(term.cluster, batch);
@@ -288,7 +292,9 @@ export class AutoBalancer {
     );
   }
 
-  /** Sets the status shown by `samsa cluster`, and logs it if it changed. With `advice`, it is a warning. */
+  /**
+   * Sets the status shown by `samsa cluster`, and logs it if it changed. If `advice` is given, the status is a warning.
+   */
   #setStatus(doing: string, advice?: string): void {
     const text = `automatic balancing ${doing}`;
     if (text === this.#status?.text) return;

@@ -45,8 +45,8 @@ export class ClusterHistory {
   }
 
   /**
-   * Throttle rates that a completed batch left on a live broker, because the broker was down or external reassignments
-   * were running. Call it between batches.
+   * Throttle rates that completed batches left on a live broker, because it was down at the time or external
+   * reassignments were running. Call this between batches.
    */
   leftoverRates(image: MetadataImage): number[] {
     return [...this.#leftoverRates].filter((rate) => brokersWith(image, rate).some(({ fenced }) => !fenced));
@@ -65,7 +65,7 @@ export class ClusterHistory {
     const hasUnregistered = [...this.#downSinceMs.keys()].some((id) => !image.brokers.has(id));
     if (delta.brokers.size > 0 || (hasUnregistered && delta.topics.size > 0)) this.#followBrokers(image);
     if (delta.topics.size === 0) return;
-    // A single delta can contain both the completion of a batch and its removal.
+    // Check the previous image too, since one delta can both complete a batch and remove it.
     const own = new Set([image, delta.from].flatMap((each) => batchIn(each)?.moves.map(partitionName) ?? []));
     for (const { after: topic, partitions } of delta.topics.values()) {
       for (const [partition, { before, after }] of partitions) {

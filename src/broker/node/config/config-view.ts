@@ -60,8 +60,9 @@ export class ConfigView {
     byOverrides: new WeakMap(),
   };
   /**
-   * Caches one description per resource type, shared by resources without overrides, until the broker configs change.
-   * Other descriptions are not cached: each takes 11 KB, and clients control their number.
+   * Caches one config description per resource type until the broker configs change. It is shared by resources without
+   * overrides. Resources with overrides are not cached, because each description takes 11 KB and clients can create any
+   * number of them.
    */
   #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
     ...NO_DYNAMIC_CONFIGS,
@@ -206,7 +207,7 @@ export class ConfigView {
     for (const { name: key, value } of wanted) if (value !== null) named.set(key, value);
     const overrides = newTopicOverrides(this.current(), name, named);
     if (overrides.size === 0) return this.#describedTopic(NO_OVERRIDES);
-    // Return values verbatim. Only DescribeConfigs uses Kafka's notation, such as 0.0 for 0.
+    // Return the overrides verbatim. Only DescribeConfigs normalizes values, for example 0 to 0.0.
     return describeTopicConfigs(this.#config, overrides, this.#dynamic()).map((entry) =>
       entry.isSensitive || entry.isDefault ? entry : { ...entry, value: overrides.get(entry.name) ?? entry.value },
     );
@@ -244,7 +245,7 @@ export class ConfigView {
         validateTopicConfigs(this.current(), configs, { topic: name, before });
         break;
       case ConfigResourceType.BROKER:
-        // Other brokers validate their own configs before forwarding them.
+        // Each broker validates its own configs before forwarding them to the controller.
         if (name !== '' && Number(name) !== this.#config.nodeId) break;
         validateBrokerConfigs(this.current().settings, name, configs);
         this.#checkRunnable(name, configs);
@@ -320,8 +321,8 @@ export class ConfigView {
   }
 
   /**
-   * Applies the configs but skips unusable ones, which Apache Kafka may have stored. As in Kafka, they must not prevent
-   * startup.
+   * Applies the dynamic configs, skipping any that Apache Kafka stored but Samsa cannot use. As in Kafka, invalid
+   * configs must not prevent startup.
    */
   #withUsable(altered: ReadonlyMap<string, string>): BrokerConfig {
     try {

@@ -14,7 +14,8 @@ import type { GrowingTopic } from '../../metadata/controller-config.ts';
 
 /** The internal topics whose replication factor is not configured explicitly. */
 export function growingTopics(config: BrokerConfig): GrowingTopic[] {
-  // The schema registry creates its topic as a client. Schemas need as many replicas as offsets.
+  // The schema registry creates its own topic as a client. That topic gets the same replication factor as the offsets
+  // topic.
   const schemas = { ...offsetsTopic(config), name: config.schemaRegistryTopic, configs: [] };
   const ofCoordinators = [offsetsTopic(config), transactionTopic(config), shareStateTopic(config)];
   const ofTier = allowsTieredTopics(config) ? [remoteMetadataTopic(config)] : [];
@@ -86,7 +87,8 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
     isReplicationSet: config.original(`${configPrefix}.replication.factor`) !== undefined,
     configs: [
       { name: 'cleanup.policy', value: 'delete' },
-      // Flush every record: losing one in a power failure would hide a remote segment that has no local copy left.
+      // Flush every record: losing one in a power failure could orphan a remote segment whose local copy is already
+      // deleted.
       { name: 'flush.messages', value: '1' },
       { name: 'min.insync.replicas', value: String(number('min.isr', 2)) },
       { name: 'remote.storage.enable', value: 'false' },

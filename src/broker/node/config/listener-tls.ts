@@ -37,7 +37,7 @@ export class ListenersTls {
     this.#logger = logger;
   }
 
-  /** Rejects with `ConfigError`. */
+  /** Loads the TLS configuration of all TLS listeners. Rejects with `ConfigError` if one is invalid. */
   static async load(
     { listeners, settings }: BrokerConfig,
     logger: Logger,

@@ -41,7 +41,7 @@ export function groupCoordinatorConfig(
     compression: compressionType(config.offsetsTopicCompressionCodec),
     consumerAssignors: assignorNames(config.settings, 'group.consumer.assignors'),
     consumerMaxSize: config.groupConsumerMaxSize,
-    // The config catalogue allows only these values, case-insensitively.
+    // The cast is safe, because config validation allows only these values (ignoring case).
     consumerMigrationPolicy: config.groupConsumerMigrationPolicy.toLowerCase() as MigrationPolicy,
     regexRefreshIntervalMs: config.groupConsumerRegexRefreshIntervalMs,
     shareMaxSize: config.groupShareMaxSize,

@@ -44,7 +44,7 @@ export interface ControllerChannelOptions extends ActiveControllerOptions {
   readonly applied: (metadataOffset: number) => Promise<void>;
 }
 
-/** The client context that the controller needs. */
+/** The parts of the request context that are forwarded to the controller. */
 type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'principal'>;
 
 /** Matches Kafka's timeout for requests to the controller. */
@@ -182,7 +182,7 @@ export class ControllerChannel {
     throw new KafkaError('NOT_CONTROLLER', 'the controller does not currently know the metadata high watermark');
   }
 
-  /** Must be called whenever `activeController` changes. The ID is −1 if there is no active controller. */
+  /** Must be called whenever `activeController` changes. `controllerId` is −1 if there is no active controller. */
   controllerChanged(controllerId: number): void {
     this.#controller.changed(controllerId);
   }
@@ -273,7 +273,7 @@ class ActiveController {
     }
   }
 
-  /** Abandons in-flight requests to the previous controller. The ID is −1 if there is no active controller. */
+  /** Abandons in-flight requests to the previous controller. `controllerId` is −1 if there is no active controller. */
   changed(controllerId: number): void {
     if (controllerId !== this.#controllerId) this.#options.nodes.disconnect();
     this.#controllerId = controllerId;

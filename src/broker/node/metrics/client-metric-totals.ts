@@ -44,7 +44,10 @@ export class ClientMetricTotals {
   }
 }
 
-/** Name and attributes are stored twice, in the key and in the sample. The minimum size caps the series count. */
+/**
+ * The estimated memory use of a series, whose name and attributes are stored twice. The lower bound enforces
+ * `MAX_SERIES`.
+ */
 function bytesOf(key: string): number {
   return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MAX_SERIES));
 }

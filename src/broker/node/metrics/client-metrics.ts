@@ -1,8 +1,7 @@
 /**
- * Receives client metrics (KIP-714), like Kafka's `ClientMetricsManager`. Determines from the matching subscriptions
- * which metrics each client instance must push and how often, and enforces this. Keeps each instance's last push
- * (decompressed OTLP) until its connection closes or it expires. Pushes are decoded and aggregated only after the first
- * call to `samples()`.
+ * Receives client metrics (KIP-714), like Kafka's `ClientMetricsManager`. The matching subscriptions determine which
+ * metrics each client instance must push and how often. Each instance's last push (decompressed OTLP) is kept until the
+ * instance disconnects or expires. Pushes are decoded and aggregated only after the first call to `samples()`.
  */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
@@ -60,7 +59,7 @@ export class ClientMetrics {
   readonly maxBytes: number;
   readonly #options: ClientMetricsOptions;
   #configs: MetadataImage['configsByResource'] | undefined;
-  /** The subscriptions' configs as text, to detect changes. */
+  /** The subscription configs, serialized to detect changes. */
   #described = '[]';
   #subscriptions: ReadonlyMap<string, ClientMetricsSubscription> = new Map();
   /** Subscriptions whose failure has been logged. Apache Kafka may have stored patterns that Samsa cannot evaluate. */
@@ -83,8 +82,8 @@ export class ClientMetrics {
   }
 
   /**
-   * The current metric values of all known client instances. Counting starts with the last push before this method is
-   * first called.
+   * The current metric values of all known client instances. Aggregation begins on the first call, starting from each
+   * instance's latest push.
    */
   async samples(): Promise<Iterable<ClientSample>> {
     if (this.#decode === undefined) {
@@ -101,7 +100,8 @@ export class ClientMetrics {
       try {
         this.#totals.add(id, this.#instances.get(id)!.owner, decode(metrics));
       } catch {
-        // Ignore the malformed push, which was accepted before decoding was enabled. Later ones are rejected.
+        // Ignore a malformed push that was accepted before decoding was enabled. From now on, malformed pushes are
+        // rejected.
       }
     }
   }
@@ -184,7 +184,7 @@ export class ClientMetrics {
     instance.last = this.#keptBytes.tryTake(instance.owner, metrics.length) ? keptCopy(metrics) : null;
   }
 
-  /** Returns the client instance, and recreates it if it is unknown or the subscriptions have changed. */
+  /** Returns the client instance. Creates it if it is unknown, and recreates it if the subscriptions have changed. */
   async #instance(id: string, client: ClientDescription): Promise<Instance> {
     const subscriptions = this.#current();
     const isCurrent = this.#instances.get(id)?.madeFor === subscriptions;

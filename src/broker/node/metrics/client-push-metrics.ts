@@ -16,10 +16,9 @@ export async function clientPushMetrics({ clientMetrics, slices }: Pick<Observed
 }
 
 /**
- * For example, `org.apache.kafka.producer.connection.creation.total` becomes
- * `kafka_client_producer_connection_creation_total`, with the client instance ID and attributes as labels. Clients
- * choose the names. Colliding names form one family with the type of the first, and duplicate series are dropped,
- * because Prometheus would reject the whole scrape.
+ * Converts samples to metric families, labelled with the client instance ID and attributes. For example,
+ * `org.apache.kafka.producer.connection.creation.total` becomes `kafka_client_producer_connection_creation_total`.
+ * Colliding names are merged and duplicate series dropped, because Prometheus would otherwise reject the whole scrape.
  */
 export async function clientFamilies(samples: Iterable<ClientSample>, slices: Slices): Promise<MetricFamily[]> {
   const families = new Map<string, MetricFamily & { readonly samples: Sample[]; readonly seen: Set<string> }>();

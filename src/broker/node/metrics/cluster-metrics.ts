@@ -114,7 +114,7 @@ export async function clusterMetrics({
   ];
 }
 
-/** The topic override, falling back to the cluster-wide default and then to the broker's config. */
+/** The topic's `min.insync.replicas`, falling back to the cluster-wide default and then to the broker's config. */
 function minInSyncReplicas(image: MetadataImage, topic: string, ofBroker: number): number {
   const set =
     image.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR) ??

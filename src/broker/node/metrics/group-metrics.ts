@@ -114,7 +114,8 @@ function* offsets(committed: readonly Committed[]): Generator<Sample> {
 }
 
 /**
- * Without a committed offset, lag is measured from the log start offset, so that topic totals include the full backlog.
+ * For a partition without a committed offset, lag is measured from the log start offset, so that topic totals include
+ * the full backlog.
  */
 function* lags(
   ofGroups: readonly (readonly Committed[])[],

@@ -1,6 +1,7 @@
 /**
- * Detects event loop stalls and reports their measured causes. A stall is attributed to a request only if its turn used
- * that much CPU time. A turn is one run of a connection or one slice of a long-running task, including its microtasks.
+ * Detects event loop stalls and reports their causes. A stall is attributed to a request only if the request's turn
+ * used enough CPU time to explain it. A turn is one run of a connection or one slice of a long-running task, including
+ * its microtasks.
  */
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -9,7 +10,7 @@ import { afterMicrotasks } from '../../../common/platform/microtasks.ts';
 import { cpuTimeMs } from '../../../common/platform/process-watch.ts';
 import type { LatestRequest, RequestStats } from './request-stats.ts';
 
-/** Longer stalls are logged as warnings. Kafka clients notice them as latency. */
+/** Stalls of at least this length are logged as warnings, because clients notice the latency. */
 const LONG_MS = 100;
 const CHECK_INTERVAL_MS = 20;
 

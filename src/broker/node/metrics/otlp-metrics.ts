@@ -15,7 +15,7 @@ export interface Measured {
   readonly value: number;
 }
 
-/** Limits the data points per push; even a small push could contain millions. */
+/** The maximum number of data points per push. Even a small compressed push could otherwise contain millions. */
 const MAX_POINTS = 20_000;
 /**
  * Limits on the number of attributes, and on the combined length of name and attributes. Resource attributes are
@@ -83,7 +83,7 @@ class MetricsDecoder {
     }, metric);
   }
 
-  /** Reads a `Gauge`, or a `Sum`, which has two more fields. */
+  /** Reads a `Gauge` or `Sum` message. A `Sum` has two additional fields. */
   #data(reader: PbfReader, metric: Metric): void {
     reader.readMessage((tag, into, inner) => {
       if (tag === 1) into.points.push(this.#point(inner));

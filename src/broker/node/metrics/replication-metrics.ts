@@ -42,8 +42,8 @@ export async function replicationMetrics({
 }
 
 /**
- * The number of delayed requests. Produce and DeleteRecords wait for followers. Rebalance is Kafka's name (up to 3.9)
- * for members waiting on their group.
+ * The number of delayed requests. Produce and DeleteRecords requests wait for followers. Rebalance is the name that
+ * Kafka 3.9 and earlier use for members waiting for a group rebalance.
  */
 export async function purgatoryMetrics({
   parked,

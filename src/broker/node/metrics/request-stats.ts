@@ -1,4 +1,4 @@
-/** Request counters, which cost two additions per request. Timing is off until a caller enables it. */
+/** Request counters for one API. Timing is off until a caller enables it. */
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';

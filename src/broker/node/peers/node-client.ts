@@ -39,8 +39,8 @@ export class NodeClient {
   /**
    * Sends a request without retrying. Rejects with a `ConnectionError` if the node is unreachable, and with
    * UNSUPPORTED_VERSION if it does not support the API.
-   * @param connection requests with the same name share a connection. Responses arrive in order, so a request that must
-   * not queue behind slow ones needs a different name
+   * @param connection the name of the connection to use. Responses on a connection arrive in order, so requests that
+   * must not queue behind slow ones need their own name
    */
   async send<Req extends Message, Res extends Message>(
     node: Peer,

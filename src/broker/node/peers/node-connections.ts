@@ -43,7 +43,8 @@ export interface NodeConnectionsOptions {
   readonly settings: () => Settings;
   readonly ports: ClientPorts;
   /**
-   * Tracks client certificates too: a broker-only node uses one to reach controllers, but has no controller listener.
+   * Tracks the expiry of client certificates. A broker-only node uses one to reach the controllers, but has no
+   * controller listener that would track it.
    */
   readonly certificates?: CertificateExpiry;
   readonly logger: Logger;
@@ -204,7 +205,7 @@ function adviceFor(
   if (failure instanceof KafkaError) return `${failure.message}. ${authenticationAdvice(failure, listener)}`;
   if (isCertificateError(failure)) return certificateAdvice(failure, address);
   if (!(failure instanceof ConnectionError) || NETWORK_CODE.test(systemCode(failure) ?? '')) return undefined;
-  // An unresponsive node did not close the connection, so its log will not show a reason.
+  // Give no advice for a timeout: the other node did not close the connection, so its log will not show a reason.
   if (failure.isConnectTimeout || failure.isWithoutResponse) return undefined;
   if (failure.received !== undefined) return identifyProtocol(failure);
   if (protocol === 'PLAINTEXT') return undefined;

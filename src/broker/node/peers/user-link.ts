@@ -1,6 +1,6 @@
 /**
- * Forwards requests for users that this node has authenticated. Other nodes cannot authenticate them, so each request
- * is wrapped in an envelope with the user's principal, whose ACLs then apply (KIP-590).
+ * Forwards requests on behalf of users that this node has authenticated. Other nodes cannot authenticate these users,
+ * so each request is wrapped in an envelope with the user's principal, and that user's ACLs apply (KIP-590).
  */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../../protocol/frames.ts';

@@ -1,4 +1,7 @@
-/** Logs denied and administrative requests to `samsa.audit`, with the user, the address and the deciding ACLs. */
+/**
+ * Logs denied and administrative requests to `samsa.audit`, with the user, the client address and the ACLs that
+ * determined the outcome.
+ */
 
 import { AclOperation, AclPermission, aclCodeName, PatternType, ResourceType } from '../../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, errorName } from '../../../../protocol/errors.ts';
@@ -25,7 +28,7 @@ const NAMING_FIELDS: ReadonlySet<string> = new Set([
     'voterId',
   ],
 ]);
-/** This many values take about half a millisecond to scan. */
+/** How many values to scan before yielding. This takes about half a millisecond. */
 const VALUES_PER_STEP = 2000;
 /** Limits on how much a client can make the broker log. */
 const MAX_NAMES = 50;
@@ -44,9 +47,9 @@ export class AuditLog {
   }
 
   /**
-   * Audits a completed request that has `decisions`. Resources merely filtered out of a list do not count as denied.
-   * Yields only for large requests or responses.
-   * @param response null if the connection is closed instead
+   * Audits a completed request that has authorization `decisions`. Resources merely filtered out of a list do not count
+   * as denied. Yields only for large requests or responses.
+   * @param response null if the connection was closed without a response
    * @param isChange whether this node has handled an administrative request
    */
   *responded(
@@ -85,7 +88,8 @@ export class AuditLog {
       return;
     }
     const refusal = `${message} is refused: ${described(refusals.at(-1)!)}`;
-    // Rate-limit fully denied requests: they change nothing, and clients retry them many times per second.
+    // Rate-limit the log entries for fully denied requests, which change nothing and which clients retry many times per
+    // second.
     if (isChange && allowed !== undefined) this.#logger.warn(fields, refusal);
     else this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
   }

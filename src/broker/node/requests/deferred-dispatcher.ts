@@ -1,6 +1,6 @@
 import type { Connection, FrameHandler, ResponseTurn } from '../../../common/net/connection.ts';
 
-/** Returns undefined for requests that have to wait. */
+/** Handles a request before the node is ready, or returns undefined if the request has to wait. */
 export type EarlyHandler = (...request: Parameters<FrameHandler>) => ReturnType<FrameHandler> | undefined;
 
 /** Dispatches requests in order, deferring them until the node is ready. */

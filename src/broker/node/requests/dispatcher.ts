@@ -61,7 +61,8 @@ export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdver
 
 /**
  * Processes a frame: decodes the header and body, runs the handler, and encodes the response. As in Kafka, invalid
- * frames and unsupported requests close the connection. Only ApiVersions gets a response at any version.
+ * frames and unsupported requests close the connection, except that an unsupported ApiVersions version gets an error
+ * response.
  */
 export class Dispatcher<Context extends ServingContext> {
   readonly #byKey: (Served<Context> | undefined)[] = [];
@@ -91,8 +92,8 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /**
-   * Handles a frame; must be called in arrival order. Throwing or rejecting closes the connection. If `failure` is
-   * given, responds with that error instead.
+   * Handles a frame. Must be called in arrival order. Throwing or rejecting closes the connection. If `failure` is
+   * given, responds with that error without running the handler.
    */
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
@@ -161,12 +162,13 @@ export class Dispatcher<Context extends ServingContext> {
     turn: ResponseTurn,
     failure: KafkaError | undefined,
   ): Promise<FrameResponse> {
-    // A client that is not reading its earlier responses must not hold up other requests.
+    // Wait for this request's turn before taking the lock, so that a client that is not reading its responses cannot
+    // block other clients.
     if (mayBeHuge) await turn.comes();
     const leaveLine = mayBeHuge ? await this.#hugeRequests.acquire() : () => {};
     try {
       const { request, elements } = await this.#decodeLarge(served, header, body);
-      // Leave the queue early, since a Fetch may wait for records.
+      // Release the lock early if the request is not huge after all, since a Fetch may wait for records.
       if (elements <= HUGE_ELEMENTS) leaveLine();
       failure ??= this.#limitError(body);
       return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
@@ -199,7 +201,7 @@ export class Dispatcher<Context extends ServingContext> {
       throw new KafkaError('INVALID_REQUEST', `API ${apiKey} is not enabled or is not eligible for forwarding`);
     }
     const served = this.#byKey[apiKey];
-    // Not INVALID_REQUEST, which would mean that the envelope is invalid.
+    // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
     if (served === undefined) throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope contains no request');
     const { handler, versions } = served;
     let header: RequestHeader;

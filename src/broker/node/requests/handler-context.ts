@@ -74,7 +74,7 @@ export function controllerContext(
     quorum: metadata.quorum,
     image,
     clientMetrics: { isConfigured: false },
-    // Every broker checks its own listeners.
+    // Nothing to check here, because each broker validates its own listener configs.
     checkListenerConfigs: () => Promise.resolve(),
     isKnownHost: (host) =>
       network.lookup(host).then(

@@ -1,6 +1,6 @@
 /**
  * Requests with thousands of elements are decoded, handled and encoded in time slices, so that other clients are served
- * in between (ADR 0031). The overhead for smaller requests is one comparison.
+ * in between (ADR 0031).
  */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import type { Message } from '../../../../protocol/schema/table.ts';
@@ -24,7 +24,7 @@ export const SMALL_RESPONSE_ELEMENTS = 10_000;
 const MAX_ELEMENTS_OF_CHANGES = 50_000;
 /** The element limit for requests that cannot be split. */
 const MAX_ELEMENTS_UNDIVIDED = 100_000;
-/** Entries per piece. Each entry takes a few microseconds at most. */
+/** The number of entries per piece. Handling an entry takes a few microseconds at most. */
 const PIECE_ENTRIES = 500;
 
 /** Handles a request with many elements in pieces, if its API allows that. */
@@ -133,7 +133,10 @@ function sizeOf(entry: unknown, [field, ...rest]: Pieces['entries']): number {
   );
 }
 
-/** Appends the entries of `response` to `joined`. An error in part of a split entry applies to the whole entry. */
+/**
+ * Appends the entries of `response` to `joined`. If an entry was split across pieces, an error in any piece applies to
+ * the whole entry.
+ */
 function join(joined: object, response: object, { responses: [field, ...inner] }: Pieces, depth: number): object {
   append(arrayIn(joined, field!), arrayIn(response, field!), inner, depth);
   // Merge the leader endpoints of Produce and Fetch responses.

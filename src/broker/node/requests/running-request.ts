@@ -29,7 +29,7 @@ export class Served<Context extends ServingContext> {
   readonly handler: Handler<Message, Message, Context>;
   readonly versions: VersionRange;
   readonly stats: ApiStats;
-  /** Codecs by version. This is faster than the lookup in `codec`. */
+  /** Codecs by version, cached here because this is faster than calling `codec`. */
   readonly #requests: (Codec | undefined)[] = [];
   readonly #responses: (Codec | undefined)[] = [];
   #responseBytes = FIRST_RESPONSE_BYTES;
@@ -166,7 +166,7 @@ export class RunningRequest<Context extends ServingContext> {
   /** Encodes the response, asynchronously if it has thousands of elements. */
   encode(value: object | null): FrameResponse | Promise<FrameResponse> {
     const { startedMs, workedSinceMs } = this.#context;
-    // NaN if timing is off, or was off when the request started.
+    // `nowMs` is NaN if timing is off, and `startedMs` is NaN if it was off when the request started.
     const nowMs = this.#stats.now();
     if (nowMs >= startedMs) this.#served.stats.took(nowMs - startedMs, nowMs - workedSinceMs);
     const auditing = this.#context.decisions === null ? undefined : this.#audit(value);
@@ -195,7 +195,7 @@ export class RunningRequest<Context extends ServingContext> {
   /** Audits the request, asynchronously if it or its response is large. */
   #audit(response: object | null): Promise<void> | undefined {
     const { handler } = this.#served;
-    // A change is logged once: by the controller, unless the broker handles part of it.
+    // Each change is audited only once: by the controller, or by the broker if the broker handles part of the request.
     const isElsewhere =
       this.#broker.listenerType === 'broker'
         ? handler.forwarding === 'always'
@@ -224,7 +224,7 @@ export class RunningRequest<Context extends ServingContext> {
     return this.encode(response);
   }
 
-  /** Throws if the connection must be closed instead. */
+  /** Builds the error response, or throws if the connection must be closed instead. */
   #responseTo(failure: unknown): object | null {
     if (failure instanceof CloseConnection) throw failure;
     const { handler, stats } = this.#served;

@@ -1,6 +1,6 @@
 /**
- * A SASL listener. Until a client has authenticated, only authentication requests are dispatched. Loaded only if there
- * is such a listener.
+ * A SASL listener. Until a client has authenticated, only authentication requests are dispatched. This module is loaded
+ * only if a SASL listener is configured.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { saslHandshakeRequest } from '../../../../protocol/schema/17-sasl-handshake.ts';
@@ -82,7 +82,10 @@ export class SaslListener {
   readonly #options: SaslListenerOptions;
   readonly #sessions = new WeakMap<Connection, SaslSession>();
   readonly #countedFailures = new WeakSet<SaslSession>();
-  /** Pending failure delays per client network. Each counts until it elapses, even if the client disconnects. */
+  /**
+   * The number of pending authentication failure delays per client network. A delay counts until it elapses, even if
+   * the client disconnects.
+   */
   readonly #delayedFailures = new FairPool(Number.POSITIVE_INFINITY);
 
   constructor(options: SaslListenerOptions) {
@@ -163,8 +166,9 @@ export class SaslListener {
   }
 
   /**
-   * Postpones the credential check itself, because an attacker could infer failure from a slow response and skip the
-   * delay. Rejecting the attempt would be fatal for legitimate clients at the same address.
+   * Postpones the credential check while the client's network has too many pending failures. Delaying only the response
+   * is not enough, because an attacker could infer failure from the wait. Rejecting the attempt would lock out
+   * legitimate clients at the same address.
    */
   async #postponed(
     session: SaslSession,
@@ -242,7 +246,10 @@ export class SaslListener {
     });
   }
 
-  /** Counts each failure once. A rejected token is reported again when the client acknowledges the rejection. */
+  /**
+   * Counts each session's failure only once, although a rejected token is reported a second time when the client
+   * acknowledges the rejection.
+   */
   #countFailure(session: SaslSession): void {
     if (this.#countedFailures.has(session)) return;
     this.#countedFailures.add(session);

@@ -148,8 +148,8 @@ export class Fetcher {
   }
 
   /**
-   * Sends the next request, unless one is parked at the leader. If partitions have been added since, sends a second
-   * request, which completes the parked one.
+   * Sends the next request, unless one is already parked at the leader. If partitions were added since that request, a
+   * second request is sent, which makes the leader complete the parked one.
    */
   #next(): void {
     const session = this.#session;
@@ -167,7 +167,7 @@ export class Fetcher {
       maxBytes,
       ...session.next(request, partitionMaxBytes),
     });
-    // The request may fail while an earlier response is still being processed.
+    // Prevent an unhandled rejection if this request fails while an earlier response is still being processed.
     response.catch(() => {});
     this.#taken = this.#taken.then(() => this.#take(request, response));
   }

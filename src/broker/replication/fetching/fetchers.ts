@@ -34,7 +34,7 @@ export class Fetchers {
   #isLeaving = false;
   #isClosed = false;
 
-  /** Starts fetching. The broker must be registered, because leaders check its epoch. */
+  /** Starts fetching. The broker must be registered, because leaders check its broker epoch. */
   constructor(options: FetchersOptions) {
     this.#options = options;
     this.#fetchersPerLeader = options.fetchersPerLeader();

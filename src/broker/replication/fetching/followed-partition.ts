@@ -17,7 +17,7 @@ export class FollowedPartition {
   /** The fetch parameters last sent to the leader, and the request that carried them. */
   #lastSent: NextFetch | undefined;
   #lastSentRequest = 0;
-  /** The fetch offset sent before the latest one. */
+  /** The fetch offset of the previous request. */
   #earlierOffset: number | undefined;
 
   constructor(partition: Partition, follower: Follower) {

@@ -46,8 +46,8 @@ export class TransactionalWrites {
   }
 
   /**
-   * Calls `listener` when the batch may be appended to the partition: immediately if its transaction is already open
-   * there. A producer's batches are admitted in call order.
+   * Calls `listener` once the batch may be appended, which is immediate if its transaction is already open on the
+   * partition. A producer's batches are admitted in call order.
    * @throws NOT_LEADER_OR_FOLLOWER, INVALID_PRODUCER_EPOCH …
    */
   admit(partition: WrittenPartition, write: TransactionalWrite, listener: VerificationListener): void {

@@ -12,7 +12,7 @@ export interface QuotaUsage extends BudgetOwner {
   readonly throttledCount: number;
 }
 
-/** Tracks the usage of one quota, shared by all its clients' connections to this node. Times are monotonic. */
+/** Tracks usage against one quota, across all connections of the clients that share it. Times are monotonic. */
 export class Budget {
   readonly kind: QuotaKind;
   readonly owner: BudgetOwner;
@@ -59,8 +59,8 @@ export class Budget {
   }
 
   /**
-   * Takes tokens from the bucket, which may go negative (KIP-599). Its capacity covers all windows. Returns the time
-   * until the balance reaches zero.
+   * Takes tokens from the bucket, whose balance may go negative (KIP-599). The bucket holds enough tokens for all quota
+   * windows. Returns the time until the balance is back at zero.
    */
   takeTokens(count: number, nowMs: number): number {
     const { windows, windowMs } = this.#windows;

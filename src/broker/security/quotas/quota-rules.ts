@@ -21,7 +21,7 @@ export interface QuotaRule extends BudgetOwner {
   readonly limit: number;
 }
 
-/** A name, null for the default, or undefined if the entity has no such part. */
+/** A user name or client ID; null for the default entity, or undefined if the quota entity omits it. */
 type Name = string | null | undefined;
 /** Limits by user, then by client ID. */
 type Limits = Map<Name, Map<Name, number>>;
@@ -48,8 +48,8 @@ export class QuotaRules {
   }
 
   /**
-   * Finds the most specific quota: named user, then default user, then no user. Client IDs break ties in the same
-   * order.
+   * Finds the most specific quota. A named user takes precedence over the default user, which takes precedence over
+   * quotas without a user. Within each level, client IDs are ranked the same way.
    */
   find(kind: ClientQuotaKind, user: string, clientId: string): QuotaRule | undefined {
     const limits = this.#byKind.get(kind);

@@ -1,6 +1,6 @@
 /**
- * Enforces the client quotas from the metadata on one node (KIP-13, 124, 219, 599, 612; ADR 0056). Corresponds to
- * Kafka's `ClientQuotaManager`s. If no quota is set, the overhead is one comparison per request.
+ * Enforces the client quotas from the metadata on one node (KIP-13, KIP-124, KIP-219, KIP-599, KIP-612; ADR 0056).
+ * Corresponds to Kafka's `ClientQuotaManager`s.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -66,8 +66,8 @@ export class Quotas implements Budgets {
   }
 
   /**
-   * Records a new connection and returns 0. If its address exceeds its `connection_creation_rate`, instead returns the
-   * delay in milliseconds after which the connection must be closed.
+   * Records a new connection and returns 0. If the address exceeds its `connection_creation_rate`, returns the delay in
+   * milliseconds after which the connection must be closed.
    * @param ip in the format of `Connection.clientHost`
    */
   connectionThrottleMs(ip: string): number {

@@ -107,7 +107,8 @@ export class RequestQuota {
 
   /**
    * Like `mayMutate`, but throws if the quota is exhausted.
-   * @param isStrict whether this request version can be rejected; older clients are charged and delayed instead
+   * @param isStrict whether this request version supports rejection; if not, the client is charged and throttled
+   * instead
    * @throws THROTTLING_QUOTA_EXCEEDED
    */
   mutate(partitions: number, isStrict: boolean): void {
@@ -130,7 +131,7 @@ export class RequestQuota {
     this.#workingSinceMs = undefined;
   }
 
-  /** Charges time spent outside `resume` and `suspend`. */
+  /** Charges event loop time that was not measured by `resume` and `suspend`. */
   worked(ms: number): void {
     this.#time?.rate.record(ms * PERCENT_PER_MS, this.#now());
   }

@@ -29,7 +29,8 @@ interface Mechanism {
   /** Returns a function that starts an authentication exchange on a Kafka listener. */
   exchanges(config: SaslMechanismConfig, ports: MechanismPorts): () => SaslExchange;
   /**
-   * Creates the HTTP authenticator. Mechanisms with the same factory share a scheme, and it receives all their configs.
+   * Creates the HTTP authenticator. Mechanisms with the same factory share one HTTP scheme, and the factory receives
+   * all their configs.
    */
   readonly overHttp: (configs: readonly SaslMechanismConfig[], ports: MechanismPorts) => HttpLogins;
 }
@@ -69,7 +70,7 @@ export function enabledMechanisms(
   );
 }
 
-/** The schemes of the `Authorization` header for these mechanisms. */
+/** Creates one HTTP authenticator for each `Authorization` scheme that these mechanisms support. */
 export function httpLogins(configs: readonly SaslMechanismConfig[], ports: MechanismPorts): HttpLogins[] {
   const schemeOf = ({ name }: SaslMechanismConfig) => mechanisms[name].overHttp;
   return Array.from(new Set(configs.map(schemeOf)), (open) =>

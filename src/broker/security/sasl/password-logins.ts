@@ -38,8 +38,8 @@ export class PasswordLogins implements HttpLogins {
   /** The key for the password digests below. It exists only in memory; without it the digests are useless. */
   readonly #key: Buffer;
   /**
-   * Digests of verified passwords, so that each is salted only once. An entry is dropped along with the credential it
-   * was verified against.
+   * Digests of verified passwords, so that the expensive salting runs only once per password. An entry is dropped when
+   * its credential changes.
    */
   readonly #verified = new WeakMap<ScramVerifier, Buffer>();
   /** In-flight checks by name and digest, so that a client's concurrent connections share one check. */

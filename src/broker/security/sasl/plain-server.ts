@@ -19,7 +19,7 @@ export class PlainServer implements SaslExchange {
     if (parts.length !== 3) throw refused(`Invalid SASL/PLAIN response: expected 3 tokens, got ${parts.length}`);
     if (username === '') throw refused('Authentication failed: username not specified');
     if (password === '') throw refused('Authentication failed: password not specified');
-    // Compare even if the user does not exist, so that timing does not reveal it.
+    // Compare even if the user does not exist, so that timing does not reveal which users exist.
     const expected = this.#users.get(username);
     if (!isEqual(password, expected ?? '') || expected === undefined) {
       throw refused('Authentication failed: Invalid username or password');

@@ -55,8 +55,8 @@ export class MetadataCredentials implements ScramCredentials {
   }
 
   /**
-   * Looks up a token. Ignores tokens whose owner is not a `User` principal, since the holder would authenticate as the
-   * user of the same name.
+   * Looks up a token. Ignores tokens whose owner is not a `User` principal, because the holder would otherwise be
+   * authenticated as the `User` with the owner's name.
    */
   #token(tokenId: string): DelegationToken | undefined {
     const { image, tokenSecret } = this.#options;

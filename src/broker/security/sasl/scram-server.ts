@@ -26,7 +26,7 @@ export interface TokenVerifier extends ScramVerifier {
   readonly expiresAtMs: number;
 }
 
-/** Looks up users and tokens. Returns undefined if there is none. */
+/** Looks up the credentials of users and tokens. Each method returns undefined if there is no match. */
 export interface ScramCredentials {
   user(mechanism: ScramMechanism, name: string): ScramVerifier | undefined;
   token(mechanism: ScramMechanism, tokenId: string): TokenVerifier | undefined;

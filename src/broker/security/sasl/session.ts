@@ -1,6 +1,6 @@
 /**
- * The authentication and re-authentication (KIP-368) of one connection: its state, principal and expiry. Follows
- * Kafka's `SaslServerAuthenticator`. The handlers of SaslHandshake and SaslAuthenticate call it.
+ * Tracks the state, principal and expiry of one connection's authentication and re-authentication (KIP-368). Used by
+ * the SaslHandshake and SaslAuthenticate handlers. Follows Kafka's `SaslServerAuthenticator`.
  */
 import { ErrorCode } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -24,7 +24,10 @@ export interface SaslSessionOptions {
   readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
   readonly clock: Pick<Clock, 'now' | 'monotonic'>;
   onAuthenticated(authenticated: Authenticated): void;
-  /** See `SaslStep.refusal`. Some clients disconnect at this point, so the failing step never runs. */
+  /**
+   * Called when a token is rejected (see `SaslStep.refusal`). Some clients disconnect immediately, before the step that
+   * would report the failure.
+   */
   onRefused?(reason: string): void;
 }
 

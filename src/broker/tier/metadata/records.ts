@@ -21,12 +21,12 @@ const DELETION_STATES = ['marked', 'started', 'finished'] as const;
 
 export type SegmentState = (typeof SEGMENT_STATES)[number];
 
-/** Each attempt to upload a segment has a new `id`, a UUID. */
+/** Identifies one attempt to upload a segment. `id` is a UUID. */
 export interface SegmentId extends TopicIdPartition {
   readonly id: string;
 }
 
-/** Who wrote a record, and when. */
+/** The broker that wrote a record, and when it did so. */
 interface Event {
   readonly brokerId: number;
   readonly eventTimestampMs: number;
@@ -40,7 +40,7 @@ export interface SegmentUpdate extends SegmentId, Event {
 
 export interface RemoteSegment extends SegmentUpdate {
   readonly startOffset: number;
-  /** Inclusive. */
+  /** The segment's last offset (inclusive). */
   readonly endOffset: number;
   readonly maxTimestampMs: number;
   readonly sizeBytes: number;
@@ -90,8 +90,8 @@ export function encodeRemoteRecord({ type, value }: RemoteRecord): Buffer {
 }
 
 /**
- * The result does not alias `bytes`. Throws `DecodeError` for invalid records and for snapshots (type 3), which Kafka
- * never writes to the topic.
+ * Decodes a record without retaining `bytes`. Throws `DecodeError` for invalid records and for snapshots (type 3),
+ * which Kafka never writes to the topic.
  */
 export function decodeRemoteRecord(bytes: Buffer): RemoteRecord {
   const frame = openFrame(bytes);
@@ -151,8 +151,8 @@ function stateAt<State>(states: readonly State[], id: number): State {
  */
 export function metadataPartition(of: Omit<TopicIdPartition, 'topic'>, partitionCount: number): number {
   const id = Buffer.from(of.topicId, 'base64url');
-  // Java's `Objects.hash` of the ID's low half, its high half and the partition. The hash of a long is the XOR of its
-  // halves.
+  // Java's `Objects.hash` of the topic ID's low 64 bits, its high 64 bits and the partition. Java hashes a long by
+  // XORing its halves.
   const parts = [id.readInt32BE(8) ^ id.readInt32BE(12), id.readInt32BE(0) ^ id.readInt32BE(4), of.partition];
   const key = Buffer.alloc(4);
   key.writeInt32BE(parts.reduce((hash, part) => (Math.imul(hash, 31) + part) | 0, 1));

@@ -24,7 +24,7 @@ export interface BlockCacheOptions {
 
 interface Slot {
   readonly position: number;
-  /** A slot is not reused while it is being read. */
+  /** The number of reads in progress. The slot is not reused until they finish. */
   readers: number;
 }
 

@@ -26,7 +26,10 @@ export interface SegmentName extends SegmentId {
 export interface Manifest {
   /** The byte range of each index in the `.indexes` object. */
   readonly indexes: ReadonlyMap<IndexType, ByteRange>;
-  /** Set if the plugin has compressed the log, in chunks of `chunkBytes`. The last position is the end of the object. */
+  /**
+   * Set if the plugin compressed the log, which it does in chunks of `chunkBytes`. `positions` has the start of each
+   * chunk, followed by the end of the object.
+   */
   readonly compressed: { readonly chunkBytes: number; readonly positions: readonly number[] } | undefined;
 }
 
@@ -126,9 +129,9 @@ function count(value: unknown): number {
 }
 
 /**
- * Decodes the plugin's `ChunkSizesBinaryCodec`, zstd-compressed and base64-encoded: the count, a base, the value width,
- * all sizes but the last as deltas from the base, and the last size. If there is only one size, it follows the count
- * directly.
+ * Decodes the plugin's `ChunkSizesBinaryCodec` format, which is zstd-compressed and base64-encoded. It consists of the
+ * count, a base value, the delta width, all sizes but the last as deltas from the base, and the last size. A single
+ * size follows the count directly.
  */
 function chunkSizes(text: string): number[] {
   const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MAX_CHUNK_LIST_BYTES });

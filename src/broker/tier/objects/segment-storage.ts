@@ -43,7 +43,7 @@ export interface SegmentData {
 export interface SegmentStorageOptions extends BlockCacheOptions {
   readonly store: Store;
   /**
-   * The buffer pool for downloads and reads. Garbage-collecting these buffers would stall the event loop for tens of
+   * The buffer pool for downloads and reads. Without pooling, garbage collection would stall the event loop for tens of
    * milliseconds.
    */
   readonly buffers: BufferPool;
@@ -54,7 +54,7 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
 }
 
 const BLOCK_BYTES = 4 * 1024 ** 2;
-/** Each download holds one block in memory. */
+/** The maximum number of concurrent downloads. Each holds one block in memory. */
 const MAX_DOWNLOADS = 16;
 /** Download slots that read-ahead leaves free for waiting readers. */
 const RESERVED_DOWNLOADS = 4;
@@ -103,9 +103,9 @@ export class SegmentStorage {
   }
 
   /**
-   * Reads a byte range of a segment's log, truncated at its end. The caller owns the pooled buffer. Sequential reads
-   * prefetch the following blocks, continuing into the segment `next`. A download continues even if its caller has
-   * given up, so the next fetch finds the block cached.
+   * Reads a byte range of a segment's log, clamped to the segment's size. The caller owns the pooled buffer. Sequential
+   * reads prefetch the following blocks, continuing into the segment `next`. Downloads continue even if the caller
+   * stops waiting, so the next fetch finds the block cached.
    */
   async read(
     segment: RemoteSegment,
@@ -184,7 +184,6 @@ export class SegmentStorage {
     return [...found.values()].sort((a, b) => a.startOffset - b.startOffset);
   }
 
-  /** Aborts the downloads, removes the cache, and closes the store. */
   async close(): Promise<void> {
     this.#closing.abort(new StoreError('failed', `${this.#store.name} was closed`));
     await this.#blocks.close();
@@ -296,7 +295,7 @@ function blockKey(segment: SegmentName, block: number): string {
 }
 
 const MAX_BLOCKS_AHEAD = 8;
-/** A reader is forgotten after being idle for this many reads by other readers. */
+/** A reader is forgotten if it stays idle while other readers perform this many reads. */
 const IDLE_READS = 256;
 
 interface Run {
@@ -318,7 +317,10 @@ class Runs {
     this.#cachedBlocks = cachedBlocks;
   }
 
-  /** Records a read, and returns how many blocks to prefetch: none while the reader is in its first block. */
+  /**
+   * Records a read, and returns how many blocks to prefetch. Nothing is prefetched while the reader is in its first
+   * block.
+   */
   reached(block: string, following: string | undefined): number {
     const lastRead = ++this.#reads;
     this.#runs = this.#runs.filter((each) => lastRead - each.lastRead <= IDLE_READS);

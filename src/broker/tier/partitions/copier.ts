@@ -45,8 +45,8 @@ export class Copier {
     const [local] = this.uncopied;
     const { tiering } = log.config;
     if (local === undefined || tiering?.isCopying !== true || local.nextOffset > log.tiered.copyableEnd) return false;
-    // Never copy a corrupt segment: other replicas would then delete their intact ones. Only the first corrupt offset
-    // is known, so later segments are not copied either.
+    // Never copy a corrupt segment, because other replicas would then delete their intact copies. Only the first
+    // corrupt offset is known, so later segments are not copied either.
     const { damagedFrom = Number.POSITIVE_INFINITY } = log;
     if (damagedFrom < local.nextOffset && this.#remote.partition.hasOtherReplicas) {
       throw new Error(`the log is damaged at offset ${damagedFrom}, so another replica must copy it: start its broker`);
@@ -64,8 +64,9 @@ export class Copier {
   }
 
   /**
-   * Seals the active segment if it has records of an earlier leader's unfinished copy. That copy is deleted only once
-   * finished copies cover its records, and without new appends the segment would never roll.
+   * Seals the active segment if it has records that an earlier leader started copying but did not finish. The
+   * unfinished copy is deleted only after those records are copied again, and an idle segment would otherwise never
+   * roll.
    */
   async #sealUnfinished(log: Log): Promise<void> {
     const { all, lineage } = this.#remote;
@@ -107,7 +108,7 @@ export class Copier {
     await metadata.record({ ...remote, customMetadata }, 'copyFinished');
     this.#current = undefined;
     if (metadata.find(remote)?.state !== 'copyFinished') {
-      // Another broker has abandoned this copy, possibly long ago.
+      // Another broker has marked this copy as abandoned, possibly long ago.
       await storage.delete(remote);
       return;
     }

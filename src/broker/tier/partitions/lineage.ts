@@ -1,7 +1,7 @@
 /**
  * Determines which remote segments hold a log's records. Replicas roll their segments at different offsets, so copies
- * from different leaders overlap. After an unclean election, remote storage also has records that the log does not. Two
- * records are the same if they have the same offset and leader epoch.
+ * from different leaders overlap. After an unclean election, remote storage can also hold records that are no longer in
+ * the log. Records are considered identical if they have the same offset and leader epoch.
  */
 import { countWhile } from '../../../common/collections/binary-search.ts';
 import type { EpochEntry } from '../../log/directories/checkpoint-file.ts';
@@ -41,7 +41,7 @@ export class Lineage {
     this.#whole = ascending(matching.filter(({ segment, end }) => end > segment.endOffset));
   }
 
-  /** The offset at which the segment diverges from the log or ends; its start offset if no records match. */
+  /** The offset at which the segment ends or diverges from the log. Returns its start offset if no records match. */
   endOf({ leaderEpochs, startOffset, endOffset }: RemoteSegment): number {
     for (const [at, { leaderEpoch, offset }] of leaderEpochs.entries()) {
       const next = leaderEpochs[at + 1]?.offset ?? endOffset + 1;

@@ -12,7 +12,7 @@ import { StoreError } from '../stores/store.ts';
 import { Lineage } from './lineage.ts';
 import { StoredSegment } from './stored-segment.ts';
 
-/** A failed read stops being reported if it is not retried for this long. */
+/** A read failure is no longer reported once the read has not been retried for this long. */
 const FAILURE_KEPT_MS = 60_000;
 
 /** The last error, and the monotonic time at which the errors started. */
@@ -164,7 +164,10 @@ export class RemoteLog implements RemotePart, ReadSource {
     return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
   }
 
-  /** Reads the local transaction indexes first, so that a segment deleted in the meantime is still found remotely. */
+  /**
+   * Finds the aborted transactions. Reads the local indexes first, so that if a local segment is deleted in the
+   * meantime, its remote copy is still searched.
+   */
   async #aborted(from: number, to: number): Promise<NonNullable<FetchData['abortedTransactions']>> {
     const local = await this.partition.log.tiered.abortedBetween(from, to);
     const remote = await abortedBetween(this.#segmentsFrom(from), from, to);
@@ -188,7 +191,8 @@ export class RemoteLog implements RemotePart, ReadSource {
   }
 
   /**
-   * The first segment that extends to the start of the leader's local log, and whose last record matches the leader's.
+   * The first remote segment that reaches the start of the leader's local log and whose last record is also in the
+   * leader's log.
    */
   async #lastSegmentBefore({ firstOffset, endOfEpoch }: TieredLeader): Promise<RemoteSegment> {
     const candidates = this.all.filter(

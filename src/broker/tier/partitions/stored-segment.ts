@@ -21,7 +21,9 @@ import { CorruptObject, type IndexType, type SegmentStorage } from '../objects/s
 import type { Span } from './lineage.ts';
 import { type Boundary, checkBatches, isValidTimeIndex, isValidTransactionIndex } from './segment-checks.ts';
 
-/** Reads start at an index entry before the requested offset. This many extra bytes usually cover the gap. */
+/**
+ * Reads start at the index entry before the requested offset, so this many extra bytes are read to cover the distance.
+ */
 const READ_SLACK_BYTES = 8192;
 const SCAN_BYTES = 1024 ** 2;
 /** How many index entries may disagree with the log before a read starts at the beginning of the segment. */
@@ -189,8 +191,8 @@ export class StoredSegment implements SearchedSegment {
   }
 
   /**
-   * Maps failures to an error that clients retry. A file error in the store must not be mistaken for a failure of the
-   * log's disk.
+   * Maps failures to KAFKA_STORAGE_ERROR, which clients retry. This also keeps a file error in the store from being
+   * mistaken for a failure of the log's disk.
    */
   #failure(cause: unknown): KafkaError {
     const why = cause instanceof Error ? cause.message : String(cause);

@@ -12,7 +12,7 @@ import { type Failure, RemoteLog } from './remote-log.ts';
 /** Limits deletions per round, so that copying continues while a large part of a log is deleted. */
 const DELETIONS_PER_ROUND = 16;
 
-/** For metrics and diagnostics. Sizes and lags are 0 on followers, as in Kafka. */
+/** A partition's tiering status, for metrics and diagnostics. As in Kafka, all values are 0 on followers. */
 export interface TierStatus {
   readonly remoteBytes: number;
   readonly remoteSegments: number;
@@ -86,7 +86,10 @@ export class TieredPartition {
     };
   }
 
-  /** Each step runs even if the previous one failed, so that retention can still free space in a full store. */
+  /**
+   * Runs one round. Each step runs even if the previous one failed, so that retention can still free space in a full
+   * store.
+   */
   async #round(): Promise<void> {
     const { signal } = this.#term;
     const { metadata, clock, warn } = this.#ports;
@@ -140,7 +143,8 @@ export class TieredPartition {
   }
 }
 
-// Computes a tiered log's start offset, and which of its remote segments are no longer needed. Used only on the leader.
+// The following functions compute a tiered log's start offset and find its obsolete remote segments. Only the leader
+// uses them.
 
 /**
  * The log start offset after applying `retention.ms` and `retention.bytes`, which count local and remote records
@@ -172,8 +176,8 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
 }
 
 /**
- * The segments to delete, oldest first. A zombie leader must not delete what the real leader needs, so an unfinished
- * copy is deleted only once finished copies cover its records (ADR 0059).
+ * The segments to delete, oldest first. A zombie leader must not delete a copy that the real leader is uploading, so an
+ * unfinished copy is deleted only once finished copies cover its records (ADR 0059).
  */
 function unneededSegments(remote: RemoteLog, nowMs: number): RemoteSegment[] {
   const { log, leaderEpoch } = remote.partition;

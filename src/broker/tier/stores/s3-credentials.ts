@@ -130,7 +130,6 @@ export class S3Credentials {
     return JSON.parse(await this.#sendRequest('GET', url, authorization ? { authorization } : {}));
   }
 
-  /** Uses version 2 of the instance metadata service (IMDSv2). */
   async #ofInstance(): Promise<Record<string, string | undefined>> {
     const { environment: env } = this.#sources;
     if (env.AWS_EC2_METADATA_DISABLED === 'true') throw new Error('AWS_EC2_METADATA_DISABLED is set');

@@ -1,6 +1,6 @@
 /**
- * A store backed by an S3 or S3-compatible bucket. Each object is written in a single request, since a segment is below
- * S3's 5 GB limit, so a killed broker leaves no incomplete multipart uploads (ADR 0060).
+ * A store backed by an S3 or S3-compatible bucket. Segments are below S3's 5 GB limit, so each object is written in a
+ * single request and a killed broker leaves no incomplete multipart uploads (ADR 0060).
  */
 import aws4 from 'aws4';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -160,8 +160,8 @@ export class S3Store implements Store {
     const keys = await credentials.current();
     const unsigned = {
       ...request.headers,
-      // A payload hash would require reading the whole segment before sending its first byte. Each batch has its own
-      // checksum.
+      // Skip the payload hash, which would require reading the whole segment before sending it. Batches have their own
+      // checksums.
       'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
       'x-amz-date': new Date(clock.now()).toISOString().replace(/[:-]|\.\d+/g, ''),
     };

@@ -9,7 +9,7 @@ import { type File, PIECE_BYTES } from '../../../common/platform/files/file-syst
 /** The content of an object that is being written. */
 export interface Source {
   readonly sizeBytes: number;
-  /** Exactly `length` bytes, in a buffer that does not change afterwards. */
+  /** Returns exactly `length` bytes, in a buffer that is not modified afterwards. */
   read(position: number, length: number): Promise<Buffer>;
 }
 
@@ -22,7 +22,10 @@ export interface PutOptions {
 export interface ByteRange {
   readonly position: number;
   readonly length: number;
-  /** A buffer of `length` bytes that the store may read into. It may still be written to after a failure. */
+  /**
+   * A buffer of `length` bytes that the store may read into. The store may keep writing to it even after the read has
+   * failed.
+   */
   readonly memory?: Buffer;
 }
 

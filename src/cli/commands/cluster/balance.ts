@@ -1,4 +1,4 @@
-/** `samsa cluster balance`, and the output of reassignment plans and progress. */
+/** Implements `samsa cluster balance`, and prints reassignment plans and progress. */
 
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { balanceCluster, type Preview, previewBalance, type RunEvent } from '../../../admin/balance.ts';

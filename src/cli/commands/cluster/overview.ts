@@ -7,7 +7,6 @@ import { describeLogDirs as logDirsOf } from '../../../client/log-dirs.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import type { Session } from '../session.ts';
 
-/** How long to wait for other nodes. */
 const TIMEOUT_MS = 5_000;
 
 /** Prints the nodes with their roles, their leader and replica counts, and any problems. */

@@ -1,7 +1,7 @@
 /**
  * File descriptor management. `ulimit -n` limits the total number of open files and sockets. When descriptors run out,
- * file operations wait instead of failing, since the disk is healthy. The last descriptors are reserved for files, not
- * connections.
+ * file operations wait instead of failing, since the disk itself is healthy. The last few descriptors are reserved for
+ * files, so connections cannot use them.
  */
 import { readFileSync } from 'node:fs';
 import { sleep } from '../../async/sleep.ts';

@@ -20,7 +20,7 @@ export interface FileLock {
   readonly weakness: string | undefined;
 }
 
-/** Another process or broker holds the lock. */
+/** Thrown if another process or broker holds the lock. */
 export class LockHeldError extends Error {
   override readonly name = 'LockHeldError';
   readonly code = 'LOCK_HELD';

@@ -129,13 +129,14 @@ export class MemoryFileSystem implements FileSystem {
     return this.#mutations;
   }
 
-  /** The paths of files that were opened and not closed since the last crash. */
+  /** The paths of the files that are currently open. A crash closes them all. */
   get openPaths(): string[] {
     return Array.from(this.#open, ({ path }) => path);
   }
 
   /**
-   * Simulates a power loss: from the `count`-th mutating operation on, every operation fails until `crash` is called.
+   * Simulates a power loss: starting with the `count`-th mutating operation, every operation fails until `crash` is
+   * called.
    */
   powerOffAfter(count: number): void {
     this.#powerOffAt = this.#mutations + count;

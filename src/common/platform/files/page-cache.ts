@@ -1,8 +1,8 @@
 /**
- * Reads and sends bytes from the page cache on the event loop (ADR 0010, 0030). Going through the thread pool would
- * take as long as copying 1 MiB, and much longer on a busy machine. It never waits for a disk: on Linux `preadv2` with
- * RWF_NOWAIT reads only cached pages, and `mincore` reports which pages are cached. Files on an in-memory file system
- * are always available.
+ * Reads and sends bytes from the page cache directly on the event loop (ADR 0010, 0030). A round trip through the
+ * thread pool takes as long as copying 1 MiB, and much longer on a busy machine. This module never waits for a disk: on
+ * Linux, `preadv2` with RWF_NOWAIT reads only cached pages, and `mincore` reports which pages are cached. Files on an
+ * in-memory file system are always available.
  */
 
 import { promises, readSync } from 'node:fs';
@@ -19,8 +19,8 @@ const RWF_NOWAIT = 8;
 const EAGAIN = 11;
 
 /**
- * The file system type: in-memory; with a queryable page cache; or unknown, in which case all reads use the thread
- * pool.
+ * Whether a file system is in memory, has a page cache that can be queried, or is unknown, in which case all reads use
+ * the thread pool.
  */
 type Kind = 'memory' | 'cached' | 'unknown';
 
@@ -61,7 +61,10 @@ export class PageCache {
     return device;
   }
 
-  /** Reads from `position` into the buffer. Returns how many bytes were cached; 0 if unknown. */
+  /**
+   * Reads cached bytes from `position` into the buffer. Returns the number of bytes read, or 0 if the cache cannot be
+   * queried.
+   */
   read(device: Device, descriptor: number, buffer: Buffer, position: number): number {
     if (device.kind === 'unknown' || !this.#mayRead(buffer.length)) return 0;
     if (device.kind === 'memory') return readSync(descriptor, buffer, 0, buffer.length, position);

@@ -22,7 +22,7 @@ export interface PinoLoggerOptions extends LogOutputOptions {
   readonly level: LogLevel;
 }
 
-/** Writes synchronously, so that the last line before a crash is not lost. */
+/** Creates a logger that writes synchronously, so that the last line before a crash is not lost. */
 export async function createPinoLogger(options: PinoLoggerOptions): Promise<Logger> {
   const logger: PinoLogger = pino(
     {

@@ -35,10 +35,12 @@ export interface HttpResponse {
   readonly body: Buffer;
 }
 
-/** The server was unreachable or its response was incomplete. */
+/** Thrown if the server is unreachable or its response is incomplete. */
 export class HttpFailure extends Error {}
 
-/** Servers close idle connections after a few seconds. */
+/**
+ * The idle timeout for keep-alive connections. It is short because servers close idle connections after a few seconds.
+ */
 const IDLE_MS = 4000;
 /** How long to wait for "100 Continue" before sending the body, since not all servers send it. */
 const CONTINUE_MS = 1000;
@@ -47,8 +49,8 @@ const { port1: nowhere } = new MessageChannel();
 nowhere.close();
 
 /**
- * Frees a buffer immediately by transferring it to a closed port. Node allocates each received byte twice, and that
- * garbage would trigger a full GC for every 13 MB downloaded (ADR 0060).
+ * Frees a buffer immediately by transferring it to a closed port. Node allocates memory twice for each received byte,
+ * and that garbage would trigger a full GC for every 13 MB downloaded (ADR 0060).
  */
 function discard({ buffer, length }: Buffer): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);

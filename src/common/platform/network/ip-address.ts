@@ -31,7 +31,8 @@ export function addressBytes(address: string): Buffer {
 }
 
 /**
- * The address range that a single client may own: a whole /64 for IPv6. Expects an address formatted by `javaAddress`.
+ * Returns the network that a single client may control: the address itself for IPv4, or its /64 for IPv6. Expects an
+ * address formatted by `javaAddress`.
  */
 export function networkOf(address: string): string {
   return address.includes(':') ? address.split(':', GROUPS / 2).join(':') : address;

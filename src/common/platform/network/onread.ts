@@ -2,8 +2,8 @@
  * Reads from a socket into caller-supplied buffers. For `data` events Node allocates 64 KiB per read, and collecting
  * that garbage would cost more than all of the broker's other work (ADR 0006).
  *
- * Node supports such buffers (`onread`), but not for accepted sockets. So each accepted connection is wrapped in a new
- * socket where `node-internals.ts` supports it. Otherwise, bytes arrive as `data` events.
+ * Node supports such buffers (`onread`), but not for accepted sockets. Each accepted connection is therefore moved to a
+ * new socket if possible (`node-internals.ts`). Otherwise, bytes arrive as `data` events.
  */
 import type { Receiver, Socket } from './network.ts';
 import { reopen } from './node-internals.ts';

@@ -21,7 +21,10 @@ import type { ClientTls, Socket, TlsVersion } from './network.ts';
 const HANDSHAKE_MS = 10_000;
 const MAX_HANDSHAKES = 1024;
 const HUNG_UP = 'the client hung up';
-/** Node closes the connection in the same way if it does not trust a required certificate. */
+/**
+ * An untrusted certificate looks like a hang-up, because Node simply closes the connection if a certificate is
+ * required.
+ */
 const HUNG_UP_OR_UNTRUSTED = `${HUNG_UP}, or its certificate is not signed by a CA in ssl.truststore.*`;
 
 /** A listener's TLS configuration. Keys and certificates are in PEM format. */

@@ -30,7 +30,8 @@ export async function readUrl(url: string, request: WebRequest): Promise<string>
   try {
     return url.startsWith('file:') ? await readFile(fileURLToPath(url), 'utf8') : await download(new URL(url), request);
   } catch (error) {
-    // An aborted request has its reason in `cause`. The error for a host with several addresses has only a code.
+    // An aborted request has its reason in `cause`. If a host has several addresses, the error has a code but no
+    // message.
     const message = Object(Object(error).cause ?? error).message || codeOf(error);
     // The message is logged, and the URL may contain a password, or a key in its query string.
     const shown = url.replace(/\/\/[^/]*@/, '//').replace(/\?.*/, '');

@@ -1,4 +1,4 @@
-/** A simulated machine: a disk, a network host, and one process at a time. */
+/** A simulated machine with a disk and a network host. It runs one process at a time. */
 import type { Clock, Timer } from '../clock.ts';
 import type { FileSystem } from '../files/file-system.ts';
 import { type FileOperation, MemoryFileSystem } from '../files/memory-file-system.ts';
@@ -28,8 +28,8 @@ export interface SimulatedMachineOptions {
 const FLUSHES: ReadonlySet<FileOperation> = new Set(['sync', 'syncDirectory']);
 
 /**
- * Killing a process stops all of its code: its timers never fire, and its disk and network calls never return. A kill
- * must be triggered by the simulation, not from inside the process.
+ * Killing the machine's process stops all of its code: its timers never fire, and its disk and network calls never
+ * return. A kill must be triggered by the simulation, not from inside the process.
  */
 export class SimulatedMachine {
   readonly name: string;

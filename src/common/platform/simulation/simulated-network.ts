@@ -33,9 +33,9 @@ interface Listening extends ListenOptions {
 export class SimulatedNetwork {
   readonly #options: SimulatedNetworkOptions;
   readonly #hosts = new Map<string, SimulatedHost>();
-  /** Cut links, as `from>to`. */
+  /** The links that have been cut, as `from>to`. */
   readonly #cut = new Set<string>();
-  /** Additional delays of slow links, as `from>to`. */
+  /** The extra delay of each slow link, keyed by `from>to`. */
   readonly #slow = new Map<string, number>();
   readonly #pipes = new Set<Pipe>();
   /** Pending retries of connection attempts whose SYN was lost. */

@@ -1,7 +1,7 @@
 /**
  * Runs long computations: in worker threads in production (`worker-executor.ts`), and in slices on the event loop in
- * tests, simulation and memory mode. A job runs unchanged either way: it depends only on its input, and yields wherever
- * it may pause or has to wait.
+ * tests, simulation and memory mode. The same job code works in both cases, because it depends only on its input and
+ * yields wherever it can pause or must wait.
  */
 
 import { Scheduler, type Slices } from '../../async/scheduler.ts';

@@ -7,7 +7,7 @@ import { TaskCache } from './task-cache.ts';
 
 export type ErrorClass = abstract new (...args: never[]) => Error;
 
-/** A synchronous function that may be terminated at any point. Its module must export it. */
+/** A synchronous function that may be terminated at any point. It must be exported from its module. */
 export interface Task<Input, Output> {
   /** `MODULE/NAME`, where `MODULE` is the key of its module in `src/sandbox-worker.ts`. */
   readonly name: `${string}/${string}`;
@@ -20,7 +20,7 @@ export interface Task<Input, Output> {
 export interface TaskOptions {
   /** The client that the task runs for. An owner's tasks run one at a time, in order; owners are served round-robin. */
   readonly owner: string;
-  /** Overrides the sandbox's timeout. Waiting, thread startup and module loading do not count. */
+  /** Overrides the sandbox's timeout. Time spent queued, starting a thread or loading modules does not count. */
   readonly timeoutMs?: number | undefined;
   /** Cancels the task if it is still queued. Checked when the task is dequeued. */
   readonly signal?: AbortSignal | undefined;

@@ -31,7 +31,10 @@ const DEFAULTS = {
   idleMs: 30_000,
 };
 const TICK_MS = 50;
-/** Far above `maxMemoryMb`: V8 aborts the whole process if a thread reaches this limit with a large allocation. */
+/**
+ * The thread's heap limit. It is far above `maxMemoryMb`, because V8 aborts the whole process if a large allocation
+ * hits this limit.
+ */
 const MAX_HEAP_MB = 4096;
 
 interface Queued {

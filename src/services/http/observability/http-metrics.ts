@@ -12,7 +12,10 @@ export interface OpenCounts {
   refusedConnections: number;
 }
 
-/** Totals since startup: logins with invalid credentials, and logins throttled before the credentials were checked. */
+/**
+ * Totals since startup: logins with invalid credentials, and logins that were throttled without checking the
+ * credentials.
+ */
 export type FailedLogins = Record<'invalid' | 'throttled', number>;
 
 /** Response statistics for one method and route. */

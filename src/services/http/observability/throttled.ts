@@ -2,7 +2,7 @@ import type { QuotaUsage } from '../../../broker/node/facade.ts';
 import type { throttledClient } from '../open-api/cluster.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 
-/** Keeps the report within its limit of 32,767 bytes. */
+/** Keeps the throttling report within its size limit of 32,767 bytes. */
 const MAX_CLIENTS = 30;
 const MAX_NAME_CHARS = 64;
 

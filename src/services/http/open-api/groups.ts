@@ -1,6 +1,6 @@
 import { listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
-/** Kafka does not restrict group IDs. */
+/** No pattern or length limit, because Kafka does not restrict group IDs. */
 const group = { type: 'string', description: 'A consumer group' } as const;
 const place = { topic: topicName, partition } as const;
 const knownOffset = { ...offset, type: ['integer', 'null'] } as const;

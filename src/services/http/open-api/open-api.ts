@@ -16,8 +16,8 @@ const BEARER = {
 } as const;
 
 /**
- * Call this before registering routes, since it collects them with a hook. Call the returned function afterwards to add
- * the documentation routes. The generator is loaded lazily on the first request for the document.
+ * Installs a hook that collects routes, so call it before registering any. Afterwards, call the returned function to
+ * add the documentation routes. The OpenAPI generator is loaded on the first request for the document.
  */
 export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles' | 'httpAuthentication'>): () => void {
   const routes: RouteOptions[] = [];
@@ -41,7 +41,8 @@ export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles
 }
 
 /**
- * The OpenAPI generator only sees routes added after it, so register them again on a separate app that never listens.
+ * The OpenAPI generator sees only routes added after it is loaded, so re-register them on a separate app that never
+ * listens.
  */
 async function documentOf(
   routes: readonly RouteOptions[],

@@ -3,8 +3,8 @@ import type { Delivery, Lock } from '../../../client/share/lock.ts';
 import type { Random } from '../../../common/platform/random.ts';
 
 /**
- * The locks that workers hold through this broker, by receipt. A receipt consists of the broker ID and a secret. It is
- * removed when its lock is released or expires, so the share-partition limits also bound this map.
+ * Maps receipts to the locks that workers hold through this broker. A receipt consists of the broker ID and a secret.
+ * Entries are removed when their lock is released or expires, so the share-partition limits also bound this map.
  */
 export class Receipts {
   readonly #nodeId: number;

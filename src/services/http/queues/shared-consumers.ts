@@ -10,9 +10,12 @@ import type { Admitted } from '../server/admission.ts';
 
 /** A consumer with no requests or locks leaves its group after this time. Until then, it keeps its assignment. */
 const IDLE_MS = 10_000;
-/** The consumer limit across all clients. A client may add a consumer only while it holds fewer than remain free. */
+/**
+ * The maximum number of consumers across all clients. A client may add one only if it holds fewer than the number of
+ * free slots.
+ */
 const MAX_CONSUMERS = 1000;
-/** JSON is about as large as the stored record with its property names; base64 adds a third. */
+/** Estimated ratio of JSON size to record size, allowing for property names and base64 overhead. */
 const JSON_FACTOR = 2;
 
 export interface Subscription {
@@ -69,7 +72,8 @@ export class SharedConsumers {
     kept.idle?.cancel();
     kept.uses++;
     try {
-      // Each release uses up a delivery attempt, so do not reacquire records until there is enough memory for them.
+      // Releasing a record uses up a delivery attempt, so do not reacquire records until there is enough memory for
+      // them.
       if (!caller.memory.grow(kept.neededBytes)) throw noMemory();
       caller.memory.shrink(kept.neededBytes);
       kept.neededBytes = 0;

@@ -47,7 +47,7 @@ const readFrame = frameReader<WorkerFrame>({
 });
 
 export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
-  /** The socket must be passed in paused. */
+  /** Must already be paused. */
   readonly socket: WebSocket;
   readonly client: LocalClient;
   readonly subscription: Subscription;
@@ -101,7 +101,7 @@ export class WebSocketWorker {
           sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
         };
         await mapInSlices(deliveries, deliver, scheduler);
-        // Frames are sent in order, so awaiting the last one stops fetching for a client that does not read.
+        // Frames are sent in order, so awaiting the last one pauses fetching if the client stops reading.
         await sent;
       }
     } finally {

@@ -5,7 +5,7 @@ import { EncodeError } from '../../../../protocol/wire/decode-error.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RETRY_AFTER_S } from '../problem.ts';
 
-/** `errorCode` is an HTTP status, optionally followed by two more digits. */
+/** `errorCode` is an HTTP status code, optionally followed by two more digits. */
 export class RestError extends Error {
   override readonly name = 'RestError';
   readonly errorCode: number;
@@ -33,7 +33,7 @@ const COMMON: RestCodes['errors'] = {
   TOPIC_AUTHORIZATION_FAILED: 40_301,
   GROUP_AUTHORIZATION_FAILED: 40_301,
   CLUSTER_AUTHORIZATION_FAILED: 40_301,
-  // A limit is reached, or the broker is stopping.
+  // A limit was reached, or the broker is shutting down.
   BROKER_NOT_AVAILABLE: 503,
 };
 

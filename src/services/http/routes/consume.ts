@@ -11,7 +11,7 @@ import { decoding } from '../schema-messages.ts';
 import { type Found, search } from '../search/search.ts';
 import { listAsJson } from '../sliced-json.ts';
 
-/** JSON is about as large as the stored record with its property names; base64 adds a third. */
+/** Estimated ratio of JSON size to record size, allowing for property names and base64 overhead. */
 const JSON_FACTOR = 2;
 
 export function consumeRoutes(app: FastifyInstance, context: HttpContext): void {

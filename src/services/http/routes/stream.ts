@@ -45,7 +45,7 @@ interface StreamRoute {
 
 /** An `Accept` header of exactly this type identifies an EventSource. */
 const EVENT_STREAM = 'text/event-stream';
-/** Limited because each event ID lists every partition and must fit in the Last-Event-ID header. */
+/** The partition limit per stream. Each event ID lists every partition and must fit in the Last-Event-ID header. */
 const MAX_PARTITIONS = 512;
 const MAX_MESSAGES_PER_READ = 1000;
 /** Event IDs can be much larger than the messages, so output is written in chunks of this size. */
@@ -62,8 +62,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
   const { config, clock, stopping } = context;
 
   /**
-   * An EventSource gives up on any status but 200, but reconnects when a stream ends. So under load, respond with a
-   * stream that sets the retry delay and ends.
+   * An EventSource stops retrying on any status other than 200, but reconnects when a stream ends. So when overloaded,
+   * respond with a stream that only sets the retry delay.
    */
   function sendRetryEvent(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
     const { status, detail } = problemOf(failure);

@@ -104,8 +104,8 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
 const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
 
 /**
- * Separates WebSocket upgrades from other upgrades, which should be ignored (RFC 9110, 7.8). With an `upgrade`
- * listener, Node stops normal handling of every request that has an `Upgrade` header. Since Node 24.9,
+ * Separates WebSocket upgrades from other upgrades, which should be ignored (RFC 9110, 7.8). Once there is an `upgrade`
+ * listener, Node bypasses normal handling for every request with an `Upgrade` header. Since Node 24.9,
  * `shouldUpgradeCallback` prevents that; on earlier versions, the request is reparsed without the header.
  *
  * Returns the server that WebSocket libraries should listen on instead of `server`.
@@ -137,7 +137,7 @@ function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMe
     if (OF_UPGRADES.has(name.toLowerCase())) continue;
     lines.push(`${name}: ${name.toLowerCase() === 'connection' ? withoutUpgrade(value) : value}`);
   }
-  // Node has decoded the head as Latin-1.
+  // Node decoded the headers as Latin-1.
   return Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1');
 }
 

@@ -88,7 +88,7 @@ function settingRoutes(routes: Routes): void {
   }
 }
 
-/** A body without `mode` deletes the mode, so reject unknown fields, which may be typos. */
+/** Rejects unknown fields, because a body with a misspelled `mode` would delete the mode. */
 function modeIn({ mode, ...others }: JsonObject): unknown {
   const [other] = Object.keys(others);
   if (other !== undefined) throw unsupported(`The setting ${other}`);

@@ -105,7 +105,7 @@ export class Call {
     return this.#context.clientOf(this.#request).cluster;
   }
 
-  /** The subject in the path, or the context if there is none. */
+  /** The subject in the path, or the schema context if the path has no subject. */
   get scope(): string {
     return this.qualified(this.param('subject'));
   }
@@ -119,7 +119,7 @@ export class Call {
     return this.#request.params.context !== undefined;
   }
 
-  /** The context in the path, including its leading dot. */
+  /** The schema context in the path, including its leading dot. */
   get context(): string {
     return `.${this.param('context').replace(/^:?\.?|:$/g, '')}`;
   }

@@ -61,7 +61,8 @@ function found(call: Call, state: RegistryState): SchemaVersion[] {
 }
 
 async function schemaOf(call: Call) {
-  // Schema IDs are immutable, so stale state suffices and consumers keep working while `_schemas` has no leader.
+  // A schema ID never changes its meaning, so stale state is acceptable. This keeps consumers working while `_schemas`
+  // has no leader.
   const state = await call.read((older) => matching(call, older).length > 0);
   const all = found(call, state);
   const subject = call.query('subject');

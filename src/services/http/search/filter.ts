@@ -1,4 +1,3 @@
-/** Decides whether a message matches a search. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { compileRe2, Re2Error } from '../../../common/patterns/re2.ts';
 import { type Content, type Scalar, SearchedMessage } from './searched-message.ts';

@@ -13,8 +13,8 @@ interface SearchInput {
 }
 
 /**
- * Returns a match result per examined message, always including the first. Throws INVALID_REQUEST for an invalid
- * search.
+ * Returns whether each examined message matches. At least one message is always examined. Throws INVALID_REQUEST for an
+ * invalid search.
  */
 export const matchMessages: Task<SearchInput, boolean[]> = {
   name: 'search/match',

@@ -16,7 +16,7 @@ const MAX_MS = 500;
 const MAX_BYTES = 64 * 1024 * 1024;
 /** The time budget of one task, after which other tasks can run and the request may complete. */
 const TASK_MS = 100;
-/** A task cannot yield in the middle of a message, so one that exceeds this timeout fails. */
+/** A task cannot yield in the middle of a message, so it fails if it runs for longer than this. */
 const TASK_TIMEOUT_MS = 10_000;
 /** The maximum number of key, value and header strings that the event loop copies for one task. */
 const TASK_STRINGS = 10_000;

@@ -5,7 +5,10 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 
-/** Bodies up to this size may use any free memory, so that large uploads do not block small requests from the same address. */
+/**
+ * Bodies up to this size are exempt from the fair-share limit, so that large uploads do not block small requests from
+ * the same address.
+ */
 const SMALL_BODY_BYTES = 4096;
 
 export interface AdmissionLimits {

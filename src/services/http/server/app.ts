@@ -36,7 +36,7 @@ import { watchPipelined } from './pipelined.ts';
 export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
   readonly broker: Pick<NodeFacade, 'metrics' | 'problems'>;
   readonly tests: TestControls | undefined;
-  /** Whether the address is in `schema.registry.listeners`. */
+  /** Whether this listener is in `schema.registry.listeners` and therefore serves only the registry. */
   readonly isOnlyRegistry: boolean;
   /** Undefined on a controller-only node. */
   readonly brokerOptions: BrokerRouteOptions | undefined;

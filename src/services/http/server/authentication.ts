@@ -38,7 +38,7 @@ const PROBED: ReadonlySet<string | undefined> = new Set(['/health', '/ready']);
 /** A scheme and its credentials (RFC 9110, `token68`). */
 const AUTHORIZATION = /^(\w+) +([-\w.~+/]+=*) *$/;
 /**
- * The limit on concurrent logins that are being verified or delayed. A network with no pending login may exceed it by
+ * The maximum number of logins being verified or delayed at once. A network with no pending logins is always allowed
  * one.
  */
 const MAX_PENDING_LOGINS = 512;
@@ -59,7 +59,7 @@ export function loginEnded(): KafkaError {
 const ANONYMOUS_LOGIN: Login = { principal: ANONYMOUS, holds: () => true };
 
 export class Authentication {
-  /** Null if no login is required. */
+  /** Null if authentication is not required. */
   readonly #schemes: readonly HttpLogins[] | null;
   readonly #acceptsCertificates: boolean;
   readonly #https: AuthenticationOptions['https'];
@@ -96,7 +96,7 @@ export class Authentication {
     );
   }
 
-  /** ANONYMOUS if no login is required. */
+  /** Returns the request's login, or the ANONYMOUS login if authentication is not required. */
   loginOf(request: FastifyRequest): Login {
     return this.#known.get(request) ?? this.#certificateLogin(request) ?? ANONYMOUS_LOGIN;
   }
@@ -131,7 +131,7 @@ export class Authentication {
       return done();
     }
     this.#verify(logins, given, request, reply).then(() => {
-      // Later hooks wait for the connection's close event, which they would miss if it is closed already.
+      // Later hooks wait for the connection's close event, which they would miss if it has already closed.
       if (!request.socket.destroyed) done();
     }, done);
   };

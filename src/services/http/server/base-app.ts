@@ -21,7 +21,7 @@ export interface BaseAppOptions {
   readonly slots: Pick<ConnectionSlots, 'occupy' | 'isOverdue'>;
   readonly metrics: HttpMetrics;
   readonly tracing: Tracing | undefined;
-  /** Set for `https://`. */
+  /** Null unless this is an `https://` listener. */
   readonly https: Https | null;
   /** Responds to invalid HTTP or a request that arrives too slowly, and closes the connection. */
   readonly refuse: (failure: Error & { readonly code?: string }, socket: FastifyRequest['socket']) => void;
@@ -86,8 +86,8 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   const { config, logger, origins } = context;
   app.addHook('onRequest', (request, reply, done) => {
     reply.header('x-request-id', request.id);
-    // Close a long-unauthenticated connection after its response. A timer could close it just as a health probe
-    // arrives.
+    // If the connection has been unauthenticated for too long, close it after this response. A timer could close it
+    // just as a health probe arrives.
     if (config.httpAuthentication !== null && slots.isOverdue(request.socket)) reply.header('connection', 'close');
     if (!context.stopping.aborted) return done();
     reply.header('connection', 'close');

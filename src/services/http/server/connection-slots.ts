@@ -1,6 +1,6 @@
 /**
  * Connection admission for the HTTP listeners (ADR 0079), subject to the same quotas as Kafka connections. A full
- * listener evicts an idle connection instead of rejecting the new one, and no client can keep all connections busy.
+ * listener evicts an idle connection instead of rejecting the new one, and no single client can occupy all connections.
  */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -15,7 +15,7 @@ import type { OpenCounts } from '../observability/http-metrics.ts';
 
 type Socket = FastifyRequest['socket'];
 
-/** These timeouts match those of the Kafka listeners. */
+/** Same timeouts as on the Kafka listeners. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
 
@@ -68,7 +68,10 @@ export class ConnectionSlots {
     this.updateLimits(options.limits);
   }
 
-  /** Applies to new connections. `max.connections` and the limits of named listeners are for Kafka listeners only. */
+  /**
+   * Updates the limits for new connections. Ignores `max.connections` and per-listener limits, which apply only to
+   * Kafka listeners.
+   */
   updateLimits({ ofListeners: _, ...limits }: ConnectionLimits): void {
     this.#quotas.limits = { ...limits, maxConnections: Number.POSITIVE_INFINITY };
   }

@@ -97,7 +97,8 @@ export class HttpServer {
   }
 
   /**
-   * Listens on all addresses of `http.listeners` and `schema.registry.listeners`. If one fails, closes the others and rejects with `HttpListenError`.
+   * Listens on all addresses in `http.listeners` and `schema.registry.listeners`. If any cannot be bound, closes the
+   * others and rejects with `HttpListenError`.
    */
   static async start({
     config,
@@ -307,5 +308,5 @@ export class HttpServer {
   }
 }
 
-/** The caller that awaits the promise handles the failure. */
+/** Swallows a result or failure that the caller of `outliving` already handles. */
 function ignore(): void {}

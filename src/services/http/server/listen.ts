@@ -4,16 +4,16 @@ import { codeOf } from '../../../common/platform/failure.ts';
 import type { ListeningPort } from '../../../common/platform/network/network.ts';
 import { nodeNetwork } from '../../../common/platform/network/node-network.ts';
 
-/** An address in `http.listeners` cannot be bound. */
+/** Thrown if an address in `http.listeners` cannot be bound. */
 export class HttpListenError extends Error {
   override readonly name = 'HttpListenError';
   readonly code = 'LISTEN_FAILED';
 }
 
 /**
- * Binds all addresses of the listener's host to the same port and routes all connections to `app.server`. Fastify would
- * create a separate server for the second `localhost` address, without the first server's limits. Returns the listener
- * with its bound port.
+ * Binds all addresses of the listener's host to the same port and routes all connections to `app.server`. Left to
+ * itself, Fastify would create a separate server without limits for the second `localhost` address. Returns the
+ * listener with its bound port.
  * @param others collects the ports that `app.close` does not close
  * @param onRefused called when a connection could not be accepted
  * @param key the config key that specifies the address

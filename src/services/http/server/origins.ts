@@ -1,7 +1,7 @@
 /**
- * Cross-origin protection. Browsers attach cached credentials to requests from any page. CORS limits JSON requests and
- * reading responses to the origins in `access.control.allow.origin`. Requests that have no preflight are checked here:
- * WebSockets, non-JSON POSTs, and GETs that consume messages.
+ * Cross-origin protection, needed because browsers attach cached credentials to requests from any page. With CORS, only
+ * the origins in `access.control.allow.origin` can send JSON or read responses. Requests that have no preflight are
+ * checked here: WebSockets, non-JSON POSTs, and GETs that consume messages.
  */
 
 import type { FastifyRequest, onRequestHookHandler } from 'fastify';
@@ -54,7 +54,7 @@ export class Origins {
     if (this.#isOther(request)) throw refusal(request, 'open WebSockets to');
   };
 
-  /** Rejects cross-origin requests that had no preflight. For routes with side effects. */
+  /** Rejects cross-origin requests that had no preflight. Use it on routes with side effects. */
   readonly rejectWithoutPreflight: onRequestHookHandler = (request, _reply, done) => {
     const [type = ''] = (request.headers['content-type'] ?? '').split(';');
     done(!type.includes('json') && this.#isOther(request) ? refusal(request, 'send non-JSON requests to') : undefined);

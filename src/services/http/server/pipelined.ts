@@ -10,8 +10,8 @@ export const MAX_UNFINISHED = 32;
 
 /**
  * Emits 'close' on all pending responses when a connection closes. Node does so only for the current response, so the
- * others would leak their memory. Closes connections with too many pending responses, which could wait forever behind a
- * stream or a client that does not read.
+ * others would leak their memory. Also closes connections with too many pending responses, which could be stuck forever
+ * behind a stream or a stalled client.
  *
  * Requests are dispatched through the scheduler. Call this after the server's `request` listener is installed.
  *

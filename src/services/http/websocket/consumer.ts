@@ -19,8 +19,8 @@ export interface ConsumerOptions {
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
   /**
-   * Commits the acknowledged position whenever it changes. If it resolves to true, the position is sent to the client.
-   * Calls never overlap, and intermediate positions are skipped.
+   * Commits the acknowledged position whenever it changes. If this resolves to true, the position is sent to the
+   * client. Calls never overlap, and intermediate positions are skipped.
    */
   readonly keep?: (position: ReadonlyMap<number, number>) => Promise<boolean>;
 }
@@ -75,8 +75,8 @@ export class WebSocketConsumer {
   }
 
   /**
-   * Switches to another reader, which must resume retained partitions at `delivered`. Unacknowledged messages are kept
-   * for retained partitions and dropped for revoked ones.
+   * Switches to a new reader after a rebalance. The reader must resume retained partitions at `delivered`.
+   * Unacknowledged messages are kept for retained partitions and dropped for revoked ones.
    */
   assign(reader: TopicReader): void {
     this.#unacknowledged.forget(new Set([...this.#delivered.keys()].filter((each) => !reader.offsets.has(each))));

@@ -28,9 +28,9 @@ const SESSION_TIMEOUT_MS = 45_000;
 const RESETS = ['earliest', 'latest'];
 
 /**
- * Serves a consumer as a group member. The group assigns its partitions and stores its acknowledged offsets. Resolves
- * once it has left the group. Rejects with INVALID_REQUEST if the query is incompatible with a group, with
- * UNKNOWN_TOPIC_OR_PARTITION, or if the group rejects the member.
+ * Serves a WebSocket consumer as a member of a group, which assigns its partitions and stores its acknowledged offsets.
+ * Resolves once the consumer has left the group. Rejects if the query is incompatible with a group (INVALID_REQUEST),
+ * the topic is missing (UNKNOWN_TOPIC_OR_PARTITION), or the group rejects the member.
  */
 export async function serveMember(
   topic: string,
@@ -216,7 +216,7 @@ export class GroupMembership {
     }
   }
 
-  /** Also resolves when the signal is aborted. Rejects if the member cannot stay in the group. */
+  /** Waits until the member must rejoin or the signal is aborted. Rejects if the member cannot stay in the group. */
   async #untilJoinIsDue(): Promise<void> {
     for (;;) {
       const woken = new Promise<void>((resolve) => {

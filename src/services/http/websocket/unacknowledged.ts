@@ -18,8 +18,8 @@ interface Entry extends Delivery {
 }
 
 /**
- * Tracks delivered but unacknowledged messages, and the position below which everything is acknowledged, where another
- * reader can resume without loss. Rejected messages are redelivered after a delay.
+ * Tracks delivered but unacknowledged messages, and the position from which another reader can resume without loss.
+ * Rejected messages are redelivered after a delay.
  */
 export class Unacknowledged {
   readonly #entries = new Map<string, Entry>();

@@ -27,8 +27,8 @@ export interface WatchOptions {
 }
 
 /**
- * Tracks an open socket in the metrics. Closes it when the server stops, the client is dead, or its frames exceed the
- * memory limit.
+ * Tracks an open socket in the metrics. Closes it when the server stops, the client becomes unresponsive, or its frames
+ * exceed the memory limit.
  */
 export function watch(options: WatchOptions): void {
   const { socket, share, context } = options;
@@ -97,7 +97,7 @@ function progress({ bytesRead, bytesWritten, writableLength }: Connection) {
   return { readBytes: bytesRead, takenBytes: bytesWritten - writableLength, waitingBytes: writableLength };
 }
 
-/** Reserves memory for an incomplete frame once it exceeds a single read. */
+/** Reserves memory for an incomplete frame once it is larger than a single socket read. */
 function countPartialFrames({ socket, connection, share }: WatchOptions): void {
   let bytes = 0;
   let counted = 0;

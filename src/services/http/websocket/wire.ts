@@ -17,7 +17,7 @@ const INTERNAL_ERROR = 1011;
 /** A record to produce, with a client-chosen ID. */
 export interface ProducerFrame {
   readonly id?: string | number | undefined;
-  /** An error if the record is invalid. */
+  /** The message, or an error if the record is invalid. */
   readonly message: Message | Error;
 }
 

@@ -22,7 +22,10 @@ export interface ParsedSchema {
   readonly text: string;
   /** A comparison key that is equal for schemas that differ only in formatting. */
   readonly identity: string;
-  /** The text to store if `normalize` is set, and its identity, which also ignores insignificant ordering. */
+  /**
+   * The normalized text, which is stored if `normalize` is set, and its identity, which ignores insignificant ordering
+   * as well as formatting.
+   */
   normalized(): { readonly text: string; readonly identity: string };
   /** The field names of the top-level record, object or messages. */
   fieldNames(): readonly string[];
@@ -57,7 +60,9 @@ export interface Source {
   readonly text: string;
   /** All direct and transitive references, in dependency order. */
   readonly references: readonly { readonly name: string; readonly text: string }[];
-  /** Stored schemas are checked less strictly, since another registry may have accepted them. */
+  /**
+   * Whether the schema is new. Stored schemas are checked less strictly, since another registry may have accepted them.
+   */
   readonly isNew: boolean;
   /** Returns the `flaws` tolerated in a new schema. Called only if the schema has flaws. */
   readonly tolerated?: () => readonly string[];
@@ -99,7 +104,10 @@ interface Verdict {
   isAssumed: boolean;
 }
 
-/** Compares each pair of types once. For recursive types, the nested pair is assumed to be compatible. */
+/**
+ * Compares each pair of types once. If recursion reaches a pair that is still being compared, that pair is assumed to
+ * be compatible.
+ */
 export class Comparison<Type> {
   readonly #compare: (reader: Type, writer: Type) => Incompatibility[];
   readonly #verdicts = new Map<Type, Map<Type, Verdict>>();

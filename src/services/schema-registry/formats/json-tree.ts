@@ -14,7 +14,7 @@ export class JsonNumber {
 export type JsonTree = null | boolean | string | JsonNumber | JsonTree[] | JsonMap;
 export type JsonMap = Map<string, JsonTree>;
 
-/** Avro's Java parser allows comments. */
+/** Whitespace and comments, which Avro's Java parser allows. */
 const SPACE = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
 const TOKEN = /[{}[\]:,]|"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const LITERALS = new Map([
@@ -28,7 +28,8 @@ const LITERALS = new Map([
  * property.
  */
 export function parseValue(text: string): JsonTree {
-  // Validate with `JSON.parse` first: it is stricter than `parseJson`, whose errors also refer to a schema.
+  // Validate with `JSON.parse` first, because `parseJson` is more lenient and its error messages are worded for
+  // schemas.
   JSON.parse(text);
   return parseJson(text, true);
 }

@@ -24,7 +24,7 @@ export interface SchemaVersion extends SchemaContent {
   readonly id: number;
   readonly guid: string;
   readonly deleted: boolean;
-  /** The timestamp of its record. Undefined until the record has been read. */
+  /** The timestamp of the version's record in `_schemas`. Undefined until that record has been read. */
   readonly timestampMs?: number | undefined;
 }
 

@@ -30,14 +30,14 @@ export class RegistryState {
   readonly #byId = new Index<SchemaVersion>();
   readonly #byGuid = new Index<SchemaVersion>();
   readonly #byReference = new Index<SchemaVersion>();
-  /** Equivalent keys that another registry serialized differently, indexed by our form of the key. */
+  /** Alternative serializations of a record key, written by other registries and indexed by Samsa's serialization. */
   readonly #spellings = new Index<string>();
   #appliedRecords = 0;
 
   /**
-   * Runs a decision that reads this state across an `await`. If a record was applied meanwhile, the decision may have
-   * mixed two states, so its result or rejection is discarded and this resolves with undefined. Failures with an
-   * external cause, such as a sandbox timeout, are always thrown.
+   * Runs an asynchronous decision against this state. If a record is applied meanwhile, the decision may have seen
+   * inconsistent state, so its outcome is discarded and this resolves with undefined. Failures with an external cause,
+   * such as a sandbox timeout, are always thrown.
    */
   async decide<T>(decision: (state: RegistryState) => T | Promise<T>): Promise<T | undefined> {
     const before = this.#appliedRecords;
@@ -90,7 +90,7 @@ export class RegistryState {
     // Skip keys that are too long to use in a map. No registry accepts a subject this long.
     if (keyText.length > MAX_KEY_LENGTH) return;
     const key = parseObject(keyText);
-    // Karapace deletes with an empty value.
+    // Karapace uses an empty value as a tombstone.
     const value = valueText === null || valueText === '' ? null : parseObject(valueText);
     if (key === undefined || value === undefined) return;
     this.#appliedRecords++;
@@ -100,7 +100,7 @@ export class RegistryState {
     else this.#spellings.add(ours, keyText);
   }
 
-  /** Returns our serialization of the key, for keys that can be deleted. */
+  /** Applies a record. If its key type can be deleted, returns Samsa's serialization of the key. */
   #apply(key: JsonObject, value: JsonObject | null, timestampMs: number): string | undefined {
     const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
     switch (key.keytype) {

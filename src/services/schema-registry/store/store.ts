@@ -1,7 +1,7 @@
 /**
  * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic, using the caller's client.
  * Callers therefore see all earlier changes from any broker, and the topic's ACLs and the caller's quotas apply. There
- * is no elected writer: `appendAt` lets one concurrent change win, and the others are re-evaluated.
+ * is no elected writer: of several concurrent changes, `appendAt` accepts one, and the rest are re-evaluated.
  */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';

@@ -23,8 +23,8 @@ const MAX_REPLICAS = 3;
 const PROPAGATION_TIMEOUT_MS = 2000;
 
 /**
- * Returns the topic ID, or null if the topic does not exist. Also checks READ permission, since an up-to-date caller
- * sends no Fetch.
+ * Returns the topic ID, or null if the topic does not exist. Also checks READ permission, since no Fetch is sent when
+ * the in-memory copy is up to date.
  */
 export async function topicIdOf(cluster: Cluster, name: string): Promise<string | null> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
@@ -83,7 +83,7 @@ export async function checkCompacted(cluster: Cluster, name: string): Promise<bo
 }
 
 const TIMEOUT_MS = 10_000;
-/** Controllers allocate producer IDs from 0 and never reach this range. */
+/** The first producer ID that `appendAt` uses. Controllers allocate IDs from 0 and never reach this range. */
 const FIRST_PRODUCER_ID = 2 ** 52;
 const FETCH_BYTES = 128 * 1024;
 
@@ -117,7 +117,8 @@ export async function appendAt(
   if (response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
   if (response.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
   throwIfFailed(response, `Produce to ${place.topic}`);
-  // The leader acknowledges a duplicate with the original's offset, so read the log to see whose batch was written.
+  // The leader acknowledges a duplicate batch with the original batch's offset, so read the log to see whose batch was
+  // written.
   for (let at = 0; at < records.length; ) {
     const { messages } = await readFrom(cluster, place, response.baseOffset + at);
     if (messages.length === 0) return false;

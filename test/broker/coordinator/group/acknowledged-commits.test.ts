@@ -78,7 +78,7 @@ async function run(seed: number): Promise<void> {
 }
 
 describe('acknowledged commits', () => {
-  it('survive failed appends, slow appends, leadership loss and reloading', {
+  it('survive failed appends, slow appends, leadership loss and reloads', {
     tags: 'both',
   }, async () => {
     for (const seed of seeds(20, 150)) {

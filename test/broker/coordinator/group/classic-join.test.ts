@@ -4,7 +4,7 @@ import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture, subscription } from '../support/group-fixture.ts';
 
 describe('join-group', () => {
-  it('first issues a member ID to a dynamic member', async () => {
+  it('issues a member ID to a dynamic member before letting it join', async () => {
     const fixture = await GroupFixture.elected();
     const first = await fixture.join({ clientId: 'app' });
     expect(first.error).toBe('MEMBER_ID_REQUIRED');
@@ -21,7 +21,7 @@ describe('join-group', () => {
     });
   });
 
-  it('admits a dynamic member immediately if it uses an older request version', async () => {
+  it('admits a dynamic member immediately if it uses a request version without MEMBER_ID_REQUIRED', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.join({ requiresKnownMemberId: false });
     await fixture.clock.advance(0);
@@ -128,7 +128,7 @@ describe('join-group', () => {
     expect(await fixture.heartbeat(leader, 2)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('starts a rebalance if the leader rejoins or metadata changes, but not for an unchanged follower', async () => {
+  it('starts a rebalance when the leader rejoins or metadata changes, but not when a follower rejoins unchanged', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers } = await fixture.stable(2);
     const same = await fixture.join({ memberId: followers[0]! });

@@ -87,7 +87,7 @@ describe('sync-group', () => {
 });
 
 describe('heartbeat', () => {
-  it('keeps a member alive; a member that stops sending it is removed in a rebalance', async () => {
+  it('keeps a member alive, while a member that stops heartbeating is removed', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2);
     for (let i = 0; i < 3; i++) {
@@ -172,7 +172,7 @@ describe('a classic group', () => {
     }
   });
 
-  it('is described with metadata and assignments when it is stable', async () => {
+  it('includes member metadata and assignments in its description when it is stable', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await fixture.stable(1, { clientId: 'app' });
     expect(await fixture.describe()).toMatchObject({

@@ -1,4 +1,4 @@
-/** Consumer groups when writes are lost, and when members change while a large assignment is computed. */
+/** Tests consumer groups under lost writes, and under membership changes during a background assignment. */
 import { describe, expect, it } from 'vitest';
 import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';

@@ -27,7 +27,7 @@ describe('a consumer group', () => {
     expect(await fixture.overview()).toEqual({ groupState: 'Stable', a: 'orders 0 1 2, payments 0 1' });
   });
 
-  it('computes the assignments of large groups in the background, except for the first', async () => {
+  it('computes every assignment of a large group in the background, except the first one', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1000 });
     const first = await fixture.enter('a');
     expect([first.memberEpoch, first.assignment!.topicPartitions[0]!.partitions.length]).toEqual([2, 1000]);
@@ -157,21 +157,24 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('a', 2))).toBe('log-a 0, log-b 0');
   });
 
-  it.each(['TIMEOUT', 'QUEUE_FULL'] as const)('keeps the topics of a regular expression after %s', async (code) => {
-    const fixture = await ConsumerFixture.start({ 'log-a': 1 });
-    await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
-    await fixture.clock.advance(100);
-    expect(assignmentOf(await fixture.beat('a', 1))).toBe('log-a 0');
-    fixture.match = () => Promise.reject(new PatternError(new SandboxError(code, 'limit')));
-    await fixture.setTopics({ 'log-a': 1, 'log-b': 1 });
-    await fixture.clock.advance(10_001);
-    await fixture.beat('a', 2);
-    await settled();
-    expect(assignmentOf(await fixture.enter('a', { subscribedTopicRegex: 'log-.*' }))).toBe('log-a 0');
-    expect(await fixture.refusal(fixture.enter('b', { subscribedTopicRegex: 'new' }))).toBe(
-      code === 'TIMEOUT' ? 'INVALID_REGULAR_EXPRESSION' : 'COORDINATOR_LOAD_IN_PROGRESS',
-    );
-  });
+  it.each(['TIMEOUT', 'QUEUE_FULL'] as const)(
+    'keeps the topics matched by a regular expression if its refresh fails with %s',
+    async (code) => {
+      const fixture = await ConsumerFixture.start({ 'log-a': 1 });
+      await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
+      await fixture.clock.advance(100);
+      expect(assignmentOf(await fixture.beat('a', 1))).toBe('log-a 0');
+      fixture.match = () => Promise.reject(new PatternError(new SandboxError(code, 'limit')));
+      await fixture.setTopics({ 'log-a': 1, 'log-b': 1 });
+      await fixture.clock.advance(10_001);
+      await fixture.beat('a', 2);
+      await settled();
+      expect(assignmentOf(await fixture.enter('a', { subscribedTopicRegex: 'log-.*' }))).toBe('log-a 0');
+      expect(await fixture.refusal(fixture.enter('b', { subscribedTopicRegex: 'new' }))).toBe(
+        code === 'TIMEOUT' ? 'INVALID_REGULAR_EXPRESSION' : 'COORDINATOR_LOAD_IN_PROGRESS',
+      );
+    },
+  );
 
   it('retries a regular expression soon after it exceeded a sandbox limit', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1 });
@@ -273,7 +276,7 @@ describe('a consumer group', () => {
 });
 
 describe('consumer group offsets', () => {
-  it('can be committed with any epoch since the partition was assigned', async () => {
+  it('can be committed with any epoch at or after the one in which the partition was assigned', async () => {
     const fixture = await pair();
     const commit = (memberId: string, generationId: number, key: string) =>
       fixture.commit({ [key]: 7 }, { memberId, generationId, topicId: 'b3JkZXJzLi4uLi4uLi4uLg' });

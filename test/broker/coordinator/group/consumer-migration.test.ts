@@ -88,7 +88,7 @@ describe('a classic group', () => {
     expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
   });
 
-  it('gives a consumer protocol member an epoch during the initial rebalance, even with many partitions', async () => {
+  it('gives a consumer protocol member an epoch if it joins during the initial rebalance, even with many partitions', async () => {
     const fixture = await ConsumerFixture.start({ orders: 600 }, { initialRebalanceDelayMs: 3000 });
     const joining = fixture.joinWithId();
     await settled();

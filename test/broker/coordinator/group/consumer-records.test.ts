@@ -15,7 +15,7 @@ function contents(batch: BatchView) {
 }
 
 it('a consumer group writes the same records as Apache Kafka for the same member, byte for byte', async () => {
-  // See the README next to the golden file.
+  // The golden file is described in the README in its directory.
   const segment = readFileSync(new URL('../../../golden/consumer-offsets/2.log', import.meta.url));
   const expected = contents([...batches(segment)][0]!);
   const [member, , , assignment, current] = expected.map(({ record }) => record);

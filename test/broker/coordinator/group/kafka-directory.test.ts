@@ -6,7 +6,7 @@ import { NEW_CLUSTER_VERSION } from '../../../../src/broker/metadata/releases.ts
 import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
 import { GroupFixture } from '../support/group-fixture.ts';
 
-/** See the README next to the golden files. */
+/** The golden files are described in the README in their directory. */
 function segment(partition: number): Buffer {
   return readFileSync(new URL(`../../../golden/consumer-offsets/${partition}.log`, import.meta.url));
 }
@@ -52,7 +52,7 @@ describe('groups in an Apache Kafka log directory', () => {
     expect(await fixture.list({ types: ['Consumer'] })).toHaveLength(1);
   });
 
-  it('can be deleted when empty, with all their record types', async () => {
+  it('can be deleted when empty, leaving no records of any type', async () => {
     const fixture = await onKafkasDirectory();
     expect(await fixture.delete('modern-group')).toBe('NONE');
     expect(await fixture.delete('classic-group')).toBe('NONE');

@@ -32,7 +32,7 @@ describe('offset-commit', () => {
     ['3.4', 3],
     ['3.5', 4],
     ['4.4', 4],
-  ])('at metadata version %s, is stored with record version %i', (release, version) => {
+  ])('under metadata version %s uses record version %i', (release, version) => {
     const { value } = groupRecordSerde(() => metadataVersionLevel(release)!).encode({
       kind: 'offsetCommit',
       key: { group: GROUP, topic: 'orders', partition: 0 },
@@ -216,7 +216,7 @@ describe('offset-delete', () => {
 });
 
 describe('deleted topics', () => {
-  it('lose their offsets, while a recreated topic with the same name keeps its own', async () => {
+  it('lose their committed offsets without affecting a recreated topic of the same name', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 }, { topicId: ORDERS_ID, groupId: 'by-id' });
     await fixture.commit({ 'orders-0': 1 }, { groupId: 'by-name' });

@@ -1,4 +1,7 @@
-/** compat-tests/differential compares individual requests with Apache Kafka. These tests cover timing and failures. */
+/**
+ * These tests cover timing and failures. Individual requests are compared with Apache Kafka in
+ * compat-tests/differential.
+ */
 import { expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { GroupCoordinatorConfig } from '../../../../src/broker/coordinator/group/config.ts';
@@ -72,7 +75,7 @@ it('an assignment is resent until the member acknowledges its epoch', async () =
   expect(assignmentOf(await beat('a', lost.memberEpoch))).toBeNull();
 });
 
-it('an assignment that changes within an epoch is resent until the next epoch is acknowledged', async () => {
+it('an assignment that changes without an epoch bump is resent until the member acknowledges the next epoch', async () => {
   const { fixture, beat } = await start(2, withGroupConfigs({ 'share.assignment.interval.ms': 5000 }));
   await fixture.clock.advance(1);
   await beat();
@@ -99,7 +102,7 @@ it('a partly failed topic initialization is retried from scratch, after a backof
   expect(assignmentOf(await beat())).toBe('jobs 0 1');
 });
 
-it('a retried initialization keeps the state of partitions that were read in the meantime', async () => {
+it('a retried initialization keeps the state of partitions that were consumed since the first attempt', async () => {
   const { fixture, beat, calls } = await start();
   fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();

@@ -40,7 +40,7 @@ describe('static members', () => {
     expect(await fixture.heartbeat(leader, 1)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('are not reported as leader if that would make them compute an assignment', async () => {
+  it('are not reported as leader on rejoin if the client cannot skip the assignment', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await stableWithInstance(fixture);
     const back = await fixture.join({ instanceId: 'i1', maySkipAssignment: false });
@@ -91,7 +91,7 @@ describe('static members', () => {
     expect((await fixture.describe()).members).toMatchObject([{ memberId: leader, groupInstanceId: 'i1' }]);
   });
 
-  it('stay in the group through a missed rebalance, until their session expires', async () => {
+  it('stay in the group until their session expires, even if they miss a rebalance', async () => {
     const fixture = await GroupFixture.elected();
     const { others } = await stableWithInstance(fixture, 1);
     const rejoining = fixture.join({

@@ -17,7 +17,10 @@ async function response(pattern: string): Promise<string> {
   return golden.topics.map((topic) => (matching.includes(topic) ? '1' : '0')).join('');
 }
 
-/** Errors whose messages differ: RE2J reports an unmatched `)` as an internal error, and has higher limits. */
+/**
+ * Patterns for which Samsa's error differs from Kafka's: RE2J reports an unmatched `)` as an internal error, and has
+ * higher limits.
+ */
 const described = {
   ')': 'unexpected )',
   'a)': 'unexpected )',
@@ -34,7 +37,7 @@ test('patterns match the same topics as in Apache Kafka, and invalid ones get th
   expect(Object.fromEntries(responses)).toEqual(expected);
 });
 
-test('a pattern that only Apache Kafka accepts matches nothing, and the others still match', async () => {
+test('a pattern that only Apache Kafka accepts matches nothing and does not affect other patterns', async () => {
   const resolved = await resolvePatterns(matchRe2, ['(a{500}){3}', 'a.*'], new Set(['a', 'ab', 'b']));
   expect([...resolved.values()]).toEqual([[], ['a', 'ab']]);
 });

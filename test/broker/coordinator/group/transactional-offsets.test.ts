@@ -37,7 +37,7 @@ describe('transactional offsets', () => {
     expect(await fixture.fetch('orders-0', undefined, true)).toMatchObject({ error: 'UNSTABLE_OFFSET_COMMIT' });
   });
 
-  it('return an error to consumers that require stable offsets until the transaction ends', async () => {
+  it('cause fetches that require stable offsets to fail until the transaction ends', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     const unstable = { offset: -1, leaderEpoch: -1, metadata: '', error: 'UNSTABLE_OFFSET_COMMIT' };

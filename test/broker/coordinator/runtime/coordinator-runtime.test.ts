@@ -30,7 +30,7 @@ describe('coordinator runtime', () => {
     expect(await Promise.all(responses)).toEqual([1, 2]);
   });
 
-  it('collects operations in the next batch while one is being written', async () => {
+  it('accumulates operations in the next batch while the current batch is being written', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.holdsAppends = true;
@@ -128,7 +128,7 @@ describe('coordinator runtime', () => {
     expect(await runtime.write('add', 0, long)).toBe(1);
   });
 
-  it('keeps records written before a failed append, committed or not', async () => {
+  it('keeps the records written before a failed append, even if they are not committed yet', async () => {
     const { runtime, writer, shards } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -204,7 +204,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
-  it('loads a record whose follower append was still in flight at election time', async () => {
+  it('loads a record that the replica was still appending as a follower when it was elected', async () => {
     const { runtime, writer, read } = counters();
     const written = settled().then(() => {
       writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
@@ -301,7 +301,7 @@ describe('coordinator runtime', () => {
     expect(writer.appends[0]!.leaderEpoch).toBe(4);
   });
 
-  it('reloads when the log end offset is not the expected one', async () => {
+  it('reloads the partition if an append returns an unexpected offset', async () => {
     const { runtime, writer, shards, read } = counters();
     await runtime.elect(0, 0);
     const foreign = buildBatch([{ timestamp: 0, key: Buffer.from('b'), value: Buffer.from('9') }]);

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SnapshotRegistry, TimelineMap, TimelineValue } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 
 describe('timeline', () => {
-  it('reads an entry as it was at each snapshot', () => {
+  it('returns the value that an entry had at each snapshot', () => {
     const registry = new SnapshotRegistry();
     const map = new TimelineMap<string, number>(registry);
     map.set('a', 1);

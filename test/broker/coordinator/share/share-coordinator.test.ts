@@ -1,4 +1,7 @@
-/** compat-tests/differential compares individual requests with Apache Kafka. These tests cover timing and failures. */
+/**
+ * These tests cover timing and failures. Individual requests are compared with Apache Kafka in
+ * compat-tests/differential.
+ */
 import { expect, it } from 'vitest';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { batches, records } from '../../../../protocol/records/batch.ts';
@@ -29,7 +32,7 @@ class PrunedLog extends FakePartitionWriter {
     this.startOffset = offset;
   }
 
-  /** S for a snapshot, u for an update, x for a tombstone. */
+  /** The record types in the log: `S` for a snapshot, `u` for an update and `x` for a tombstone. */
   get kinds(): string {
     const all = this.log(0).batches.flatMap((bytes) => [...batches(bytes)].flatMap((batch) => [...records(batch)]));
     const kept = all.filter(({ offset }) => offset >= this.startOffset);

@@ -27,7 +27,7 @@ function offsetByOffset(batches: readonly StateBatch[], startOffset: number): St
   return result;
 }
 
-it('each offset gets its highest delivery count, then its highest state, and equal adjacent batches are merged', () => {
+it('overlapping batches resolve to the highest delivery count, then the highest state, and equal adjacent batches are merged', () => {
   fc.assert(
     fc.property(fc.array(batch, { maxLength: 10 }), fc.integer({ min: -1, max: 20 }), (batches, startOffset) => {
       expect(combineBatches(batches, startOffset)).toEqual(offsetByOffset(batches, startOffset));

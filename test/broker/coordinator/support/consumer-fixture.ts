@@ -96,7 +96,6 @@ export class ConsumerFixture extends GroupFixture {
     return this.coordinator.consumerHeartbeat(heartbeat, client);
   }
 
-  /** Joins or rejoins the group. */
   enter(memberId: string, request: Partial<Heartbeat> = {}, clientId?: string): Promise<HeartbeatResult> {
     const topics = request.subscribedTopicRegex === undefined ? ['orders'] : null;
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicNames: topics, topicPartitions: [], ...request };

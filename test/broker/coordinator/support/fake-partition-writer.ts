@@ -32,7 +32,7 @@ export class FakePartitionWriter implements PartitionWriter {
     readonly batch: Buffer;
     readonly transactionVersion: number | undefined;
   }[] = [];
-  /** The transaction coordinator's verification response. */
+  /** Simulates the transaction coordinator's response to a verification request. */
   verification: (producer: TransactionalProducer) => Promise<void> = async () => {};
   settled: () => Promise<void> = async () => {};
   readonly #held: HeldAppend[] = [];

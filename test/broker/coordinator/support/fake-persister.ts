@@ -2,7 +2,7 @@ import type { Persister, SharePartitionKey, StateSummary } from '../../../../src
 
 /** Records the calls that a group coordinator makes to the share coordinators. */
 export class FakePersister implements Persister {
-  /** Formatted as "initialize TOPIC-0 in 2 at -1" or "delete TOPIC-0". */
+  /** The calls so far, formatted as "initialize TOPIC-0 in 2 at -1" or "delete TOPIC-0". */
   readonly calls: string[] = [];
   /** Determines the outcome of a call. */
   response: (key: SharePartitionKey) => Promise<void> = async () => {};

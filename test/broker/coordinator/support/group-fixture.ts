@@ -17,7 +17,7 @@ import { FakePersister } from './fake-persister.ts';
 export const GROUP = 'orders-group';
 export const ORDERS_ID = 'b3JkZXJzb3JkZXJzb3JkZQ';
 
-/** A consumer's metadata: version 0, its topics, no user data. */
+/** Encodes a version 0 consumer subscription with the given topics and no user data. */
 export function subscription(...topics: string[]): Buffer {
   const parts = [Buffer.from([0, 0]), int32(topics.length)];
   for (const topic of topics) parts.push(Buffer.from([0, topic.length]), Buffer.from(topic));

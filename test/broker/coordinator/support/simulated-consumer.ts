@@ -27,8 +27,8 @@ export interface World {
 }
 
 /**
- * A member that behaves like the Java consumer, standalone or in Kafka Streams: it revokes partitions first, then takes
- * ownership of new ones, and reports both.
+ * Simulates a Java consumer or Kafka Streams member, which revokes partitions before it takes ownership of new ones and
+ * reports each change.
  */
 export class SimulatedConsumer {
   readonly sender: Sender;
@@ -96,7 +96,7 @@ export class SimulatedConsumer {
     if (!this.isAlive) return;
     this.#heardMs = sentMs;
     if (this.#random.float() < this.#troubles.lostResponses) {
-      // Java sends all fields after a timeout. librdkafka resends the request unchanged.
+      // After a timeout, the Java client sends all fields, whereas librdkafka resends the same request.
       this.#sendsAll ||= this.#random.float() < 0.5;
       this.#beatAfter(RETRY_MS);
       return;

@@ -29,7 +29,7 @@ export function topologyOf(...subtopologies: Partial<Subtopology>[]): Topology {
 /** Reads `orders`, and keeps its state in `store`. */
 export const STATEFUL = topologyOf({ sourceTopics: ['orders'], stateChangelogTopics: [internal('store')] });
 
-/** A broker config with these group configs, which may be mutated later. */
+/** Builds a coordinator config with the given group configs. Later changes to `configs` take effect. */
 export function withGroupConfigs(configs: Partial<Record<GroupNumber, number>>): Partial<GroupCoordinatorConfig> {
   return {
     groupNumber: (groupId, name) => configs[name] ?? DEFAULT_GROUP_COORDINATOR_CONFIG.groupNumber(groupId, name),
@@ -105,13 +105,12 @@ export class StreamsMembers {
     return { ...response, tasks: tasksOf(response)?.join(' ') ?? null };
   }
 
-  /** Joins or rejoins the group. */
   enter(memberId: string, request: Partial<StreamsHeartbeat> = {}) {
     const first = { rebalanceTimeoutMs: 60_000, topology: STATEFUL, processId: memberId, ...reportOf([]) };
     return this.beat(memberId, 0, { ...first, ...request });
   }
 
-  /** @param tasks "a0_0 s0_1" */
+  /** @param tasks space-separated task names, such as "a0_0 s0_1" */
   report(memberId: string, memberEpoch: number, tasks: string) {
     return this.beat(memberId, memberEpoch, reportOf(tasks.split(' ')));
   }

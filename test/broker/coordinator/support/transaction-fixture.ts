@@ -25,7 +25,6 @@ export const ORDERS = [
   { topic: 'orders', partition: 1 },
 ];
 
-/** Adds warnings and errors to `lines`. */
 function warningsLogger(lines: string[]): Logger {
   const add = (_fields: object, message: string): void => void lines.push(message);
   const logger: Logger = { ...silentLogger, warn: add, error: add, child: () => logger };

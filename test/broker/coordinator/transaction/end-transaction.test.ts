@@ -5,8 +5,8 @@ import { errorOf } from '../support/group-fixture.ts';
 import { ORDERS, TransactionFixture } from '../support/transaction-fixture.ts';
 
 /**
- * Drives the transactional ID into a state. Resolves with the current producer and the producer before the last epoch
- * bump.
+ * Drives the transactional ID into the given state. Resolves with the producer's identity before and after its last
+ * epoch bump.
  */
 async function inState(fixture: TransactionFixture, state: string, version: number) {
   const previous = await fixture.init();
@@ -19,32 +19,36 @@ async function inState(fixture: TransactionFixture, state: string, version: numb
 }
 
 describe('EndTxn with transaction.version 2', () => {
-  // The table in Apache Kafka's TransactionCoordinator. `bump` means success with a new epoch.
+  // Mirrors the table in Apache Kafka's TransactionCoordinator. `bump` means that the request succeeds with a new
+  // epoch.
   it.each([
     ['Ongoing', 'bump', 'PRODUCER_FENCED', 'bump', 'PRODUCER_FENCED'],
     ['Empty', 'bump', 'PRODUCER_FENCED', 'INVALID_TXN_STATE', 'PRODUCER_FENCED'],
     ['CompleteAbort', 'bump', 'NONE', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
     ['CompleteCommit', 'bump', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE', 'NONE'],
-  ])('in %s: abort %s, retried abort %s, commit %s, retried commit %s', async (state, ...expected) => {
-    const outcomes: (ErrorName | 'bump')[] = [];
-    for (const committed of [false, true]) {
-      for (const isRepeated of [false, true]) {
-        const fixture = await TransactionFixture.elected();
-        const { current, previous } = await inState(fixture, state, 2);
-        const asked = isRepeated ? previous : current;
-        let response: ProducerIdentity | undefined;
-        const error = await errorOf(
-          fixture.end(asked, committed).then((identity) => {
-            response = identity;
-          }),
-        );
-        const isBump = response !== undefined && response.producerEpoch === current.producerEpoch + 1;
-        if (error === 'NONE' && !isBump) expect(response).toEqual(current);
-        outcomes.push(isBump ? 'bump' : error);
+  ])(
+    'in state %s returns %s for an abort, %s for a retried abort, %s for a commit and %s for a retried commit',
+    async (state, ...expected) => {
+      const outcomes: (ErrorName | 'bump')[] = [];
+      for (const committed of [false, true]) {
+        for (const isRepeated of [false, true]) {
+          const fixture = await TransactionFixture.elected();
+          const { current, previous } = await inState(fixture, state, 2);
+          const asked = isRepeated ? previous : current;
+          let response: ProducerIdentity | undefined;
+          const error = await errorOf(
+            fixture.end(asked, committed).then((identity) => {
+              response = identity;
+            }),
+          );
+          const isBump = response !== undefined && response.producerEpoch === current.producerEpoch + 1;
+          if (error === 'NONE' && !isBump) expect(response).toEqual(current);
+          outcomes.push(isBump ? 'bump' : error);
+        }
       }
-    }
-    expect(outcomes).toEqual(expected);
-  });
+      expect(outcomes).toEqual(expected);
+    },
+  );
 
   it('returns a new producer ID when the epochs are exhausted, even if the response was lost', async () => {
     const fixture = await TransactionFixture.elected();
@@ -61,7 +65,7 @@ describe('EndTxn with transaction.version 2', () => {
 });
 
 describe('EndTxn from older clients', () => {
-  it('does not share their epoch with a newer client that they replaced', async () => {
+  it('fences a replaced transaction.version 2 producer instead of treating its request as a retry', async () => {
     for (const committed of [true, false]) {
       const fixture = await TransactionFixture.elected();
       const replaced = await fixture.init();
@@ -77,16 +81,19 @@ describe('EndTxn from older clients', () => {
     ['Empty', 'INVALID_TXN_STATE', 'INVALID_TXN_STATE'],
     ['CompleteAbort', 'NONE', 'INVALID_TXN_STATE'],
     ['CompleteCommit', 'INVALID_TXN_STATE', 'NONE'],
-  ])('in %s: abort %s, commit %s, with the same epoch', async (state, ...expected) => {
-    const outcomes: ErrorName[] = [];
-    for (const committed of [false, true]) {
-      const fixture = await TransactionFixture.elected();
-      const { current } = await inState(fixture, state, 0);
-      outcomes.push(await errorOf(fixture.end(current, committed, 0)));
-      expect(fixture.written().at(-1)?.producerEpoch).toBe(current.producerEpoch);
-    }
-    expect(outcomes).toEqual(expected);
-  });
+  ])(
+    'in state %s returns %s for an abort and %s for a commit, without bumping the epoch',
+    async (state, ...expected) => {
+      const outcomes: ErrorName[] = [];
+      for (const committed of [false, true]) {
+        const fixture = await TransactionFixture.elected();
+        const { current } = await inState(fixture, state, 0);
+        outcomes.push(await errorOf(fixture.end(current, committed, 0)));
+        expect(fixture.written().at(-1)?.producerEpoch).toBe(current.producerEpoch);
+      }
+      expect(outcomes).toEqual(expected);
+    },
+  );
 });
 
 describe('a transactional ID', () => {

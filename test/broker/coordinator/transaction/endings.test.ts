@@ -73,7 +73,7 @@ describe('completing a transaction', () => {
   });
 
   it.each(['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'] as const)(
-    'assigns a new producer ID after %s, because the partition has later transactions than the coordinator',
+    'assigns a new producer ID if a marker fails with %s, which shows that the coordinator lost transactions',
     async (error) => {
       const fixture = await TransactionFixture.elected();
       fixture.markers.refusals.set('orders', error);

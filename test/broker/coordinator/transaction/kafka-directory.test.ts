@@ -7,7 +7,7 @@ import { settled } from '../support/counters.ts';
 import { FakePartitionWriter } from '../support/fake-partition-writer.ts';
 import { TransactionFixture } from '../support/transaction-fixture.ts';
 
-/** See the README next to the golden file. */
+/** The golden file is described in the README in its directory. */
 const segment = readFileSync(new URL('../../../golden/transaction-state/0.log', import.meta.url));
 const stored = [...batches(segment)].flatMap((batch) => [...records(batch)]);
 const serde = transactionRecordSerde(() => 2);
@@ -25,7 +25,7 @@ describe('a transaction log written by Apache Kafka', () => {
     for (const { key, value } of stored) expect(serde.encode(serde.decode(key, value)!)).toEqual({ key, value });
   });
 
-  it('has the same records as ours after the same requests', async () => {
+  it('matches the records that Samsa writes for the same requests', async () => {
     const fixture = await TransactionFixture.elected({ firstProducerId: 7 });
     const transactionalId = 'tx-1';
     let producer = await fixture.coordinator.initProducerId({

@@ -20,7 +20,7 @@ it('a transaction that exceeds its timeout is aborted and its producer is fenced
   expect(await fixture.end(producer, false)).toEqual({ ...producer, producerEpoch: 1 });
 });
 
-it('a two-phase commit never times out', async () => {
+it('a two-phase commit transaction never times out', async () => {
   const fixture = await TransactionFixture.elected({ config: { isTwoPhaseCommitEnabled: true } });
   const producer = await fixture.coordinator.initProducerId({
     ...{ transactionalId: ID, transactionTimeoutMs: 0, current: null },

@@ -37,7 +37,7 @@ async function write(log: Log, records: Buffer, origin: 'client' | 'coordinator'
   log.updateHighWatermark(log.logEndOffset);
 }
 
-/** Rolls a new segment by appending after `segment.ms` has passed. */
+/** Forces a new segment by appending an empty batch with `segment.bytes` set to 1. */
 async function roll(log: Log): Promise<void> {
   const { config } = log;
   log.updateConfig({ ...config, segmentBytes: 1 });
@@ -255,7 +255,7 @@ describe('compaction', () => {
     expect((await dump(log))[0]).toBe('4-4 by 7 [4:b=1]');
   });
 
-  it('starts in the middle of a segment without treating earlier aborted transactions as open', async () => {
+  it('does not treat earlier aborted transactions as open when it starts in the middle of a segment', async () => {
     const { log, clock } = await bench();
     const isTransactional = true;
     await write(log, keyed([['a', 'old']]));
@@ -319,7 +319,7 @@ describe('compaction', () => {
     expect((await readAll(log)).map(([offset]) => offset)).toEqual(Array.from({ length: 10 }, (_, key) => 20 + key));
   });
 
-  it('merges small segments into one, with indexes that find every record', async () => {
+  it('merges small segments into one whose indexes can locate every record', async () => {
     const { log, clock, fs } = await bench({ segmentBytes: 1000, indexIntervalBytes: 100 });
     for (let value = 0; value < 200; value++) await write(log, keyed([[`k${value % 40}`, `v${value}`]]));
     const names = async () =>
@@ -413,7 +413,7 @@ describe('compaction', () => {
     expect([...last.values()].sort()).toEqual(['v57', 'v58', 'v59']);
   });
 
-  it('a reader in a gap skips nothing if the next segments are merged during its read', async () => {
+  it('does not make a read that starts in an offset gap skip records when the following segments are merged', async () => {
     const fs = new HeldFileSystem();
     const { log: written, clock, reopen } = await openLog({ ...POLICY, segmentBytes: 1 }, { fs });
     for (const baseOffset of [0, 5, 6, 7]) {

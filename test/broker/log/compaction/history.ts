@@ -86,8 +86,8 @@ export class History {
   }
 
   /**
-   * Models a compaction of `[from, to)` and everything before it, which rewrote whole segments up to `rewrittenTo`. In
-   * that range, aborted records are removed and tombstones get their delete horizon.
+   * Updates the model for a compaction whose dirty section was `[from, to)` and which rewrote segments up to
+   * `rewrittenTo`. In those segments, aborted records are removed and tombstones get a delete horizon.
    */
   compacted(from: number, to: number, rewrittenTo: number, nowMs: number, deleteRetentionMs: number): void {
     const last = new Map<string, number>();

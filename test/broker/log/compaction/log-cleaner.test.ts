@@ -12,7 +12,7 @@ import { append, NOW, readAll, TOPIC_ID, withoutChecksum } from '../fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
-/** Covers four cleaner rounds. Simulating a whole day would take thousands. */
+/** One minute covers four cleaner rounds, whereas simulating a whole day would take thousands. */
 const MINUTE_MS = 60_000;
 
 function bench(
@@ -76,7 +76,7 @@ describe('LogCleaner', () => {
     expect(await offsets(log)).toEqual([1, 2, 3]);
     expect(await checkpoint()).toBe('0\n1\norders 0 3\n');
 
-    // One dirty segment after two clean ones is a dirty ratio below 0.5.
+    // One dirty segment and two clean ones give a dirty ratio below 0.5.
     await write(log, ['c', '1']);
     expect(await logs.compact()).toBe(false);
     expect(await checkpoint()).toBe('0\n1\norders 0 3\n');
@@ -109,7 +109,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('compacts several logs concurrently, but never the same log twice at a time', async () => {
+  it('compacts several logs concurrently, but never runs two compactions on the same log', async () => {
     const { clock, open, checkpoint, fs } = bench({}, { threads: 3, backoffMs: 10 });
     const logs = await open();
     for (const topic of ['orders', 'users']) {
@@ -127,7 +127,7 @@ describe('LogCleaner', () => {
       async () => (await fs.exists(CHECKPOINT)) && (await checkpoint()) === '0\n2\norders 0 29\nusers 0 29\n',
     );
     await logs.close();
-    // 29 segments per log, each too large to merge with the next.
+    // Each log has 29 segments, and each segment is too large to merge with the next.
     expect(writes.length).toBe(2 * 29);
     expect(new Set(writes).size).toBe(2 * 29);
   });
@@ -193,7 +193,7 @@ describe('LogCleaner', () => {
     await compacted.close();
   });
 
-  it('restarts from the log start offset if the checkpoint is below it or above the log end offset', async () => {
+  it('restarts from the log start offset if the checkpoint is outside the log’s offset range', async () => {
     const { open, checkpoint, fs } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -234,7 +234,7 @@ describe('LogCleaner', () => {
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
     await write(log, ['a', '1'], ['a', '2'], ['a', '3']);
     const file = await fs.open('/data/orders-0/00000000000000000000.log');
-    // A record that is longer than its batch.
+    // Corrupt a record's length so that it exceeds its batch.
     await file.write([Buffer.from([0x7e])], 61);
     const other = await logs.getOrCreate({ topic: 'users', partition: 0 }, TOPIC_ID);
     await write(other, ['a', '1'], ['a', '2']);

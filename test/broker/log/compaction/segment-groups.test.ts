@@ -28,7 +28,7 @@ describe('segments are merged', () => {
     expect(basesOf(groupSegments([segment(0, 1, 1, 6), segment(10, 1, 1, 5)], limits))).toEqual([[0], [10]]);
   });
 
-  it('while their relative offsets, up to the next segment or the end, fit into an int32', () => {
+  it('while all their relative offsets fit into an int32', () => {
     const far = MAX_INT + 1;
     expect(
       basesOf(groupSegments([segment(0, 1), segment(10, 1), segment(far, 1)], { ...limits, endOffset: far + 1 })),
@@ -38,7 +38,7 @@ describe('segments are merged', () => {
       [10],
     ]);
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 1)], { ...limits, endOffset: far }))).toEqual([[0, 10]]);
-    // An empty segment is exempt from the offset limit. Otherwise an empty segment would remain every 2^31 offsets.
+    // Empty segments are exempt from the offset limit. Otherwise one would be left behind every 2^31 offsets.
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 0)], { ...limits, endOffset: 2 * far }))).toEqual([
       [0, 10],
     ]);

@@ -90,49 +90,53 @@ describe('compaction in a worker thread', () => {
       (log) => log.updateConfig({ ...log.config, cleanupPolicy: new Set(['delete']) }),
       { code: 'COMPACTION_ABORTED' },
     ],
-  ])('leaves complete segments, old or new, when %s at any step', { tags: 'both' }, async (_, interrupt, error) => {
-    const whole = await filled(3);
-    const before = await readAll(whole.log);
-    let steps = 0;
-    await compact(whole.log, whole.clock, {
-      executor,
-      throttle: async () => {
-        steps++;
-      },
-    });
-    const after = await readAll(whole.log);
-    expect(after.length).toBeLessThan(before.length / 2);
-    expect(steps).toBeGreaterThan(10);
-
-    for (let step = 1; step <= steps; step++) {
-      if (!isTried(step - 1, 5)) continue;
-      const { log, clock, fs } = await filled(3);
-      const end = log.logEndOffset;
-      stop.isAsked = false;
-      let at = 0;
-      const outcome = await compact(log, clock, {
-        executor: mortal,
+  ])(
+    'leaves either the old or the new segments intact when %s at any step',
+    { tags: 'both' },
+    async (_, interrupt, error) => {
+      const whole = await filled(3);
+      const before = await readAll(whole.log);
+      let steps = 0;
+      await compact(whole.log, whole.clock, {
+        executor,
         throttle: async () => {
-          if (++at === step) await interrupt(log);
+          steps++;
         },
-        checkStopped: () => {
-          if (stop.isAsked) throw new CompactionAborted('the broker stops');
-        },
-      }).catch((failure) => failure);
-      // After the last abort check, the compaction may still complete.
-      if (step < steps - 2) expect(outcome, `step ${step}`).toMatchObject(error);
-      await clock.advance(10);
-      const directory = (await fs.exists(DIRECTORY)) ? DIRECTORY : '/data/orders-0.gone-delete';
-      const names = (await fs.list(directory)).map(({ name }) => name);
-      expect(names.filter((name) => /\.(cleaned|swap|deleted)$/.test(name))).toEqual([]);
-      const found = await readAll(log);
-      const offsets = new Set(found.map(([offset]) => offset));
-      for (const [offset] of after) if (offset < end - 1) expect(offsets, `step ${step}`).toContain(offset);
-      expect(before).toEqual(expect.arrayContaining(found));
-      if (log.isClosed || !log.config.cleanupPolicy.has('compact') || log.logEndOffset < end) continue;
-      // Repeating the compaction gives the same result as an uninterrupted run.
-      await compact(log, clock, { executor });
-      expect(await readAll(log), `step ${step}`).toEqual(after);
-    }
-  });
+      });
+      const after = await readAll(whole.log);
+      expect(after.length).toBeLessThan(before.length / 2);
+      expect(steps).toBeGreaterThan(10);
+
+      for (let step = 1; step <= steps; step++) {
+        if (!isTried(step - 1, 5)) continue;
+        const { log, clock, fs } = await filled(3);
+        const end = log.logEndOffset;
+        stop.isAsked = false;
+        let at = 0;
+        const outcome = await compact(log, clock, {
+          executor: mortal,
+          throttle: async () => {
+            if (++at === step) await interrupt(log);
+          },
+          checkStopped: () => {
+            if (stop.isAsked) throw new CompactionAborted('the broker stops');
+          },
+        }).catch((failure) => failure);
+        // After the last abort check, the compaction may still complete.
+        if (step < steps - 2) expect(outcome, `step ${step}`).toMatchObject(error);
+        await clock.advance(10);
+        const directory = (await fs.exists(DIRECTORY)) ? DIRECTORY : '/data/orders-0.gone-delete';
+        const names = (await fs.list(directory)).map(({ name }) => name);
+        expect(names.filter((name) => /\.(cleaned|swap|deleted)$/.test(name))).toEqual([]);
+        const found = await readAll(log);
+        const offsets = new Set(found.map(([offset]) => offset));
+        for (const [offset] of after) if (offset < end - 1) expect(offsets, `step ${step}`).toContain(offset);
+        expect(before).toEqual(expect.arrayContaining(found));
+        if (log.isClosed || !log.config.cleanupPolicy.has('compact') || log.logEndOffset < end) continue;
+        // Repeating the compaction gives the same result as an uninterrupted run.
+        await compact(log, clock, { executor });
+        expect(await readAll(log), `step ${step}`).toEqual(after);
+      }
+    },
+  );
 });

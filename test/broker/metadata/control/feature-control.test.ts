@@ -13,7 +13,7 @@ function supporting(maxSupportedVersion: number) {
   return supportedFeatures.map((each) => (each.name === METADATA_VERSION ? { ...each, maxSupportedVersion } : each));
 }
 
-/** Why controller 1 rejects the upgrade, given these controllers and their maximum supported levels. */
+/** Returns why controller 1 rejects the upgrade, given each controller's maximum supported level. */
 function refusal(controllers: Record<string, number>, broker = NEW): string | undefined {
   const cluster = new TestCluster({ features: { [METADATA_VERSION]: OLD } });
   cluster.register(5, { features: supporting(broker) });

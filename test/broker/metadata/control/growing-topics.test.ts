@@ -95,7 +95,7 @@ describe('an internal topic', () => {
     expect(test.partition(OFFSETS).addingReplicas).toEqual([2, 4]);
   });
 
-  it('grows immediately if it is created with fewer replicas than the brokers allow', () => {
+  it('grows immediately if it is created with fewer replicas than there are brokers', () => {
     const test = new GrowingCluster();
     test.start(1, 2, 3);
     test.createTopic(OFFSETS, [2]);
@@ -152,7 +152,7 @@ describe('min.insync.replicas of an internal topic', () => {
     expect(test.minIsr(STATE)).toBe('2');
   });
 
-  it('is corrected on the next broker start if an earlier version stored a value above the replica count', () => {
+  it('is corrected on the next broker start if an earlier Samsa version stored a value above the replica count', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createState([1]);

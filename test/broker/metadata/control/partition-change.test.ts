@@ -112,7 +112,7 @@ describe('a reassignment', () => {
     });
   });
 
-  it('completes when the ISR expands, and moves leadership', () => {
+  it('completes and moves leadership once the new replicas join the ISR', () => {
     expect(change(moving, { targetIsr: [1, 2, 3, 4] })).toEqual({
       ...{ replicas: [2, 3, 4], isr: [2, 3, 4], leader: 2, removingReplicas: [], addingReplicas: [] },
       directories: ['directory-2', 'directory-3', 'directory-4'],
@@ -177,7 +177,7 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('that cannot be elected cause the last known leader to be recorded, even though it stays in the ISR', () => {
+  it('lead to the last known leader being recorded if none can be elected, even while that leader stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });

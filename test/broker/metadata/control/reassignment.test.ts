@@ -19,7 +19,7 @@ describe('the replicas during a reassignment', () => {
       [7, 3, 1, 9, 0, 2],
     ],
     [[3, 2, 1, 0], [0, 1, 3, 2], [], [], [0, 1, 3, 2]],
-  ])('from %j to %j', (current, target, removingReplicas, addingReplicas, replicas) => {
+  ])('are computed for a move from %j to %j', (current, target, removingReplicas, addingReplicas, replicas) => {
     expect(reassignment(current, target)).toEqual({ replicas, removingReplicas, addingReplicas });
   });
 });

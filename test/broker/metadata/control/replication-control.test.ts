@@ -75,7 +75,7 @@ describe('eligible leader replicas', () => {
     return test;
   }
 
-  it('are the replicas that leave an ISR below the minimum, until it recovers', () => {
+  it('are the replicas that leave an ISR that is below the minimum, and are cleared when the ISR recovers', () => {
     const test = withMinIsr(2, 0, 1, 2);
     expect(test.alterIsr('foo', 0, [0])).toBe('NONE');
     expect(test.partition('foo')).toMatchObject({ elr: [1, 2], lastKnownElr: [] });
@@ -166,7 +166,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ isr: [0], elr: [] });
   });
 
-  it('keep the other replicas when the last leader restarts uncleanly', () => {
+  it('are retained when the last leader restarts after an unclean shutdown', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(1, 2, 3);
     test.register(0, { incarnationId: NEXT });

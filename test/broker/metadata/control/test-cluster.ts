@@ -42,7 +42,7 @@ export interface TestClusterOptions {
 export class TestCluster {
   readonly config: ControllerConfig;
   state: MetadataImage;
-  /** The changes of the last decision. */
+  /** The metadata changes made by the last decision. */
   delta: MetadataDelta;
   readonly #random = seededRandom(1);
 
@@ -158,7 +158,7 @@ export class TestCluster {
     return response!.partitions.map(({ error }) => error?.error ?? null);
   }
 
-  /** The name '' selects the cluster-wide broker default. */
+  /** Sets a topic or broker config. The name '' selects the cluster-wide broker default. */
   alterConfig(name: string, key: string, value: string): void {
     const resourceType = name === '' || /^\d+$/.test(name) ? ConfigResourceType.BROKER : ConfigResourceType.TOPIC;
     const configs = [{ name: key, configOperation: AlterConfigOp.SET, value }];

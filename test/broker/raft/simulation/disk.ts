@@ -222,7 +222,7 @@ export class SimulatedLog implements RaftLog {
     await this.#disk.wait(4);
     if (this.#disk.liesAboutFlushes || this.#life !== this.#disk.life) return;
     const content = this.#content;
-    // A flush does not restore entries that were truncated or removed in the meantime.
+    // A flush must not restore entries that were truncated or removed while it was running.
     if (content.entries === entries) this.#disk.durableLog = { ...content, count };
   }
 

@@ -41,7 +41,9 @@ async function mostEpochs(voters: number, network: NetworkShape): Promise<number
   return most;
 }
 
-describe(`a record is committed every ${WITHIN_MS} ms in each of ${SEEDS.length} seeds`, { tags: 'both' }, () => {
+describe(`a record is committed at least every ${WITHIN_MS} ms for each of ${SEEDS.length} seeds`, {
+  tags: 'both',
+}, () => {
   it.each([3, 5])('when a vote among %i voters takes as long as the election timeout', async (voters) => {
     expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
@@ -55,7 +57,7 @@ describe(`a record is committed every ${WITHIN_MS} ms in each of ${SEEDS.length}
   });
 });
 
-it('a leader that removes itself responds before the last voter takes over', async () => {
+it('a leader that removes itself from the quorum responds to the request before the remaining voter takes over', async () => {
   const quorum = world(1, 2, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!;

@@ -68,8 +68,8 @@ export class Safety {
   }
 
   /**
-   * A leader commits records of earlier epochs only by committing one of its own; until then they may be replaced
-   * (Raft, 5.4.2).
+   * A leader commits records from earlier epochs only by committing a record from its own epoch. Until then, they may
+   * be replaced (Raft paper, section 5.4.2).
    */
   leaderCommits(nodeId: number, epoch: number, last: Entry | undefined): void {
     if (last !== undefined && last.epoch !== epoch) {

@@ -1,5 +1,6 @@
 /**
- * Virtual time. Events run in time order, with ties in creation order, and each event's immediate effects run with it.
+ * Runs events in virtual time order, with ties in creation order. Promise callbacks triggered by an event run right
+ * after it.
  */
 import type { Clock, Timer } from '../../../../src/common/platform/clock.ts';
 import type { Random } from '../../../../src/common/platform/random.ts';

@@ -1,7 +1,6 @@
 /**
- * A quorum in virtual time, determined by one seed: nodes with disks; a network that drops, delays, reorders and
- * duplicates messages; and disruptions: crashes that lose unflushed data, restarts, partitions, voter changes,
- * snapshots.
+ * A simulated quorum in virtual time, fully determined by one seed. Its network drops, delays, reorders and duplicates
+ * messages. Its nodes go through crashes that lose unflushed data, restarts, partitions, voter changes and snapshots.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { buildCheckpoint } from '../../../../src/broker/raft/checkpoint.ts';

@@ -85,7 +85,7 @@ describe('transactional batches', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it('for additional partitions are verified together after the in-flight request', async () => {
+  it('for additional partitions are verified together once the in-flight request completes', async () => {
     const { asked, results, write } = await bench(3);
     write(0, 0);
     await settled();
@@ -130,7 +130,7 @@ describe('transactional batches', () => {
     expect(results).toEqual([]);
   });
 
-  it('skip verification if it is disabled, but still add their partitions', async () => {
+  it('skip verification if it is disabled, but still add their partitions to the transaction', async () => {
     const { asked, results, write } = await bench(1, () => false);
     write(0, 0, { addsPartition: false });
     await settled();

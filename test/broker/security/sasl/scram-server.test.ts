@@ -51,8 +51,8 @@ function login(exchange: ScramServer, client: ScramClient) {
 }
 
 describe('SCRAM server', () => {
-  test('sends the server messages of RFC 7677', () => {
-    // From section 3; here the server's part of the nonce is 24 base64 characters.
+  test('produces the server messages from the example in RFC 7677', () => {
+    // The example is from section 3. Samsa's own server nonce would be 24 base64 characters.
     const rfcNonce = '%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0';
     const random = { bytes: () => ({ toString: () => rfcNonce }) as unknown as Buffer, float: () => 0 };
     const user = verifierOf(SHA_256, 'pencil', Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64'));

@@ -14,7 +14,10 @@ import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
 const START_MS = 1_700_000_000_000;
 
-/** `more` requests another token, `user X` and `token X UNTIL` authenticate, and anything else is rejected. */
+/**
+ * A fake mechanism: `more` requests another token, `user X` and `token X UNTIL` authenticate, and anything else is
+ * rejected.
+ */
 const exchange: SaslExchange = {
   step(token) {
     const [word, name = '', until] = token.toString().split(' ');
@@ -82,7 +85,7 @@ describe('a SASL session', () => {
     });
   });
 
-  test('has a lifetime limited by both its mechanism and its token', () => {
+  test("has its lifetime limited by both connections.max.reauth.ms and the token's expiry", () => {
     expect(begin(5000).login()).toMatchObject({ sessionLifetimeMs: 5000 });
     expect(begin(5000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
     expect(begin(1000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 1000 });

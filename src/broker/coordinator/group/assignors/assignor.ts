@@ -32,7 +32,6 @@ export type GroupAssignment = ReadonlyMap<string, Assignment>;
 /** Clients select an assignor by its name, as listed in `group.consumer.assignors`. */
 export type Assignor = Job<GroupSpec, GroupAssignment>;
 
-/** Converts an assignment from its record format. */
 export function toAssignment(
   topics: readonly { readonly topicId: string; readonly partitions: readonly number[] }[],
 ): Assignment {

@@ -1,6 +1,6 @@
 /**
- * The share group assignor. Assigns each partition to at least one member, or to several if members outnumber
- * partitions. Members get roughly equal numbers of partitions. Kafka's `SimpleAssignor`.
+ * The share group assignor (Kafka's `SimpleAssignor`). Each partition goes to one member, or to several if members
+ * outnumber partitions. Members get roughly equal numbers of partitions.
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 import type { GroupAssignment, GroupSpec } from './assignor.ts';

@@ -29,7 +29,7 @@ export function* assignHeterogeneous(group: GroupSpec): Generator<undefined, Gro
     assignFree(topic, loads);
   }
   const shared = topics.filter(({ subscribers }) => subscribers.length > 1);
-  /** The number of consecutive topics found to be balanced. */
+  /** The number of consecutive topics that are known to be balanced. */
   let balanced = 0;
   for (let step = 0; balanced < shared.length && step < MAX_ROUNDS * shared.length; step++) {
     yield;

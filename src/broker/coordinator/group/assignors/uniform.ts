@@ -16,7 +16,7 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
   const topicIds = [...members.values()][0]?.topicIds ?? new Set();
   const { total, free } = yield* freePartitions(group, topicIds);
   const minQuota = Math.floor(total / members.size);
-  /** How many more members get one extra partition on top of `minQuota`. */
+  /** The number of members that can still get one partition more than `minQuota`. */
   let extras = total % members.size;
   let membersLeft = members.size;
   const targets = new Map<string, Map<string, number[]>>();

@@ -1,4 +1,3 @@
-/** Adapts a classic group to the `Group` interface. */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { type Committer, type Group, isAnonymous } from '../group.ts';
 import { type GroupMetadataRecord, groupTombstone } from '../group-records.ts';

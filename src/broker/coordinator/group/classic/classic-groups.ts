@@ -38,9 +38,9 @@ export class ClassicGroups {
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
   /**
-   * Member epochs from before a downgrade to classic, by group and member ID, kept until the first classic generation.
-   * They let members commit offsets and revoke their partitions cleanly. The persisted record has a later generation,
-   * so that members also rejoin after a coordinator failover.
+   * Member epochs from before a downgrade to classic, keyed by group ID and member ID. Until the next generation
+   * starts, members can use them to commit offsets and revoke partitions. The group's record stores a later generation,
+   * so members still rejoin after a coordinator failover.
    */
   readonly formerEpochs = new Map<string, ReadonlyMap<string, number>>();
   readonly saved: ClassicGroupsOptions['saved'];
@@ -67,7 +67,10 @@ export class ClassicGroups {
     return group;
   }
 
-  /** Keeps an offsets-only group in memory once a member joins and can be charged for it. */
+  /**
+   * Caches a group that so far has only offsets. Call when a member joins, so that its client is charged for the
+   * memory.
+   */
   keep(group: ClassicGroup): void {
     if (this.#live.has(group.groupId)) return;
     this.#live.set(group.groupId, group);
@@ -117,8 +120,6 @@ export class ClassicGroups {
     return [...this.#live.values()];
   }
 }
-
-// Timer keys
 
 export function sessionTimer(groupId: string, memberId: string): string {
   return `heartbeat-${groupId}-${memberId}`;

@@ -17,7 +17,7 @@ export interface ClassicGroupInit {
   readonly protocolType: string | null;
   readonly protocolName: string | null;
   readonly leaderId: string | null;
-  /** Null in records written by old Kafka versions. */
+  /** The time of the last state change; null if loaded from a record written by an old Kafka version. */
   readonly stateTimestampMs: number | null;
   readonly members: readonly ClassicMember[];
 }
@@ -32,7 +32,7 @@ export class ClassicGroup {
   protocolName: string | null;
   leaderId: string | null;
   stateTimestampMs: number | null;
-  /** Null if the subscriptions are unknown or cannot be decoded. */
+  /** The topics that the members subscribe to; null if their subscriptions are unknown or cannot be decoded. */
   subscribedTopics: ReadonlySet<string> | null = null;
   /** The memory charge for state that is not in the group's record, such as `subscribedTopics`. */
   charge: Charge | undefined;

@@ -22,11 +22,11 @@ import {
 /** Sent by members that have no member ID yet. */
 const NO_MEMBER_ID = '';
 
-/** How long a new member, which does not know its ID yet, may wait in a rebalance. */
+/** How long a new member, which does not know its ID yet, may wait for a rebalance to complete. */
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * A rejoining member is exempt from the budget check for this many bytes of protocols, plus as many bytes of other
+ * The budget check allows a rejoining member this many bytes for its protocols, and the same amount for the other
  * request fields.
  */
 const REJOIN_BYTES = 2000;
@@ -76,8 +76,8 @@ function joinExistingGroup(groups: ClassicGroups, group: ClassicGroup, join: Joi
 }
 
 /**
- * During a rebalance, only members that have rejoined count. If the limit was lowered, the last members to rejoin are
- * rejected.
+ * Enforces `group.max.size`. During a rebalance, only members that have rejoined count, so if the limit was lowered,
+ * the last ones to rejoin are rejected.
  */
 function hasCapacityFor({ config }: ClassicGroups, group: ClassicGroup, memberId: string): boolean {
   const member = group.member(memberId);
@@ -146,7 +146,7 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
     case 'PREPARING_REBALANCE':
       return rejoin(groups, group, member, join);
     case 'COMPLETING_REBALANCE':
-      // The member missed the response, so resend it.
+      // The member missed its JoinGroup response, so resend it.
       if (member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     case 'STABLE':

@@ -1,4 +1,4 @@
-/** The rebalance of a classic group: waits for members to join, then for the leader's assignment. */
+/** Rebalances a classic group by waiting for the members to join and then for the leader's assignment. */
 
 import type { ErrorName } from '../../../../../protocol/errors.ts';
 import { heapBytes } from '../../../../common/collections/heap-bytes.ts';
@@ -155,7 +155,7 @@ function becomeEmpty(groups: ClassicGroups, group: ClassicGroup): GroupDecision 
     records: [groupRecord(group, new Map())],
     response: undefined,
     onCompleted: (error) => {
-      // Harmless: after a crash, the members of the previous generation are reloaded and then expire.
+      // A failed write is harmless: after a crash, the previous generation's members are reloaded and then expire.
       if (error !== null) groups.logger.warn({ groupId, err: error }, 'failed to write metadata for empty group');
     },
   };

@@ -8,7 +8,7 @@ export const VALID_PREDECESSORS: Readonly<Record<ClassicState, readonly ClassicS
   DEAD: ['STABLE', 'PREPARING_REBALANCE', 'COMPLETING_REBALANCE', 'EMPTY', 'DEAD'],
 };
 
-/** The names that clients see. */
+/** The group state names that clients see. */
 export const STATE_NAMES: Readonly<Record<ClassicState, string>> = {
   EMPTY: 'Empty',
   PREPARING_REBALANCE: 'PreparingRebalance',

@@ -1,4 +1,4 @@
-/** SyncGroup: the leader sends the assignment, and all members fetch theirs. */
+/** Handles SyncGroup, with which the leader submits the assignments and each member fetches its own. */
 import { type ErrorName, type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import type { SyncRequest, SyncResult } from '../requests.ts';
@@ -35,7 +35,6 @@ export function syncGroup(groups: ClassicGroups, request: SyncRequest, reply: Re
   }
 }
 
-/** A null value never counts as a mismatch. */
 function disagrees(requested: string | null, agreed: string | null): boolean {
   return requested !== null && agreed !== null && requested !== agreed;
 }
@@ -77,7 +76,7 @@ function awaitAssignment(
   };
 }
 
-/** The growth of the assignments since the previous generation, in bytes. */
+/** How many bytes the assignments have grown by since the previous generation. */
 function addedBytes(groups: ClassicGroups, { groupId, assignments }: SyncRequest): number {
   let bytes = 0;
   for (const { length } of assignments.values()) bytes += length;

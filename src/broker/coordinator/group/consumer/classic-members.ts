@@ -1,7 +1,7 @@
 /**
- * Supports classic protocol members in a consumer group during online migration. Their member epoch serves as the
- * generation ID. The broker computes their assignments, and fails a heartbeat to make them rejoin for each
- * reconciliation step.
+ * Supports classic protocol members in a consumer group during online migration. The member epoch serves as the
+ * generation ID. The broker computes their assignments and, for each reconciliation step, makes them rejoin by failing
+ * a heartbeat.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
@@ -46,7 +46,7 @@ export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join:
     onCompleted: (error) => {
       if (error !== null) return;
       consumerSessions.start(state, groupId, memberId, subscription);
-      // The member must send SyncGroup in time.
+      // The member must send SyncGroup within its rebalance timeout.
       startStepTimer(state, groupId, memberId, subscription.rebalanceTimeoutMs);
       const { name: protocolName } = protocols[0]!;
       const generation = { generationId: current.epoch, protocolType: CONSUMER_PROTOCOL_TYPE, protocolName };
@@ -139,8 +139,8 @@ export function heartbeatToConsumerGroup(
   const { memberId, current, subscription } = member;
   consumerSessions.start(state, group.groupId, memberId, subscription);
   const hasNextStep =
-    // Force a rejoin even without a new assignment: if all members are classic, only a JoinGroup request causes one to
-    // be computed.
+    // Force a rejoin even if the new assignment is not ready: when all members are classic, only a JoinGroup request
+    // triggers its computation.
     current.epoch < group.epochs().epoch ||
     current.state === MemberState.UNREVOKED_PARTITIONS ||
     (current.state === MemberState.UNRELEASED_PARTITIONS && !isWaiting(group, member));

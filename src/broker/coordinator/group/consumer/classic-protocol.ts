@@ -14,7 +14,7 @@ import { withPrefix } from '../../runtime/record-bytes.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 
-/** Later versions only append fields, so they can be decoded as this version. */
+/** Newer schema versions only append fields, so they can be decoded as this version. */
 const LATEST_VERSION = 3;
 
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
@@ -39,7 +39,7 @@ export function encodeAssignment({ topicsById }: MetadataImage, assignment: Assi
   return withPrefix(version, consumerProtocolAssignment, version, { assignedPartitions });
 }
 
-/** Omits topics that do not exist. */
+/** Converts topic names to IDs, omitting topics that do not exist. */
 export function toTopicIds({ topicsByName }: MetadataImage, named: NamedPartitions): ReportedPartitions {
   return named.flatMap(({ topic, partitions }) => {
     const topicId = topicsByName.get(topic)?.id;

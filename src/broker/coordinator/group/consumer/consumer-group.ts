@@ -45,7 +45,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
   readonly records = consumerRecords;
   /** The matching topics for each resolved regular expression. */
   readonly patterns: TimelineMap<string, ResolvedPattern>;
-  /** Whether the log has a ConsumerGroupPartitionMetadata record (Kafka before 4.1). */
+  /** Whether the log has a ConsumerGroupPartitionMetadata record, which Kafka wrote before version 4.1. */
   hasOldTopicsRecord = false;
   #overview: Overview | null = null;
 

@@ -1,4 +1,4 @@
-/** Creates the records of consumer groups. Kafka's `GroupCoordinatorRecordHelpers`. */
+/** Creates consumer group records, like Kafka's `GroupCoordinatorRecordHelpers`. */
 import type { Assignment } from '../assignors/assignor.ts';
 import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
 import type { GroupEpochs } from '../modern/modern-group.ts';
@@ -45,7 +45,7 @@ export function patternRecord(groupId: string, regularExpression: string, value:
   return { kind: 'ConsumerGroupRegularExpression', key: { groupId, regularExpression }, value };
 }
 
-/** Deletes the record in which Kafka before 4.1 stored the group's topics. */
+/** Deletes the record in which Kafka versions before 4.1 stored the group's topics. */
 export function oldTopicsTombstone(groupId: string): ModernRecord {
   return { kind: 'ConsumerGroupPartitionMetadata', key: { groupId }, value: null };
 }
@@ -77,7 +77,7 @@ function toStored(partitions: OwnedPartitions) {
   }));
 }
 
-/** Kafka before 4.3 did not store the epoch in which each partition was assigned. */
+/** Kafka versions before 4.3 did not store the epoch in which each partition was assigned. */
 function fromStored(stored: StoredPartitions, memberEpoch: number): OwnedPartitions {
   const unknown = Math.max(memberEpoch, 0);
   return new Map(

@@ -1,4 +1,3 @@
-/** Builds ConsumerGroupDescribe responses from committed state. */
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { Offset } from '../../runtime/timeline.ts';
 import type { GroupState } from '../group-state.ts';

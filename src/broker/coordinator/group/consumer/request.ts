@@ -17,7 +17,7 @@ export type Heartbeat = Decoded<typeof consumerGroupHeartbeatRequest>;
 export interface HeartbeatResult {
   readonly memberId: string;
   readonly memberEpoch: number;
-  /** 0 for members that have left. */
+  /** The delay until the next heartbeat; 0 if the member has left. */
   readonly heartbeatIntervalMs: number;
   /** The member's full assignment; null if the member has already acknowledged it. */
   readonly assignment: { readonly topicPartitions: ReportedPartitions } | null;
@@ -25,7 +25,7 @@ export interface HeartbeatResult {
 
 export interface HeartbeatClient {
   readonly clientId: string;
-  /** In Kafka's format: "/127.0.0.1". */
+  /** The client address in Kafka's format, such as "/127.0.0.1". */
   readonly clientHost: string;
   /** Whether the client generates its own member ID (version 1 and later). */
   readonly createsMemberId: boolean;

@@ -8,12 +8,15 @@ import { epochRecord, patternRecord, type ResolvedPattern, type Subscription } f
 import type { Heartbeat, HeartbeatClient } from './request.ts';
 import { resolvePatterns } from './topic-patterns.ts';
 
-/** Rate-limits refreshes, because topics are created often and each refresh scans all topics. */
+/** The minimum interval between pattern refreshes. Topics are created often, and each refresh scans all of them. */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
-/** Lower than any metadata offset. */
+/** A pattern version that is lower than any metadata offset. */
 const NO_VERSION = -1;
 
-/** The member's new subscription; the same object if nothing has changed. Null and −1 in the request mean no change. */
+/**
+ * Returns the member's updated subscription, or the same object if nothing changed. Request fields that are null or −1
+ * keep their previous values.
+ */
 export function updatedSubscription(old: Subscription, request: Heartbeat, client: HeartbeatClient): Subscription {
   const names = request.subscribedTopicNames;
   const updated: Subscription = {

@@ -19,8 +19,8 @@ export async function validatePattern(match: PatternMatcher, pattern: string): P
 }
 
 /**
- * Finds the topics that match each pattern. Invalid patterns, which another broker may have accepted, match nothing. An
- * entry is null if the pattern exceeded the sandbox limits, and absent if the sandbox was busy.
+ * Finds the topics that match each pattern. An invalid pattern (which another broker may have accepted) matches
+ * nothing. A pattern maps to null if it exceeded the sandbox limits, and is omitted if the sandbox was busy.
  */
 export async function resolvePatterns(
   match: PatternMatcher,

@@ -49,12 +49,12 @@ export interface ReconciledMember {
    */
   readonly topicIds: Pick<ReadonlySet<string>, 'has'>;
   readonly hasSubscriptionChanged: boolean;
-  /** Null if unchanged since the last heartbeat, in which case the member still owns all its partitions. */
+  /** The partitions that the member reports as owned; null if they are unchanged since the last heartbeat. */
   readonly reported: ReportedPartitions | null;
   isFree(topicId: string, partition: number): boolean;
 }
 
-/** Whether the member has reached the target assignment of an epoch. */
+/** Whether the member has reached its target assignment for `targetEpoch`. */
 export function isReconciled({ state, epoch }: CurrentAssignment, targetEpoch: number): boolean {
   return state === MemberState.STABLE && epoch === targetEpoch;
 }
@@ -107,8 +107,8 @@ export function reportsExactly(reported: ReportedPartitions, partitions: OwnedPa
 }
 
 /**
- * Revokes partitions that are not in the target assignment. Once they are revoked, adds the new partitions that are
- * unowned.
+ * Revokes partitions that are not in the target assignment. Once they are revoked, adds the target's new partitions
+ * that no other member owns.
  */
 export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   const { current, target, targetEpoch, topicIds, reported } = member;

@@ -1,11 +1,12 @@
 /**
  * Chooses heartbeat intervals (ADR 0072). Members learn of changes only from heartbeat responses, so short intervals
- * speed up rebalances. But librdkafka also uses the interval as its request timeout, so it must allow for a slow link
- * or busy broker. As members are added, intervals grow up to the configured value to limit the heartbeat rate.
+ * speed up rebalances. However, librdkafka also uses the interval as its request timeout, so it must be long enough for
+ * a slow link or a busy broker. To limit the total heartbeat rate, intervals grow with the number of members, up to the
+ * configured value.
  */
 import type { Clock } from '../../../../common/platform/clock.ts';
 
-/** `spacingMs` is the time between consecutive heartbeats across all members in a phase. */
+/** `spacingMs` is the minimum gap between the heartbeats of any two members in the same phase. */
 const PACES = {
   /** The member has its target assignment. */
   stable: { minMs: 2000, spacingMs: 2 },
@@ -15,8 +16,8 @@ const PACES = {
    */
   reconciling: { minMs: 2500, spacingMs: 0.5 },
   /**
-   * The member is waiting on the broker. Only for share and streams groups, whose clients do not use the interval as a
-   * timeout.
+   * The member is waiting for the broker. Applies only to share and streams groups, whose clients do not use the
+   * interval as a timeout.
    */
   initializing: { minMs: 100, spacingMs: 0.5 },
 } as const;

@@ -40,7 +40,7 @@ export function senderOf<M extends ModernMember>(
     return { member, replaced: null };
   }
   const existing = instanceId === null ? undefined : group.instance(instanceId);
-  // Accept a static member's retried join after a lost response. Kafka rejects it, which is fatal for the client.
+  // Let a static member retry its join after a lost response. Kafka rejects the retry, which is fatal for the client.
   if (existing === undefined || existing.memberId === memberId) {
     return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
   }
@@ -103,8 +103,7 @@ export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender:
 
 /**
  * Checks the client's share of the `StateBudget`. A member whose subscription does not grow always passes.
- * @param groupBytes group-level state that the member adds on top of its own
- * @throws GROUP_MAX_SIZE_REACHED
+ * @param groupBytes the size of any group-level state that the member adds
  */
 export function checkBudget<M extends ModernMember>(
   ledger: StateLedger,
@@ -132,8 +131,8 @@ export function staticMember<M extends ModernMember>(group: ModernGroup<M>, inst
 }
 
 /**
- * Also accepts the member's previous epoch, in case a response was lost, provided that the member reports only
- * partitions assigned to it.
+ * Checks the member's epoch. The previous epoch is also accepted, in case a response was lost, if the member reports
+ * only partitions that are assigned to it.
  */
 function checkEpoch(
   { type }: Pick<ModernGroup<ModernMember>, 'type'>,

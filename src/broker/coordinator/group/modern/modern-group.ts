@@ -25,7 +25,7 @@ export interface GroupEpochs {
   /** The hash of the subscribed topics at this group epoch. */
   readonly metadataHash: bigint;
   readonly assignmentEpoch: number;
-  /** When the target assignment was computed; 0 lets the next one be computed immediately. */
+  /** When the target assignment was computed. If 0, the next one may be computed immediately. */
   readonly assignedAtMs: number;
 }
 
@@ -47,9 +47,9 @@ export abstract class ModernGroup<M extends ModernMember> {
   abstract readonly type: ModernGroupType;
   abstract readonly records: RecordMakers<M>;
   readonly groupId: string;
-  /** Target assignments by member ID. */
+  /** Keyed by member ID. */
   readonly members: TimelineMap<string, M>;
-  /** Target assignments by member ID. */
+  /** Keyed by member ID. */
   readonly targets: TimelineMap<string, Assignment>;
   /** The `GroupState.topicsVersion` at which `metadataHash` was last checked. */
   checkedTopicsVersion = -1;
@@ -131,8 +131,9 @@ export abstract class ModernGroup<M extends ModernMember> {
   }
 
   /**
-   * Records the partitions that a heartbeat reports (null if they are unchanged), and returns whether the member's last report matches
-   * `current`. Until it does, each response must contain the assignment, because an earlier one may have been lost (ADR 0072).
+   * Records the partitions that a heartbeat reports (null if unchanged). Returns whether the member's last report
+   * matches its current assignment. Until it does, every response must repeat the assignment, because an earlier
+   * response may have been lost (ADR 0072).
    */
   acknowledge(
     memberId: string,
@@ -167,7 +168,7 @@ export abstract class ModernGroup<M extends ModernMember> {
     return memberId === undefined ? undefined : this.members.get(memberId);
   }
 
-  /** Only consumer groups have classic members, during online migration. */
+  /** Only consumer groups can have classic members, and only during online migration. */
   usesClassicProtocol(_member: M): boolean {
     return false;
   }

@@ -52,7 +52,7 @@ import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';
 
 const messages = {
   ConsumerGroupMetadata: { key: consumerGroupMetadataKey, value: consumerGroupMetadataValue },
-  /** Written by Kafka before 4.1 only. */
+  /** Written only by Kafka versions before 4.1. */
   ConsumerGroupPartitionMetadata: {
     key: consumerGroupPartitionMetadataKey,
     value: consumerGroupPartitionMetadataValue,
@@ -168,7 +168,7 @@ export function encodeModern({ kind, key, value }: ModernRecord): { key: Buffer;
   };
 }
 
-/** Returns null for other record types. */
+/** Returns null if the record type is not one of `messages`. */
 export function decodeModern(type: number, key: Buffer, value: Buffer | null): ModernRecord | null {
   const kind = kinds.get(type);
   if (kind === undefined) return null;

@@ -1,6 +1,6 @@
 /**
- * Member timers. The session timer fires when heartbeats stop, and the rebalance timer when a member fails to revoke
- * its partitions. Neither is cancelled when the member leaves, because the removal may be reverted.
+ * Member timers. The session timer fires when heartbeats stop, and the rebalance timer fires when a member fails to
+ * revoke its partitions. Neither is cancelled when the member leaves, because its removal may be reverted.
  */
 import type { GroupRecord } from '../group-records.ts';
 import type { GroupState, GroupWrite } from '../group-state.ts';

@@ -81,13 +81,13 @@ export function updatedTarget<M extends ModernMember, Spec>(
 }
 
 /**
- * Whether an assignment computed in the background is still valid. It is not if the epoch bump was reverted, or if a
- * static member rejoined with a new ID, because its old target could overlap the new ones.
+ * Whether an assignment computed in the background is still valid. It is invalid if the epoch bump was reverted, or if
+ * a static member rejoined with a new ID, since that member's old target could overlap the new targets.
  */
 function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, result: GroupAssignment): boolean {
   const { epoch: latest, assignmentEpoch } = group.epochs();
   if (latest < epoch || assignmentEpoch >= epoch) return false;
-  // Members that joined in the meantime have bumped the epoch and have no target yet.
+  // Members that joined during the computation have bumped the epoch and have no target yet.
   if (latest > epoch) return [...group.targets.keys()].every((memberId) => result.has(memberId));
   // This assignment is final for the epoch, so it must not include a member whose join was reverted.
   const memberIds = [...group.members.keys()];

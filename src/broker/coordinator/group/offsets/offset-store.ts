@@ -11,13 +11,13 @@ import type { OffsetCommitRecord } from '../group-records.ts';
 /** A group's position in a partition. */
 export interface CommittedOffset {
   readonly offset: number;
-  /** −1 if the client sent none. */
+  /** The leader epoch of the last consumed record, or −1 if the client sent none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
   readonly commitTimestampMs: number;
-  /** Null if the broker's retention applies. */
+  /** When the offset expires; null if the broker's retention period applies. */
   readonly expireTimestampMs: number | null;
-  /** All zeros in older record versions, which have no topic ID. */
+  /** All zeros if the record version has no topic ID. */
   readonly topicId: string;
   /**
    * The log offset of the commit record. The later record wins, regardless of the order in which transactions complete.
@@ -158,7 +158,10 @@ export class OffsetStore {
     }
   }
 
-  /** The later commit record wins, not the later marker, because that is the record that compaction retains. */
+  /**
+   * If two commits conflict, the later commit record wins regardless of marker order, because compaction retains that
+   * record.
+   */
   #settle(groupId: string, topic: string, partition: number, value: CommittedOffset): void {
     const present = this.#committed.get(groupId, topic, partition);
     if (present !== undefined && present.recordOffset > value.recordOffset) return;

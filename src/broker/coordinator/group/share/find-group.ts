@@ -10,8 +10,8 @@ export function existingShareGroup(state: GroupState, groupId: string, at?: Offs
 }
 
 /**
- * A new group is not registered until its first record is written.
- * @throws GROUP_ID_NOT_FOUND if a group of another type has this ID, even an empty one
+ * Returns the share group, or a new one that is registered once its first record is written.
+ * @throws GROUP_ID_NOT_FOUND if a group of another type has this ID, even if that group is empty
  */
 export function existingOrNewShareGroup(state: GroupState, groupId: string): ShareGroup {
   return state.groups.has(groupId) ? existingShareGroup(state, groupId) : new ShareGroup(groupId, state.registry);

@@ -78,7 +78,7 @@ export function shareHeartbeat(
     };
   }
   const records: ModernRecord[] = [];
-  // Members report no partitions, so the previous epoch is always accepted.
+  // Share group members do not report their partitions, so a member's previous epoch is always accepted.
   const sender = senderOf(group, { memberId, memberEpoch, instanceId: null }, [], records);
   checkSize(group, sender, state.config.shareMaxSize);
   const { member: before } = sender;
@@ -144,7 +144,7 @@ function updatedEpoch(
   return epoch + 1;
 }
 
-/** Applies the target assignment, minus topics that were since unsubscribed or deleted. */
+/** Moves the member to its target assignment, omitting topics that have since been unsubscribed from or deleted. */
 function atTarget(state: GroupState, { current, subscription }: ShareMember, target: Target): CurrentAssignment {
   const topicIds = topicIdsOf(state.image(), subscription.subscribedTopicNames);
   const assigned = toOwned(new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId))));
@@ -164,7 +164,6 @@ function removeMembers(state: GroupState, group: ShareGroup, members: readonly S
   ];
 }
 
-/** Builds the input for the share group assignor. */
 function shareAssigning(state: GroupState, group: ShareGroup): Assigning<ShareMember, ShareGroupSpec> {
   const { groupId } = group;
   return {
@@ -193,7 +192,6 @@ function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<st
   return { members: specs, isHomogeneous: topicIdsByNames.size <= 1, partitions };
 }
 
-/** Resolves topic names to IDs, skipping topics that do not exist. */
 function topicIdsOf({ topicsByName }: MetadataImage, names: Iterable<string>): Set<string> {
   return new Set([...names].flatMap((name) => topicsByName.get(name)?.id ?? []));
 }

@@ -1,4 +1,4 @@
-/** Creates the records of share groups. Kafka's `GroupCoordinatorRecordHelpers`. */
+/** Creates share group records, like Kafka's `GroupCoordinatorRecordHelpers`. */
 import type { Assignment } from '../assignors/assignor.ts';
 import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
 import type { GroupEpochs } from '../modern/modern-group.ts';

@@ -131,8 +131,8 @@ export class ShareGroups {
   }
 
   /**
-   * @param unit whether success is recorded per topic or per partition. If a new topic were only partly initialized,
-   * its other partitions would later be mistaken for newly added ones
+   * @param unit whether success is recorded per topic or per partition. New topics are recorded as a whole, because
+   * their failed partitions would otherwise be mistaken for newly added ones.
    */
   async #initialize(
     groupId: string,
@@ -145,7 +145,8 @@ export class ShareGroups {
     const topics = Array.from(startOffsets, async ([topicId, offsets]) => {
       const errors = await errorsOf(offsets.keys(), async (partition) => {
         const [key, startOffset] = [{ groupId, topicId, partition }, offsets.get(partition)!];
-        // Keep any progress made since an earlier attempt: leaders also serve unassigned partitions (ADR 0053).
+        // Keep any progress made since an earlier attempt, because leaders serve a partition even before it is assigned
+        // (ADR 0053).
         if (attempted?.has(topicId) && isBeyond(await persister.readSummary(key), startOffset)) return;
         await persister.initialize(key, stateEpoch, startOffset);
       });

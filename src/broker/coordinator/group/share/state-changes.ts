@@ -31,7 +31,7 @@ export interface Initialization {
    */
   readonly stateEpoch: number;
   readonly startOffsets: StartOffsets;
-  /** The IDs of topics for which an earlier attempt may have created state. */
+  /** The IDs of topics for which an earlier attempt may have created share state. */
   readonly attempted?: ReadonlySet<string>;
 }
 
@@ -149,7 +149,7 @@ function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePa
   return [statePartitionsRecord(groupId, partitions, state.image())];
 }
 
-/** Share state is charged here, because the share coordinator cannot identify the client. */
+/** Share state is charged to the client here, because the share coordinator cannot identify clients. */
 function checkBudget({ ledger }: GroupState, added: Assignment, demand: Demand): void {
   let bytes = 0;
   for (const { length } of added.values()) bytes += length * SHARE_PARTITION_BYTES;

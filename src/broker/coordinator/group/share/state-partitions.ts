@@ -1,7 +1,7 @@
 /**
  * The partitions for which a share group has state on the share coordinators (record type 15). Each change is recorded
- * here before the coordinators are called and confirmed afterwards, so the group tracks all its state even after a
- * crash in between.
+ * before the coordinators are called and confirmed afterwards, so a crash between the two steps cannot leave untracked
+ * state.
  */
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import { type Assignment, toAssignment } from '../assignors/assignor.ts';
@@ -89,7 +89,6 @@ function union(a: Assignment, b: Assignment): Assignment {
   return all;
 }
 
-/** The partitions in `a` that are not in `b`. */
 export function difference(a: Assignment, b: Assignment): Assignment {
   const rest = new Map<string, number[]>();
   for (const [topicId, partitions] of a) {

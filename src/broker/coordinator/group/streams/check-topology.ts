@@ -9,8 +9,8 @@ import { topologyRecord } from './streams-records.ts';
 import { inputsOf, isSameTopology, storedTopology, type Topology } from './topology.ts';
 
 /**
- * Returns the group's topology, and appends its record to `records` if the group had none. Members with an older
- * topology epoch may stay regardless of what they send.
+ * Returns the group's topology. If the group has none yet, appends a record that stores the member's topology. A
+ * topology with an older epoch is ignored rather than rejected.
  * @param joining the topology sent by a joining member
  * @throws INVALID_REQUEST
  */

@@ -31,15 +31,15 @@ export function describeStreamsGroup(state: GroupState, groupId: string, committ
 }
 
 /**
- * Returns the subtopologies with resolved internal topic partition counts if the topology can run, and otherwise as
- * they were sent.
+ * Returns the subtopologies with their internal topics' partition counts resolved. If the topology cannot run, returns
+ * them unresolved.
  */
 function subtopologiesOf(state: GroupState, group: StreamsGroup, topology: Topology): Subtopology[] {
   try {
     const { problem, subtopologies } = checkedTopology(state, group, topology);
     if (problem === null) return [...subtopologies.values()];
   } catch (failure) {
-    // A topology may only prove invalid once its source topics exist. Heartbeats report that error to the members.
+    // Some topology errors surface only after the source topics exist. Heartbeats report them to the members.
     if (!(failure instanceof KafkaError)) throw failure;
   }
   return topology.subtopologies.toSorted(bySubtopologyId);

@@ -27,8 +27,8 @@ export class Endpoints {
   /** The topics that each subtopology reads. */
   readonly #inputs: ReadonlyMap<string, readonly { readonly topic: string; readonly count: number }[]>;
   /**
-   * A cache, because nearly every response lists all members during a rebalance. Members are immutable, so entries
-   * never go stale.
+   * Caches each member's entry, because nearly every response during a rebalance lists all members. Members are
+   * immutable, so entries never go stale.
    */
   readonly #entries = new WeakMap<Member, EndpointPartitions>();
 

@@ -34,7 +34,7 @@ import { isStatus, type Status, status } from './status.ts';
 import { StreamsGroup, type StreamsMember } from './streams-group.ts';
 import { listedOwned, reportedTasks } from './tasks.ts';
 
-/** The worst-case heap size of one task offset. */
+/** The worst-case heap usage of one task offset. */
 const TASK_OFFSET_BYTES = 350;
 
 /**
@@ -64,8 +64,8 @@ export function streamsHeartbeat(
   const needsAdministrator = problem !== null && !isStatus(problem, 'MISSING_INTERNAL_TOPICS');
   const hasNewTasks = !areSamePartitions(turn.sender.member.current.assigned, member.current.assigned);
   const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
-  // Resend the assignment whenever a member reports its tasks, because it may have missed a response. Kafka does not
-  // (ADR 0047).
+  // Unlike Kafka, resend the assignment whenever a member reports its tasks, because it may have missed a response (ADR
+  // 0047).
   const areTasksSent = hasNewTasks || turn.reported !== null || !isAcknowledged;
   const response = {
     memberId,
@@ -140,7 +140,8 @@ function keepTaskOffsets(state: GroupState, group: StreamsGroup, request: Stream
   const bytes = heapBytes(offsets);
   if (!fits(bytes)) return;
   old?.charge?.release();
-  // Charge only a registered group: a new group's object is discarded when its records are replayed.
+  // Charge only if the group is already registered. The object for a new group is temporary and is discarded when its
+  // records are replayed.
   const isRetained = state.streamsGroup(group.groupId) === group;
   group.taskOffsets.set(request.memberId, isRetained ? { ...offsets, charge: state.ledger.charge(bytes) } : offsets);
 }
@@ -171,7 +172,7 @@ function statusesOf(
   return statuses;
 }
 
-/** The endpoints of all members, unless the member's copy is up to date. */
+/** Returns the endpoints of all members, omitting them if the member's copy is up to date. */
 function endpointsFor(
   state: GroupState,
   group: StreamsGroup,

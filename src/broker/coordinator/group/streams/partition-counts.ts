@@ -1,7 +1,7 @@
 /**
- * Computes the partition counts of a topology's internal topics. An application may migrate between Samsa and Apache
- * Kafka with its topics, so the results must match, even where they depend on Java's `HashMap` iteration order. Kafka's
- * `RepartitionTopics`, `CopartitionedTopicsEnforcer` and `ChangelogTopics`.
+ * Computes the partition counts of a topology's internal topics, like Kafka's `RepartitionTopics`,
+ * `CopartitionedTopicsEnforcer` and `ChangelogTopics`. Applications may migrate between Samsa and Apache Kafka, so the
+ * results must match, even where they depend on Java's `HashMap` iteration order.
  */
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
 import { inputsOf, invalidTopology, type Subtopology, type Topology } from './topology.ts';
@@ -96,8 +96,8 @@ function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourc
 }
 
 /**
- * The partition count of a copartition group comes from its external topics. Failing that, it comes from the topology's
- * fixed repartition topics, or else from the largest topic.
+ * A copartition group takes its partition count from its external topics. If it has none, the count comes from the
+ * topology's fixed-size repartition topics, or else from the group's largest topic.
  */
 function commonCount(
   topics: readonly string[],
@@ -112,7 +112,6 @@ function commonCount(
   throw new IncorrectPartitions(`Following topics do not have the same number of partitions: [{${list}}]`);
 }
 
-/** The largest known count, or undefined if none is known. */
 export function largest(counts: readonly (number | undefined)[]): number | undefined {
   let max: number | undefined;
   for (const count of counts) if (count !== undefined && count > (max ?? 0)) max = count;

@@ -40,7 +40,8 @@ export interface Turn {
 }
 
 /**
- * The member's new details; the same object if nothing has changed. Null and −1 in the request mean no change.
+ * Returns the member's updated details, or the same object if nothing changed. Request fields that are null or −1 keep
+ * their previous values.
  * @throws INVALID_REQUEST
  */
 export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, client: StreamsClient): MemberDetails {
@@ -148,8 +149,8 @@ function reconcileTasks(
 }
 
 /**
- * An active task must not be running on any other member, and no other member of the same process may own the task in
- * any role.
+ * Whether the member may take the task. No other member of its process may own the task in any role, and an active task
+ * must not be owned by any other member.
  */
 function isFree({ group, member, replacedId }: NextGroup<StreamsMember, StreamsGroup>, key: string, partition: number) {
   const { owners } = group.roster();

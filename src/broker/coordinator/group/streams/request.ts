@@ -16,7 +16,7 @@ export type StreamsHeartbeat = Decoded<typeof streamsGroupHeartbeatRequest>;
 
 export interface StreamsClient {
   readonly clientId: string;
-  /** In Kafka's format: "/127.0.0.1". */
+  /** The client address in Kafka's format, such as "/127.0.0.1". */
   readonly clientHost: string;
   /** Whether the client supports the MISSING_CLIENT_TAGS status (version 1 and later). */
   readonly knowsMissingTags: boolean;
@@ -24,7 +24,7 @@ export interface StreamsClient {
 
 export type StreamsResponse = Omit<Encodable<typeof streamsGroupHeartbeatResponse>, 'status'> & {
   readonly memberEpoch: number;
-  /** 0 for members that have left. */
+  /** The delay until the next heartbeat; 0 if the member has left. */
   readonly heartbeatIntervalMs: number;
   readonly status: readonly Status[];
 };
@@ -97,7 +97,7 @@ export function countOffsets({ taskOffsets, taskEndOffsets }: StreamsHeartbeat):
 }
 
 /**
- * The member's offsets after the heartbeat. Null in the request means no change.
+ * Returns the member's task offsets after the heartbeat. Null request fields keep their previous values.
  * @throws INVALID_REQUEST
  */
 export function updatedOffsets(old: MemberOffsets | undefined, request: StreamsHeartbeat): MemberOffsets | undefined {

@@ -11,7 +11,7 @@ const CODES = {
   MISSING_CLIENT_TAGS: 6,
 } as const;
 
-/** A wire string holds at most 32,767 bytes, and a UTF-16 code unit encodes to at most 3. */
+/** A protocol string holds at most 32,767 bytes, and each UTF-16 code unit takes up to 3 bytes in UTF-8. */
 const MAX_TEXT_LENGTH = 10_000;
 
 export interface Status {
@@ -23,7 +23,7 @@ export function status(name: keyof typeof CODES, statusDetail: string): Status {
   return { statusCode: CODES[name], statusDetail: shortened(statusDetail) };
 }
 
-/** Statuses and errors include client-chosen topic names and IDs, so they may be too long for the response. */
+/** Truncates status and error messages, which include client-chosen names and IDs and could be too long to encode. */
 export function shortened(text: string): string {
   return text.length > MAX_TEXT_LENGTH ? `${text.slice(0, MAX_TEXT_LENGTH)}...` : text;
 }

@@ -94,7 +94,10 @@ class Assignment {
     }
   }
 
-  /** Finds a member that is under its quota and has state for the task, in a process not yet assigned that task. */
+  /**
+   * Finds a member that is under its quota, has state for the task, and is in a process that has not been assigned the
+   * task.
+   */
   #previousMember(task: Task): Member | undefined {
     const { previousActive } = task;
     const isFree = (member: Member | undefined): member is Member =>
@@ -191,7 +194,7 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
   return { tasks: all, members };
 }
 
-/** The least loaded member that has state for the task, in a process not yet assigned that task. */
+/** The least loaded member that has state for the task and whose process has not been assigned it. */
 function leastLoadedCopy(task: Task): Member | undefined {
   let least: Member | undefined;
   for (const { member } of task.copies) {
@@ -275,7 +278,6 @@ class Process {
     member[kind].push(task);
   }
 
-  /** Assigns the task to the member with the fewest tasks, and returns that member. */
   addToLeastLoaded(task: Task, kind: 'activeTasks' | 'standbyTasks'): Member {
     this.#byTaskCount ??= new Heap((one, other) => taskCount(one) < taskCount(other), this.#members);
     const member = this.#byTaskCount.removeFirst()!;

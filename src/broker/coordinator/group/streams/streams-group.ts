@@ -146,8 +146,8 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   }
 
   /**
-   * An active task has one owner per group. A standby or warm-up task has one owner per process, because its members
-   * share a state directory.
+   * An active task has one owner per group. A standby or warm-up task has at most one owner per process, because
+   * members of a process share a state directory.
    */
   override ownerKey({ subscription: { processId } }: StreamsMember, key: string): string {
     return roleOf(key) === 'activeTasks' ? key : `${processId.length} ${processId} ${key}`;

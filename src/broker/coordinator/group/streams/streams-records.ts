@@ -1,4 +1,4 @@
-/** Creates and reads the records of streams groups. Kafka's `StreamsCoordinatorRecordHelpers`. */
+/** Creates and reads streams group records, like Kafka's `StreamsCoordinatorRecordHelpers`. */
 import type { Assignment } from '../assignors/assignor.ts';
 import type { CurrentAssignment, OwnedPartitions } from '../modern/current-assignment.ts';
 import { commonRecords, type ModernRecord, type ValueOf } from '../modern/modern-records.ts';
@@ -86,7 +86,7 @@ function toStored(tasks: OwnedPartitions): Record<Role, StoredTasks> {
   );
 }
 
-/** Kafka before 4.2 did not store the epoch in which each task was assigned. */
+/** Kafka versions before 4.2 did not store the epoch in which each task was assigned. */
 function fromStored(stored: Readonly<Record<Role, StoredTasks>>, memberEpoch: number): OwnedPartitions {
   const unknown = Math.max(memberEpoch, 0);
   return new Map(

@@ -100,8 +100,8 @@ function assigning(
 }
 
 /**
- * The assignor starts from a member's current tasks rather than its last target, because their state is on the member's
- * disk.
+ * The assignor starts from a member's current tasks rather than its previous target, because those are the tasks whose
+ * state is on its disk.
  */
 function specOf(group: StreamsGroup, { memberId, subscription, current }: StreamsMember): StreamsMemberSpec {
   const { activeTasks, standbyTasks } = listedOwned(current.assigned);

@@ -1,6 +1,6 @@
 /**
- * Represents tasks as partitions, so that `modern/` can treat them like consumer partitions. The task role and
- * subtopology ID take the place of the topic ID: "activeTasks 0".
+ * Represents tasks as partitions, so that the code in `modern/` can reconcile them. A key made of the task role and
+ * subtopology ID, such as "activeTasks 0", replaces the topic ID.
  */
 import type { OwnedPartitions, ReportedPartitions } from '../modern/current-assignment.ts';
 
@@ -37,7 +37,7 @@ export function byRole<T>(make: (role: Role) => T): Record<Role, T> {
   };
 }
 
-/** The tasks of all roles by key, without empty entries. */
+/** Lists the tasks of all roles with their `taskKey`, omitting empty entries. */
 export function keyed<T extends TaskIds>(tasks: Readonly<Record<Role, readonly T[] | null>>): [string, T][] {
   return ROLES.flatMap((role) =>
     (tasks[role] ?? [])
@@ -46,7 +46,7 @@ export function keyed<T extends TaskIds>(tasks: Readonly<Record<Role, readonly T
   );
 }
 
-/** Null if the heartbeat omits its tasks, which means that they have not changed. */
+/** The tasks that a heartbeat reports; null if it omits them because they have not changed. */
 export function reportedTasks(tasks: Readonly<Record<Role, readonly TaskIds[] | null>>): ReportedPartitions | null {
   return tasks.activeTasks && keyed(tasks).map(([topicId, { partitions }]) => ({ topicId, partitions }));
 }

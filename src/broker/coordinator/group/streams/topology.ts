@@ -70,7 +70,7 @@ export function isSameTopology(a: Topology, b: Topology): boolean {
 
 /**
  * Returns the distinct topic names in the topology.
- * @throws STREAMS_INVALID_TOPOLOGY if there are too many, or if one is invalid or prohibited
+ * @throws STREAMS_INVALID_TOPOLOGY if the topology is too large, or if a topic name is invalid or prohibited
  */
 export function checkedTopics({ subtopologies }: Topology): string[] {
   const mentioned = subtopologies.flatMap(topicsOf);
@@ -88,8 +88,8 @@ export function checkedTopics({ subtopologies }: Topology): string[] {
 }
 
 /**
- * Validates a topology without cluster metadata. Kafka checks only changelog topics, and fails later with
- * UNKNOWN_SERVER_ERROR on other mistakes.
+ * Validates a topology without using cluster metadata. Kafka validates only the changelog topics, and fails later with
+ * UNKNOWN_SERVER_ERROR if anything else is wrong.
  * @throws STREAMS_INVALID_TOPOLOGY
  */
 export function checkTopology({ epoch, subtopologies }: Topology): void {

@@ -68,7 +68,7 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
   return signed;
 }
 
-/** `jose` messages can contain parts of the token, so only those about claims are passed on. */
+/** `jose` error messages can contain parts of the token, so only messages about claims are passed on. */
 function refuse(failure: unknown): never {
   const isAboutClaims = failure instanceof errors.JWTClaimValidationFailed || failure instanceof errors.JWTExpired;
   if (isAboutClaims) throw new InvalidToken(failure.message);
@@ -89,7 +89,7 @@ function scopesOf(claim: unknown, name: string): string[] {
 }
 
 const TIMEOUT_MS = 5_000;
-/** The retry delay until keys are first loaded. It is short because no client can authenticate without them. */
+/** The retry delay while no keys have been loaded yet. It is short because no client can authenticate without them. */
 const FIRST_RETRY_MS = 1_000;
 
 /**
@@ -129,7 +129,10 @@ class KeySet {
     return this.#keys(header, token);
   };
 
-  /** Refreshes the keys at most once per `retryBackoffMaxMs`, because anyone can trigger this with an unknown key. */
+  /**
+   * Refreshes the keys at most once per `retryBackoffMaxMs`, because anyone can trigger a refresh by sending a token
+   * with an unknown key ID.
+   */
   async #refresh(): Promise<void> {
     const { retryBackoffMaxMs } = this.#config;
     const pauseMs = this.#keys === undefined ? Math.min(FIRST_RETRY_MS, retryBackoffMaxMs) : retryBackoffMaxMs;

@@ -109,9 +109,9 @@ export class ConsumerInstance {
   }
 
   /**
-   * Waits up to `timeoutMs` for messages and returns about `maxBytes` of them, each formatted by `shown`. If `shown`
-   * throws, the response ends before that message, and later reads fail until a seek skips it. After an abort, the next
-   * read returns the undelivered messages.
+   * Waits up to `timeoutMs` for messages and returns up to about `maxBytes` of them, each formatted by `shown`. If
+   * `shown` throws, the response ends before that message, and later reads fail until a seek skips it. If the read is
+   * aborted, its messages are kept for the next read.
    */
   read<T>(
     { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },

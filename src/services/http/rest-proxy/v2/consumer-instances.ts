@@ -8,9 +8,12 @@ import { RestError } from '../rest-error.ts';
 import { ConsumerInstance, type InstanceSettings } from './consumer-instance.ts';
 import { RestCode } from './rest-error.ts';
 
-/** `consumer.instance.timeout.ms` of the REST Proxy: an instance is closed after this time without a request. */
+/** An instance is closed after being idle for this long (the REST Proxy's `consumer.instance.timeout.ms`). */
 const IDLE_MS = 300_000;
-/** The instance limit across all clients. A client may add an instance only while it holds fewer than remain free. */
+/**
+ * The maximum number of instances across all clients. A client may add one only if it holds fewer than the number of
+ * free slots.
+ */
 const MAX_INSTANCES = 1000;
 /**
  * How long shutdown waits for instances to commit and leave their groups. They may be blocked on a group or a topic.

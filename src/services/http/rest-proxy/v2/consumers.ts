@@ -110,7 +110,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/offsets`, async (request) => {
     const hasOffsets = request.body?.offsets !== undefined;
-    // Commit the next offset: the request names the last processed one (`KafkaConsumerState.commitOffsets`).
+    // The request contains the last processed offset, so commit the next one (see `KafkaConsumerState.commitOffsets`).
     const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
     await of(request).commit(given);
     return {};

@@ -1,4 +1,4 @@
-/** The embedded formats of the REST Proxy, for keys and values in JSON. */
+/** The REST Proxy's embedded formats, which define how keys and values are represented in JSON. */
 
 import { isUtf8 } from 'node:buffer';
 import type { ConsumedMessage } from '../../../../client/messages.ts';
@@ -46,7 +46,7 @@ export function toJsonValue(value: unknown, format: Format, what: string): JsonV
   throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the json format to send JSON`);
 }
 
-/** Returns a consumed record as JSON in `text`, or names the invalid part (key or value) in `notJson`. */
+/** Serializes a consumed record as JSON in `text`. If its key or value is not valid JSON, `notJson` says which. */
 export const recordText = conversion(
   'rest-proxy-record',
   ({ message, format }: { readonly message: ConsumedMessage; readonly format: Format }) => {

@@ -27,8 +27,8 @@ const change = {
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
 } as const;
 /**
- * Exceeds any resource's config count. The limit is needed because brokers accept unknown config names, and the
- * controller applies all changes in one event loop turn.
+ * Higher than the number of configs of any resource. A limit is needed because brokers accept unknown config names, and
+ * the controller applies all changes in one event loop turn.
  */
 const MAX_CHANGES = 1000;
 const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });

@@ -87,7 +87,9 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
   });
 }
 
-/** Throws if the lag is unknown. Confluent's API cannot express that, and 0 would mean that the group has caught up. */
+/**
+ * Throws if the lag is unknown: Confluent's API cannot represent that, and 0 would imply that the group has caught up.
+ */
 function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
   if (end !== null && lag !== null) return { ...rest, end, lag };
   const why = end === null ? 'it has no leader' : 'the share group has not read it yet';

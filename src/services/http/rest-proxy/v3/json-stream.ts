@@ -1,4 +1,4 @@
-/** An object is too large, or the input is not a JSON object. */
+/** Thrown if an object is too large or the input is not a JSON object. */
 export class JsonStreamError extends Error {
   override readonly name = 'JsonStreamError';
 }

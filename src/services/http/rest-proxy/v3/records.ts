@@ -1,4 +1,4 @@
-/** Producing with REST Proxy v3: either a record stream with a delivery report per record, or a batch. */
+/** REST Proxy v3 produce routes. They accept a batch, or a record stream with a delivery report per record. */
 
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';

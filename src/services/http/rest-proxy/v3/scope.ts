@@ -42,7 +42,7 @@ export class Scope {
     return scope;
   }
 
-  /** @param query set for query results, which have no resource name */
+  /** @param query the query string, for query results. They have no resource name. */
   resource(kind: string, path: Path, fields: Json, query?: URLSearchParams): Resource {
     const self = this.#link(path);
     const metadata = query === undefined ? { self, resource_name: this.#nameOf(path) } : { self: `${self}?${query}` };

@@ -95,7 +95,7 @@ function coded({ principal, permission, operation, resource, pattern, name, host
   };
 }
 
-/** Empty if the ACL uses codes from a newer Kafka version. */
+/** Converts an ACL's codes to names. Returns an empty list if it uses codes from a newer Kafka version. */
 function named(acl: Acl): NamedAcl[] {
   const { properties } = aclSchema;
   const permission = properties.permission.enum.find((each) => codeOf(AclPermission, each) === acl.permissionType);
@@ -108,7 +108,7 @@ function named(acl: Acl): NamedAcl[] {
   ];
 }
 
-/** The schema allows only names that have a code. */
+/** The lookup cannot fail, because the schema allows only known names. */
 function codeOf(codes: Readonly<Record<string, number>>, name: string): number {
   return codes[name.toUpperCase()]!;
 }

@@ -1,4 +1,4 @@
-/** The implementation of the cluster operations, loaded lazily as one module by the first request that needs it. */
+/** Bundles the cluster operations into one module, which is loaded by the first request that needs it. */
 
 export { balanceCluster, previewBalance } from '../../../../admin/balance.ts';
 export { sharesOf } from '../../../../admin/balancer/shares.ts';

@@ -117,8 +117,8 @@ const WITH_EFFECT = { topic: new Set<string>(ACTED_ON_TOPIC_KEYS), broker: new S
 
 /**
  * Combines the broker's config values with their catalogue entries, sorted by name.
- * @param described must include synonyms. For the `all brokers` level, pass any broker's configs, because Kafka lists
- * only the cluster-wide defaults that were set.
+ * @param described the configs, including synonyms. For the `all brokers` level, pass the configs of any one broker,
+ * because Kafka lists a cluster-wide default only if it has been set.
  */
 function configViews(described: readonly DescribedConfig[], level: Level): ConfigView[] {
   const views = described.map((config) => viewOf(config, level));

@@ -37,7 +37,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     }),
     async (request, reply) => {
       const { name } = request.params;
-      // Changing one's own password may close the connection, so the work must outlive it.
+      // Changing the caller's own password may close the connection, so the work must outlive the connection.
       await context.outliving(request, async ({ cluster }) => {
         // Kafka allows only one alteration per user in a request.
         for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);

@@ -82,7 +82,9 @@ const OF_TYPES = ['type', 'name', 'namespace', 'doc', 'fields', 'items', 'values
 const OF_ENUMS = [...OF_TYPES, 'default'];
 const OF_FIELDS = ['name', 'type', 'doc', 'default', 'order', 'aliases'];
 
-/** Writes a schema as `Schema.toString` of Avro's Java library does. Confluent's registry stores this text. */
+/**
+ * Serializes a schema like `Schema.toString` in Avro's Java library. Confluent's registry stores schemas in this form.
+ */
 class CanonicalWriter {
   readonly #written: Set<NamedType>;
   readonly #isNormalized: boolean;

@@ -12,7 +12,7 @@ const DIGITS: ReadonlyMap<unknown, number> = new Map([
   ['timestamp-micros', 6],
   ['timestamp-nanos', 9],
 ]);
-/** Bounded because formatting a number takes superlinear time. */
+/** Limits the size of decimals, because formatting a number takes superlinear time. */
 const MAX_DECIMAL_BYTES = 64;
 
 /** Per the Avro specification, a logical type on the wrong underlying type is ignored. */
@@ -24,7 +24,7 @@ function digitsOf({ kind, json }: AvroType): number | undefined {
   return kind === 'long' ? DIGITS.get(json.get('logicalType')) : undefined;
 }
 
-/** A date or timestamp in ISO 8601. Undefined for other types, and outside of the years 0 to 9999. */
+/** Formats a date or timestamp as ISO 8601. Returns undefined for other types, or for years outside 0 to 9999. */
 export function timeText(type: AvroType, value: bigint): string | undefined {
   if (isDate(type)) return isoText(Number(value) * DAY_MS)?.slice(0, 10);
   const digits = digitsOf(type);

@@ -8,7 +8,7 @@ import { isStrings, type JsonMap, JsonNumber, type JsonTree, numberOf } from '..
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 
 interface Written {
-  /** The type's JSON object; empty if it is only a name or a union. */
+  /** The type's JSON object; empty if the type is a bare name or a union. */
   readonly json: JsonMap;
 }
 
@@ -40,7 +40,7 @@ export type AvroType =
   | (Written & { readonly kind: 'union'; readonly branches: readonly AvroType[] });
 
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
-/** Bounded because names are repeated wherever a type is used. */
+/** Limits name length, because a name is repeated wherever its type is used. */
 const MAX_NAME_LENGTH = 1000;
 const MAX_ALIASES_LENGTH = 2_000_000;
 const NO_JSON: JsonMap = new Map();
@@ -236,7 +236,8 @@ interface Branches {
   /** The indexes of the records and maps. */
   readonly objects: readonly number[];
   /**
-   * The indexes of branches other than records and maps. An untagged value uses the first that represents it exactly.
+   * The indexes of branches other than records and maps. An untagged value uses the first branch that represents it
+   * exactly.
    */
   readonly others: readonly number[];
 }

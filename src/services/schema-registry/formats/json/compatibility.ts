@@ -32,7 +32,7 @@ function compare(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] 
   if (writer.kind === 'allOf' || writerParts.length === 1) {
     for (const part of writerParts) if (pairs.fits(reader, part)) return [];
   }
-  // Kafka Connect's converter once changed the JSON type of its decimals, so treat both forms as compatible.
+  // Kafka Connect's converter changed the JSON type of decimals between versions, so treat both types as compatible.
   if ([reader, writer].every(({ json }) => json.get('connect.type') === 'bytes')) return [];
   return [problem('TYPE_CHANGED', '', `The type is ${reader.kind} in {reader} and ${writer.kind} in {writer}`)];
 }

@@ -79,7 +79,10 @@ function restOfObject(object: Shape, name: string): Shape {
   return additional.kind === 'any' ? object.inner(object.json.get('unevaluatedProperties')) : additional;
 }
 
-/** Checks a property or item listed only by the reader, which the writer may have written under its `rest` schema. */
+/**
+ * Checks a property or item that only the reader lists. The writer may have written any value that its `rest` schema
+ * allows.
+ */
 function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Shape): Incompatibility[] {
   if (pairs.fits(listed, rest)) return [];
   const model = rest.kind === 'any' ? 'TO_OPEN' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
@@ -87,7 +90,7 @@ function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Sh
   return [problem(`${what}_ADDED_${model}_CONTENT_MODEL`, path, why)];
 }
 
-/** Checks a property or item listed only by the writer, which the reader's `rest` schema must accept. */
+/** Checks a property or item that only the writer lists. The reader's `rest` schema must accept its values. */
 function removed(pairs: Pairs, what: string, path: string, rest: Shape, listed: Shape): Incompatibility[] {
   if (pairs.fits(rest, listed)) return [];
   const model = rest.kind === 'never' ? 'FROM_CLOSED' : 'NOT_COVERED_BY_PARTIALLY_OPEN';

@@ -35,7 +35,7 @@ const MAX_URL_LENGTH = 2000;
 export class SchemaGraph {
   /** The base URL of each subschema, for resolving references. */
   readonly #bases = new Map<JsonMap, string>();
-  /** Keyed by URL, anchor and reference name. */
+  /** Schemas keyed by URL, anchor or reference name. */
   readonly #named = new Map<string, JsonTree>();
   readonly #targets = new Map<JsonMap, Subschema>();
 

@@ -63,9 +63,9 @@ const ASSERTIONS =
   /^(type|enum|const|required|dependentRequired|pattern|multipleOf|exclusiveM(in|ax)imum|(min|max)(imum|Length|Items|Properties|Contains))$/;
 
 /**
- * Validates values with Ajv. Ajv receives a copy of the schema in a single dialect, with references resolved and
- * without its quadratic `uniqueItems` check.
- * Returns a function that throws `RegistryError` for invalid values.
+ * Returns a function that validates values with Ajv and throws `RegistryError` for invalid ones. Ajv receives a copy of
+ * the schema in a single dialect, with references resolved and `uniqueItems` replaced, since Ajv's check for it is
+ * quadratic.
  */
 function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown) => void {
   const regExp = (source: string) => {

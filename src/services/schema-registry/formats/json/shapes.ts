@@ -9,7 +9,7 @@ import type { SchemaGraph } from './graph.ts';
 
 export const COMBINATIONS = ['allOf', 'anyOf', 'oneOf'] as const;
 
-/** The keywords that imply a kind without a `type`. */
+/** The keywords that imply a kind when `type` is absent. */
 const IMPLIED_BY = {
   array: [
     'items',

@@ -63,7 +63,7 @@ function compare(messages: Messages, reader: Declaration, writer: Declaration): 
   return problems;
 }
 
-/** Finds reader oneofs that combine fields the writer may set together. */
+/** Finds oneofs in the reader schema that combine fields which the writer can set at the same time. */
 function mergedOneofs(now: ReadonlyMap<number, Member>, before: ReadonlyMap<number, Member>): Incompatibility[] {
   const origins = new Map<string, Set<string | number>>();
   for (const [number, { oneof }] of now) {

@@ -197,7 +197,10 @@ class Decoder {
   }
 }
 
-/** Protobuf's rule for a singular field: messages are merged, the last scalar wins, and a missing value is zero. */
+/**
+ * Merges the occurrences of a singular field as Protobuf specifies: messages are merged, the last scalar wins, and a
+ * missing value is zero.
+ */
 function merged(type: ValueType, wireType: number, all: readonly WireField[]): Buffer {
   const wrong = all.find((each) => each.wireType !== wireType);
   if (wrong !== undefined) throw invalidValue(`field ${wrong.number} has the wire type ${wrong.wireType}`);

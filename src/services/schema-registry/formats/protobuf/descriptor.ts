@@ -18,7 +18,7 @@ export interface FieldDescriptor extends Declared {
   label?: string;
   /** An enum name such as `TYPE_INT32`. Undefined for messages and enums until names are resolved. */
   type?: string | undefined;
-  /** Begins with a dot once it is resolved. */
+  /** Has a leading dot once resolved. */
   typeName?: string | undefined;
   extendee?: string | undefined;
   defaultValue?: string | undefined;

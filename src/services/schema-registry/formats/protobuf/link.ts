@@ -31,7 +31,7 @@ export interface Declaration {
   readonly all: ReadonlyMap<string, Declaration>;
 }
 
-/** The imports of standard files, which protobufjs omits from its copies. */
+/** The imports of the standard `.proto` files, which are missing from the copies bundled with protobufjs. */
 const IMPORTS: Readonly<Record<string, string[]>> = {
   'google/protobuf/api.proto': ['google/protobuf/type.proto'],
   'google/protobuf/type.proto': ['google/protobuf/any.proto', 'google/protobuf/source_context.proto'],

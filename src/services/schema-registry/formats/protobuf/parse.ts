@@ -6,7 +6,7 @@ import { type Option, Tokens } from './tokens.ts';
 
 export interface ProtoFile {
   readonly descriptor: FileDescriptor;
-  /** The same messages and enums, as objects that can encode and decode. */
+  /** The file's messages and enums as protobufjs objects, for encoding and decoding. */
   readonly types: readonly protobuf.ReflectionObject[];
 }
 
@@ -16,11 +16,11 @@ interface Statement {
   readonly line: number;
 }
 
-/** The statements that change the meaning of declarations. */
+/** Statements that affect how declarations are interpreted. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
 /**
- * The token limit per declaration, since protobufjs is quadratic in the number of fields. A field has five or six
- * tokens.
+ * The token limit per declaration, since protobufjs takes time quadratic in the number of fields. A field has five or
+ * six tokens.
  */
 const MAX_TOKENS = 6000;
 const MAX_ENUM_TOKENS = 24_000;

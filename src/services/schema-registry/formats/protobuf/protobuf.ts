@@ -96,8 +96,8 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   /**
-   * Splits off the message indexes: a count followed by that many indexes. The first message is selected if the count
-   * is 0 or there are no valid indexes; `@kafkajs/confluent-schema-registry` writes none.
+   * Strips the message indexes (a count followed by that many indexes) from the data. The first message type is
+   * selected if the count is 0 or the indexes are invalid or absent, as with `@kafkajs/confluent-schema-registry`.
    */
   #split(bytes: Buffer): { readonly name: string; readonly data: Buffer } {
     const scope = scopeOf(this.file);

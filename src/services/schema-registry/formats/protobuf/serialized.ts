@@ -50,7 +50,7 @@ export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<stri
 }
 
 /**
- * Hashes a file, ignoring import order and oneof position, which Java clients change when they print it.
+ * Hashes a file, ignoring import order and oneof position, which Java clients change when they print a schema.
  * @param skipped the options that could not be encoded
  * @param isNormalized also ignores the order of fields, enum values and ranges, and whether map entries are explicit
  */

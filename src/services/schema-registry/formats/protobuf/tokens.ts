@@ -1,5 +1,6 @@
 /**
- * A tokenizer and option parser for `.proto` files. protobufjs loses repeated values, escapes and digits in options.
+ * A tokenizer and option parser for `.proto` files, needed because protobufjs loses repeated values, escapes and
+ * numeric precision in options.
  */
 import { invalidSchema, type RegistryError } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
@@ -7,7 +8,7 @@ import { checkDepth } from '../format.ts';
 /** An identifier or number as written, the bytes of a string, or the fields of a message. */
 export type OptionValue = string | Buffer | Option[];
 
-/** An option, or a field in its value. The name of an extension is in brackets. */
+/** An option, or a field of a message-valued option. Extension names are in brackets. */
 export interface Option {
   readonly name: string;
   readonly value: OptionValue;

@@ -7,7 +7,7 @@ import type { JsonTree } from '../json-tree.ts';
 interface TextType {
   /** Describes the valid input, for use in a "must be …" error message. */
   readonly advice: string;
-  /** Returns the values of fields 1, 2 …; undefined for invalid text. */
+  /** Returns the field values in field number order, or undefined if the text is invalid. */
   parse(text: string): JsonTree[] | undefined;
   /** Formats the value as text, given its first two fields as parsed JSON. */
   print(first: unknown, second: unknown): string;
@@ -57,7 +57,7 @@ export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextTyp
   ],
 ]);
 
-/** Wrapper types, whose JSON is simply that of their first field. */
+/** Wrapper types, which are represented in JSON by their first field. */
 const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
 
 /**

@@ -10,7 +10,7 @@ describe.each([rangeAssignor, uniformAssignor])('assignor $name', (assignor) => 
 
   test('produces the same assignments as Apache Kafka', () => {
     expect(golden.length).toBeGreaterThan(400);
-    // Vitest compares maps slowly, so use it only to report a mismatch.
+    // Vitest is slow at comparing maps, so call `expect` only to report a mismatch.
     const different = golden.find(({ group, expected }) => !isDeepStrictEqual(runToEnd(assignor.run(group)), expected));
     if (different !== undefined) expect(runToEnd(assignor.run(different.group))).toEqual(different.expected);
   });

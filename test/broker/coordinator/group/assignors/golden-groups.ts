@@ -7,7 +7,7 @@ import type {
   GroupSpec,
 } from '../../../../../src/broker/coordinator/group/assignors/assignor.ts';
 
-/** A topic's index, and its partitions. */
+/** Each entry is a topic index followed by partition numbers. */
 type CompactAssignment = readonly (readonly [topic: number, ...partitions: number[]])[];
 
 interface Line {

@@ -42,7 +42,7 @@ it('a repartition topic gets the partition count of the topic that it is joined 
   );
 });
 
-it('an unjoined repartition topic gets the partition count of the largest upstream input, in any chain order', () => {
+it('a repartition topic that is not part of a join gets the partition count of its largest upstream input, in any subtopology order', () => {
   const chain = topologyOf(
     { repartitionSourceTopics: [internal('second')] },
     { repartitionSourceTopics: [internal('first')], repartitionSinkTopics: ['second'] },

@@ -108,12 +108,12 @@ describe('tasks', () => {
     expect((await group.beat('a', 1)).activeTasks?.[0]?.partitions).toHaveLength(600);
   });
 
-  it('are not assigned to a member whose join was lost during the computation', async () => {
+  it('are not assigned to a member whose join was reverted while the assignment was being computed', async () => {
     const { fixture, group } = await start(withGroupConfigs({ 'streams.assignment.interval.ms': 0 }), 600);
     await group.enter('a');
     await fixture.clock.advance(100);
     await group.beat('a', 1);
-    // The background time slice is used up, so the next computation starts by yielding.
+    // The background time slice is used up, so the next computation yields before it starts.
     await fixture.clock.advance(100);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
     await expect(group.enter('b')).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
@@ -124,7 +124,7 @@ describe('tasks', () => {
     expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
   });
 
-  it('cannot have more reported offsets than the task limit', async () => {
+  it('cannot be reported with more offsets than the task limit allows', async () => {
     const { group } = await start();
     await group.enter('a');
     const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
@@ -226,7 +226,7 @@ describe('the group', () => {
     expect(await commit('store-0')).toEqual({ 'store-0': 'STALE_MEMBER_EPOCH' });
   });
 
-  it('keeps its offsets while it has members, and later expires with them', async () => {
+  it('keeps its offsets while it has members, and expires along with its offsets once it is empty', async () => {
     const { fixture, group } = await start({ offsetsRetentionMs: 1000, offsetsRetentionCheckIntervalMs: 1000 });
     await group.enter('a');
     await fixture.commit({ 'orders-0': 5, 'store-0': 5 }, { memberId: 'a', generationId: 2 });
