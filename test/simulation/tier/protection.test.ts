@@ -5,6 +5,7 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { createPartitionsRequest, createPartitionsResponse } from '../../../protocol/schema/37-create-partitions.ts';
+import { electLeaders } from '../../../src/admin/partitions.ts';
 import { alterConfigs } from '../../../src/client/configs.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
 import * as api from '../../support/apis.ts';
@@ -104,6 +105,10 @@ it('a corrupt segment is not uploaded while the replica with the intact records 
   await damage(world, damaged.machine, `${FIRST_SEGMENT}.log`, (bytes) => bytes.fill(0, 400, 410));
   world.crash(damaged.machine, false);
   await world.run(MINUTE_MS);
+  // The controller waits for the intact replica (ADR 0089), so only an operator can make the damaged one the leader.
+  expect(world.registration().leader).toBe(-1);
+  await world.within(electLeaders(world.client, 'unclean', [{ topic: TOPIC, partition: 0 }]));
+  await world.run(1000);
   await world.write(3);
   await world.run(MINUTE_MS);
   world.start(intact.machine);
