@@ -29,7 +29,7 @@ const broker = await startSamsaWithHttp();
 const endMs = Date.now() + DURATION_MS;
 let rounds = 0;
 try {
-  await step(`heap and RSS level off in ${values.minutes} minutes of churn`, async () => {
+  await step(`heap and RSS level off during ${values.minutes} minutes of churn`, async () => {
     const [windows] = await Promise.all([sampleMemory(), ...Array.from({ length: LANES }, (_, lane) => runLane(lane))]);
     for (const [kind, limitMb] of Object.entries(MAX_GROWTH_MB)) {
       const lowestOfThird = (third) =>

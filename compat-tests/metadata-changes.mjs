@@ -61,7 +61,7 @@ async function deletionBesideCreation() {
   const longestMs = Math.max(...times.map(({ ownMs }) => ownMs));
   if (longestMs > createLimitMs) failed++;
   console.log(
-    `${longestMs > createLimitMs ? 'not ok' : 'ok'} CreateTopics beside the deletion of 100 topics: at most ${ms(longestMs)}` +
+    `${longestMs > createLimitMs ? 'not ok' : 'ok'} CreateTopics while deleting 100 topics: at most ${ms(longestMs)}` +
       `, promised ${ms(createLimitMs)}; with waits for a core ${ms(Math.max(...times.map(({ wallMs }) => wallMs)))}`,
   );
   client.close();
@@ -81,19 +81,19 @@ async function changesOfAll() {
     console.log(`# ${what}: ${ms(wallMs)}, CPU ${ms(cpuMs(broker.pid) - cpuBefore)}`);
   };
   console.log(`# ${partitions} partitions in ${topics.length} topics`);
-  await measure('create, 100 topics per request', async () => {
+  await measure('create topics, 100 per request', async () => {
     for (const some of hundreds) await create(client, some, 10);
   });
-  await measure('a record to each', async () => {
+  await measure('produce a record to each partition', async () => {
     for (const some of hundreds) await produce(client, some, 10);
   });
   await measure('create 200 more topics, one per request', async () => {
     for (const name of names('single', 200)) await create(client, [name], 1);
   });
-  await measure('a config of each topic, 100 per request', async () => {
+  await measure('alter a config of each topic, 100 per request', async () => {
     for (const some of hundreds) await alterConfigs(client, 2, some, 'retention.ms', '1000000000');
   });
-  await measure('a default of all topics, 20 times', async () => {
+  await measure('alter a cluster-wide topic default 20 times', async () => {
     for (let i = 0; i < 20; i++) await alterConfigs(client, 4, [''], 'log.retention.ms', `${1_000_000_000 + i}`);
   });
   client.close();
@@ -101,7 +101,7 @@ async function changesOfAll() {
   broker = await startSamsa({ home: broker.home, ...limits });
   console.log(`# stop: ${ms(stoppedMs)}; start: ${ms(broker.readyMs)}, CPU ${ms(cpuMs(broker.pid))}`);
   client = await Raw.connect(broker.address, { responseTimeoutMs });
-  await measure('delete, 100 topics per request', async () => {
+  await measure('delete topics, 100 per request', async () => {
     for (const some of hundreds) await deleteTopics(client, some);
     await create(client, ['after'], 1);
   });

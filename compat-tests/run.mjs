@@ -23,14 +23,14 @@ const clients = ['franz-go', 'java', 'kafkajs', 'librdkafka', 'kafka-python', 'a
 /** Suites that need a specially started broker. */
 const special = {
   'node-lts': { does: 'the broker on the newest LTS version of Node', run: smokeOnNewestLts },
-  tls: { does: 'kafkajs over TLS, with certificates on both sides', run: overTls },
+  tls: { does: 'kafkajs over TLS, with server and client certificates', run: overTls },
   lock: {
     does: 'Samsa and Apache Kafka lock each other out of a log directory',
     run: () => scenario('lock: Samsa and Apache Kafka lock each other out of a log directory', lockedByOneAtATime),
   },
 };
 const descriptions = {
-  ...Object.fromEntries(clients.map((name) => [name, 'scenarios of this client'])),
+  ...Object.fromEntries(clients.map((name) => [name, 'the scenarios for this client'])),
   matrix: 'every codec of every client, read by every client',
   'npm-start': '`npm start` serves requests, and stops when npm is stopped',
   ...Object.fromEntries(Object.entries({ ...special, ...suites }).map(([name, { does }]) => [name, does])),

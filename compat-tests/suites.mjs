@@ -36,7 +36,7 @@ export const suites = {
     short: '--only brokers,upgrade --short',
   },
   groups: {
-    does: 'members of four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
+    does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
     programs: ['groups/groups.mjs'],
     short: '--only mixed --short',
   },
@@ -46,12 +46,12 @@ export const suites = {
     short: '--short',
   },
   embedded: {
-    does: 'the published package in a project of its own',
+    does: 'the published package, installed in a separate project',
     programs: ['embedded/embedded.mjs'],
     short: '',
   },
   'data-directory': {
-    does: 'Samsa opens directories of Apache Kafka, and the other way round',
+    does: 'Samsa opens Apache Kafka data directories, and vice versa',
     programs: ['data-directory/data-directory.mjs'],
     short: 'ONLY=golden,there-and-back,unfinished,streams',
   },
@@ -61,7 +61,7 @@ export const suites = {
     short: '--turns samsa,kafka,samsa',
   },
   'tiered-s3': {
-    does: '20 GB go through a topic with 1 GB of local retention to SeaweedFS, and are read beside a producer; `-- --megabytes N`',
+    does: '20 GB go through a topic with 1 GB of local retention to SeaweedFS, and are read while a producer writes; `-- --megabytes N`',
     programs: ['tiered-storage/s3.mjs'],
     short: '--megabytes 40 --short',
   },
@@ -71,17 +71,17 @@ export const suites = {
     short: '',
   },
   streams: {
-    does: 'Kafka Streams counts each word exactly once in a streams group while it and brokers are killed',
+    does: 'Kafka Streams counts each word exactly once in a streams group while instances and brokers are killed',
     programs: ['transactions/streams.mjs'],
     short: 'SEEDS=1 CLASSIC_SEEDS=1 KILLS=3 WAITS=0',
   },
   queue: {
-    does: 'the same scenarios of samsa/queue on Samsa and Apache Kafka, and the examples of docs/queues.md',
+    does: 'samsa/queue scenarios on Samsa and Apache Kafka, and the examples in docs/queues.md',
     programs: ['queue/worker.mjs', 'queue/docs.mjs'],
     short: '',
   },
   'queue-kills': {
-    does: 'workers and brokers are killed; each record is accepted, by one worker at a time, and not again after its confirmation',
+    does: 'workers and brokers are killed; every record is accepted, held by one worker at a time, and never redelivered once confirmed',
     programs: ['queue/kills.mjs'],
     short: '--seconds 10 --workers 4',
   },
@@ -96,7 +96,7 @@ export const suites = {
     short: '--brokers samsa',
   },
   machines: {
-    does: 'machines join with one address and get their share under load, and one is lost; the full run needs root',
+    does: 'machines join through one address and are rebalanced under load, then one is lost; the full run needs root',
     programs: ['cluster/machines.mjs'],
     short: '--short',
   },
@@ -106,7 +106,7 @@ export const suites = {
     short: '',
   },
   http: {
-    does: 'the curl lines of the docs, and a load over HTTP; `-- --limits` checks its speed',
+    does: 'the curl examples in the docs, and an HTTP load test; `-- --limits` checks its speed',
     programs: ['http/http.mjs'],
     short: 'LOAD_SECONDS=2',
   },
@@ -126,12 +126,12 @@ export const suites = {
     short: '--brokers samsa',
   },
   'first-steps': {
-    does: 'each block of the README and of the quick start, as a newcomer pastes them',
+    does: 'every code block in the README and the quick start, run as a new user would paste it',
     programs: ['first-steps.mjs'],
     short: '',
   },
   admin: {
-    does: "generated calls of Java's Admin client, results compared with Apache Kafka's",
+    does: "generated Java Admin client calls, results compared with Apache Kafka's",
     programs: ['admin/differential.mjs'],
     short: 'SEED=1 CALLS=80',
   },
@@ -146,7 +146,7 @@ export const suites = {
     short: '',
   },
   browser: {
-    does: 'server-sent events, WebSockets and logins in Chromium',
+    does: 'server-sent events, WebSockets and authentication in Chromium',
     // Run in sequence, since both install the same packages.
     programs: ['http/browser.mjs', 'http/login.mjs'],
     short: '',
@@ -172,22 +172,22 @@ export const suites = {
     short: '',
   },
   acls: {
-    does: 'each API for users with each ACL is allowed, denied and hidden as by Apache Kafka; `-- --record` records its responses',
+    does: 'authorization of every API under every ACL matches Apache Kafka; `-- --record` records its responses',
     programs: ['acls/acls.mjs'],
     short: '--recorded',
   },
   'rest-proxy': {
-    does: "Confluent's client of its REST Proxy",
+    does: "Confluent's REST Proxy client",
     programs: ['rest-proxy/rest-proxy.mjs'],
     short: '',
   },
   'dump-log': {
-    does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same",
+    does: "`samsa dump-log` and Apache Kafka's DumpLogSegments print the same output",
     programs: ['dump-log/differential.mjs'],
     short: 'DAMAGES=200 SEED=1',
   },
   bench: {
-    does: 'the raw loaders of the benchmarks; they fail if an acknowledged record is missing',
+    does: 'the benchmarks’ raw load generators; they fail if an acknowledged record is missing',
     programs: ['../bench/bench.mjs'],
     short: 'produce-small-16 peak-rate --against none --rounds 1 --seconds 1 --warmup 0',
   },
@@ -202,7 +202,7 @@ export const suites = {
     short: 'RECORDS=36',
   },
   openapi: {
-    does: 'generated HTTP requests for the OpenAPI document',
+    does: 'HTTP requests generated from the OpenAPI document',
     programs: ['http/fuzz.mjs'],
     short: 'EXAMPLES=10 SEED=1',
   },
@@ -215,11 +215,11 @@ export const suites = {
     programs: ['data-directory/kafka-3.mjs'],
   },
   oauth: {
-    does: 'valid and invalid OAUTHBEARER tokens, raw and with three clients, beside Apache Kafka',
+    does: 'valid and invalid OAUTHBEARER tokens, raw and with three clients, compared with Apache Kafka',
     programs: ['sasl/oauth.mjs'],
   },
   quotas: {
-    does: "throttle times, and the rates of Java's clients with quotas, beside Apache Kafka; a throttled client slows no other",
+    does: 'throttle times, and Java client rates under quotas, compared with Apache Kafka; throttling affects no other client',
     programs: ['quotas/quotas.mjs'],
     isAlone: true,
   },
@@ -236,11 +236,11 @@ export const suites = {
     programs: ['cluster/failover.mjs'],
   },
   'cluster-tools': {
-    does: "Apache Kafka's tools for replicas, against a cluster",
+    does: "Apache Kafka's replica management tools, against a cluster",
     programs: ['cluster/admin-tools.mjs'],
   },
   'cluster-health': {
-    does: "`samsa cluster` beside Apache Kafka's tools, in broken clusters",
+    does: "`samsa cluster` compared with Apache Kafka's tools, on unhealthy clusters",
     programs: ['cluster/health.mjs'],
   },
   'many-brokers': {
@@ -252,19 +252,19 @@ export const suites = {
     programs: ['cluster/one-machine.mjs'],
   },
   'share-kafka-tests': {
-    does: "Apache Kafka's own tests of share groups, unchanged",
+    does: "Apache Kafka's own share group tests, unchanged",
     programs: ['share-groups/kafka-tests.mjs'],
   },
   'share-directories': {
-    does: 'Samsa continues the share groups in a directory of Apache Kafka, and the other way round',
+    does: 'Samsa resumes share groups from an Apache Kafka data directory, and vice versa',
     programs: ['share-groups/directories.mjs'],
   },
   'share-mixed': {
-    does: 'share groups whose leaders and coordinators are Samsa and Apache Kafka',
+    does: 'share groups with leaders and coordinators split between Samsa and Apache Kafka',
     programs: ['share-groups/mixed.mjs'],
   },
   schemas: {
-    does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro's verdicts are Confluent's",
+    does: "Confluent's clients for Java, Python and Node use the schema registry, and so does Flink; Avro compatibility results match Confluent's",
     programs: ['schemas/schemas.mjs'],
     short: 'ONLY=java,python,values,node VALUES=500',
   },
@@ -273,26 +273,26 @@ export const suites = {
     programs: ['transactions/flink.mjs'],
   },
   karapace: {
-    does: 'the schema registry Karapace; KARAPACE_PYTHON names a Python that has it',
+    does: 'the schema registry Karapace; set KARAPACE_PYTHON to a Python that has it installed',
     programs: ['karapace/karapace.mjs'],
   },
   'groups-speed': {
-    does: 'how soon three Java consumers and 1,000 members settle, and the memory of 10,000 groups',
+    does: 'rebalance time with three Java consumers and with 1,000 members; memory use of 10,000 groups',
     programs: ['groups/settle.mjs', 'groups/scale.mjs'],
     isAlone: true,
   },
   fairness: {
-    does: 'no client delays others by heavy requests; `-- WORD` chooses cases',
+    does: 'heavy requests from one client do not delay others; `-- WORD` chooses cases',
     programs: ['fairness/fairness.mjs'],
     isAlone: true,
   },
   'hostile-input': {
-    does: 'long, many and expanding values in every API and HTTP route delay no other client; `-- WORD` chooses rows',
+    does: 'oversized, numerous and expanding values in every API and HTTP route delay no other client; `-- WORD` chooses rows',
     programs: ['hostile-input/hostile-input.mjs'],
     isAlone: true,
   },
   limits: {
-    does: 'start time, memory and speed against the promised values, on a quiet machine',
+    does: 'start time, memory and speed against the documented limits, on a quiet machine',
     programs: ['limits.mjs'],
     isAlone: true,
   },

@@ -1,4 +1,4 @@
-/** ACLs (KIP-11, KIP-290 prefixes) with Kafka's codes, and the errors for denied access. */
+/** ACL types with their Kafka wire codes (KIP-11, KIP-290), and authorization errors. */
 import { KafkaError } from './errors.ts';
 
 export const ResourceType = {

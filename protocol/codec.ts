@@ -103,7 +103,7 @@ export function encodeWhole<M extends Message>(message: M, version: number, valu
 function compile(message: Message, version: number, exact: boolean): Codec {
   if (!inVersions(message.versions, version)) {
     const { low, high } = versionRange(message.versions);
-    throw new RangeError(`${message.name} has versions ${low} to ${high}, not ${version}`);
+    throw new RangeError(`${message.name} supports versions ${low} to ${high}, not ${version}`);
   }
   const compiled: { -readonly [Member in keyof Codec]: Codec[Member] } = {
     message,

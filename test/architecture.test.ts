@@ -17,7 +17,7 @@ const paths = ['src', 'protocol', 'console', 'test', 'docs', 'deploy'].flatMap((
 /** The docs often give a path relative to the folder being described, so match by suffix. */
 const found = (name: string): string[] => paths.filter((path) => path.endsWith(`/${name.replace(/\/$/, '')}`));
 
-test('each file and folder that the architecture docs name exists', () => {
+test('every file and folder mentioned in the architecture docs exists', () => {
   const names = [...text.matchAll(/`([\w.-]+(?:\/[\w.-]+)*(?:\/|\.tsx?))`/g)].map(([, name]) => name!);
   expect(names.length).toBeGreaterThan(100);
   expect(names.filter((name) => found(name).length === 0)).toEqual([]);

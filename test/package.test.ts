@@ -24,7 +24,7 @@ test('every runtime dependency has native code or WebAssembly; pure JavaScript l
   expect(Object.keys(packageJson.dependencies).filter((name) => !hasBinary(name))).toEqual([]);
 });
 
-test('nothing that users install has an install script', () => {
+test('no production dependency has an install script', () => {
   const withScripts = Object.entries(locked).filter(([, { dev, hasInstallScript }]) => !dev && hasInstallScript);
   expect(withScripts.map(([path]) => path)).toEqual([]);
 });

@@ -34,7 +34,7 @@ await withContainers(async (home) => {
   });
   if (process.exitCode === 1) return;
   await scenario('release: checksums and SBOMs', () => checkLists(out));
-  await scenario('npx with the packed file, in an empty directory', () => npx(out, join(home, 'empty')));
+  await scenario('npx: runs the tarball in an empty directory', () => npx(out, join(home, 'empty')));
   await scenario('chart: passes helm lint and rejects invalid values', () => lintChart(out));
   if (!short) {
     await scenario('chart: kubeconform', () => checkSchemas(out, home));

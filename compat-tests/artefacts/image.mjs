@@ -21,7 +21,7 @@ async function start(options, image = IMAGE) {
 }
 
 export async function imageScenarios(out, isFull) {
-  await scenario('image: small, without a shell, and not as root', async () => {
+  await scenario('image: is small, has no shell, and runs as a non-root user', async () => {
     const [{ Size, Config }] = JSON.parse(await podman('image', 'inspect', IMAGE));
     assert.ok(Size < MAX_IMAGE_BYTES, `${Size} bytes`);
     assert.equal(Config.User, '1000:0');
@@ -45,7 +45,7 @@ export async function imageScenarios(out, isFull) {
     },
   );
 
-  await scenario('image: any user can reuse the volume, read-only and unprivileged, even after a kill', async () => {
+  await scenario('image: any UID can reuse the volume in a locked-down container, even after a kill', async () => {
     await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '54321']);
     await kafkajs('produce', ADDRESS, ['second.lz4']);
     await podman('kill', 'broker');
@@ -65,7 +65,7 @@ export async function imageScenarios(out, isFull) {
     },
   );
 
-  await scenario('image: an upgrade from the volume of an older Apache Kafka', () => upgrade(out));
+  await scenario('image: upgrades a volume written by an older Apache Kafka', () => upgrade(out));
   if (!isFull) return;
 
   await scenario('image: the release archive contains the same image', async () => {
@@ -84,7 +84,7 @@ export async function imageScenarios(out, isFull) {
     await assert.rejects(podman('healthcheck', 'run', 'broker'), { code: 1 });
     await stopCleanly('broker');
   });
-  await scenario('image: with-shell runs scripts and commands', () => withShell(out));
+  await scenario('image: the with-shell variant runs scripts and commands', () => withShell(out));
 }
 
 async function upgrade(out) {

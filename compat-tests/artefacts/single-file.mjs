@@ -47,7 +47,7 @@ export async function singleFileScenarios(out, isFull) {
   const bare = { env: {} };
   const cache = join(system, 'tmp', `samsa-${USER}`);
 
-  await scenario('single file: all codecs, worker threads and the console, without Node', async () => {
+  await scenario('single file: all codecs, worker threads and the console work without Node installed', async () => {
     const broker = await started(start('one', ...RECOMPRESS), CONSOLE, bare);
     try {
       await serves(broker);
@@ -60,7 +60,7 @@ export async function singleFileScenarios(out, isFull) {
     return `${(statSync(join(system, 'samsa')).size / 1e6).toFixed(0)} MB`;
   });
 
-  await scenario('single file: a cluster of three, after its unpacked files were damaged', async () => {
+  await scenario('single file: starts a three-node cluster even if its unpacked files are corrupt', async () => {
     const [unpacked] = readdirSync(cache).map((name) => join(cache, name));
     truncateSync(join(unpacked, 'dist', 'cli', 'start.js'));
     rmSync(join(unpacked, 'dist', 'chunks'), { recursive: true });
@@ -164,7 +164,7 @@ async function otherPlatforms(out) {
     ['macos-arm64', 'cffaedfe0c000001', 'snappy.darwin-arm64.node'],
     ['windows-x64', '4d5a', 'snappy.win32-x64-msvc.node'],
   ]) {
-    await scenario(`single file: ${target} has its format, the program and its own native libraries`, () => {
+    await scenario(`single file: the ${target} build has the right format, program and native libraries`, () => {
       const file = readFileSync(join(out, fileNameOf(target)));
       assert.ok(file.subarray(0, 8).toString('hex').startsWith(magic));
       for (const text of ['NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2:1', 'dist/samsa-worker.js', native]) {

@@ -54,12 +54,10 @@ try {
       assert.deepEqual(responses.samsa?.[command], responses.kafka[command]);
     });
   }
-  await scenario('samsa produce and kafka-console-consumer interoperate, and vice versa', () =>
-    consoles(kafka.address),
-  );
+  await scenario('samsa produce and consume interoperate with the Kafka console tools', () => consoles(kafka.address));
   await scenario('a KIP-848 group is described with its member and its lag', () => modernGroup(kafka.address));
-  await scenario('SASL: PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512, and a wrong password', () => sasl(kafka.address));
-  await scenario('TLS: a PEM CA, a client certificate, and an untrusted certificate', tls);
+  await scenario('SASL: PLAIN and SCRAM-SHA-256/512 work, and a wrong password fails', () => sasl(kafka.address));
+  await scenario('TLS: a PEM CA and a client certificate work, and an untrusted certificate is rejected', tls);
   await scenario('samsa doctor distinguishes TLS, SASL and controller listeners', doctor);
 } finally {
   await samsa?.kill();

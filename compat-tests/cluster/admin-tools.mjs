@@ -64,7 +64,7 @@ try {
     [2, [2, 0, 2, 2]],
   ]) {
     await scenario(
-      `kafka-topics finds ${expected} partitions that are ${states} after broker ${id} was killed`,
+      `kafka-topics counts ${states.map((name, i) => `${expected[i]} ${name}`).join(', ')} after killing broker ${id}`,
       async () => {
         await nodes.get(id).kill();
         const isGone = (text) => text.match(/Isr: [\d,]*/g).every((isr) => !isr.includes(String(id)));

@@ -47,7 +47,7 @@ async function run(kind) {
     await writer.ask('follow');
     if (!options.short) {
       await step(`${kind}: replicas spread to two new brokers`, () => balance(on, kind));
-      await step(`${kind}: a voter whose disk is gone is replaced`, () => replace(on, 2));
+      await step(`${kind}: a voter that lost its disk is replaced`, () => replace(on, 2));
     }
     await step(`${kind}: a broker is removed`, () => remove(on, 5));
     await step(`${kind}: a voter is removed`, () => remove(on, 3));

@@ -47,7 +47,7 @@ try {
   await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
   // The Java client also administers the cluster.
   java = startJavaService(clusterClassPath(), 'Writer', [], [cluster.address]);
-  await step('clients write and read', async () => {
+  await step('clients produce and consume', async () => {
     for (const topic of ['java', ...names]) await java.ask(`create ${topic} 6 ${size} min.insync.replicas=2`);
     await java.ask('write java 5');
     await java.ask('follow');

@@ -31,7 +31,7 @@ const failures = {
   rolling: { title: 'all nodes are restarted, one after the other', run: restartAll, worst: 300, times: 1 },
   // A silent broker is detected only by the client's request timeout and the broker session timeout.
   silent: {
-    title: 'a broker falls silent',
+    title: 'a broker stops responding',
     run: silenceBroker,
     worst: 20_000,
     times: 1,

@@ -103,7 +103,7 @@ const cases = {
     samsa: /broker 4 is down/,
     breaks: (cluster) => cluster.node(4).silence(),
   },
-  'the quorum can lose no more': {
+  'the quorum cannot lose another voter': {
     kafka: /voter 3 is behind/,
     samsa: /controllers are out of sync with the active controller: 3.*If another one stops, no topic can be created/s,
     breaks: (cluster) => cluster.node(3).kill(),
@@ -116,7 +116,7 @@ const cases = {
       await cluster.node(2).kill();
     },
   },
-  'a controller has no vote': {
+  'a controller is not a voter': {
     samsa: /node 5 is a controller but not a voter/,
     breaks: (cluster) => cluster.add(options.kind),
   },
@@ -124,13 +124,13 @@ const cases = {
     samsa: /the loss of one broker would stop 1 topic: single/,
     breaks: (_, topics) => topics('--create --topic single --replication-factor 1 --partitions 1'),
   },
-  'a single broker has transactions': {
+  'a single broker runs transactions': {
     ...singleNode,
     // In this state Apache Kafka has no replicas for the coordinator's topic, so transactions are unavailable.
     kinds: ['samsa'],
     breaks: beginTransactions,
   },
-  'a single broker sets the replicas of transactions only': {
+  'a single broker lowers only the transaction log replication factor': {
     ...singleNode,
     settings: ['transaction.state.log.replication.factor=1'],
     kafka: /under-min-isr: __transaction_state-0/,

@@ -222,7 +222,7 @@ async function growUnderLoad(place) {
       first = await start(1, '--host', place.host(1));
       second = await start(2, '--join', first.host);
     });
-    await step(`${options.partitions} partitions of different sizes, with three replicas, are under load`, async () => {
+    await step(`a producer writes to ${options.partitions} unevenly sized partitions with three replicas`, async () => {
       writer = startJavaService(classPath, 'Writer', [], [`${first.address},${second.address}`]);
       await writer.ask(`create load ${options.partitions} 3 min.insync.replicas=2`);
       await writer.ask(`write load ${Math.ceil((250 * options.partitions) / 300)} 200`);
@@ -245,33 +245,30 @@ async function growUnderLoad(place) {
       third = await start(3, '--join', second.host);
       await votersOn(first, second, third);
     });
-    await step(
-      'after one command, replicas are on different machines, and bytes and leaders are balanced',
-      async () => {
-        await writer.ask('p99');
-        const { text, code } = await third.samsa('cluster', 'balance', '--throttle', options.throttle);
-        const balancingMs = Number(await writer.ask('p99'));
-        assert.equal(code, 0, text);
-        const partitions = await partitionsAt(third);
-        assert.ok(partitions.some(({ name }) => name === '__consumer_offsets'));
-        assert.deepEqual(
-          partitions.filter(({ hosts, replicaNodes }) => hosts.size !== 3 || replicaNodes.length !== 3),
-          [],
-        );
-        const ids = [1, 2, 201, 202, 301, 302];
-        assertEven(
-          'leaders',
-          ids.map((id) => partitions.filter(({ leaderId }) => leaderId === id).length),
-        );
-        assertEven(
-          'bytes',
-          [first, second, third].flatMap((machine) => machine.bytes()),
-        );
-        assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|losing machine|but not a voter/);
-        console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
-        if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
-      },
-    );
+    await step('one command spreads replicas across machines, and balances disk usage and leaders', async () => {
+      await writer.ask('p99');
+      const { text, code } = await third.samsa('cluster', 'balance', '--throttle', options.throttle);
+      const balancingMs = Number(await writer.ask('p99'));
+      assert.equal(code, 0, text);
+      const partitions = await partitionsAt(third);
+      assert.ok(partitions.some(({ name }) => name === '__consumer_offsets'));
+      assert.deepEqual(
+        partitions.filter(({ hosts, replicaNodes }) => hosts.size !== 3 || replicaNodes.length !== 3),
+        [],
+      );
+      const ids = [1, 2, 201, 202, 301, 302];
+      assertEven(
+        'leaders',
+        ids.map((id) => partitions.filter(({ leaderId }) => leaderId === id).length),
+      );
+      assertEven(
+        'bytes',
+        [first, second, third].flatMap((machine) => machine.bytes()),
+      );
+      assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|losing machine|but not a voter/);
+      console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
+      if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
+    });
     await step('the first machine is lost permanently, and all partitions get three replicas again', async () => {
       const settings = {
         '': true,
@@ -298,7 +295,7 @@ async function growUnderLoad(place) {
       await votersOn(second, third, fourth);
       await replicasOn(3, fourth);
     });
-    await step('no client had an error, and all records are stored once, in order', async () => {
+    await step('no client saw an error, and all records are stored once, in order', async () => {
       console.log(`# ${await writer.ask('check')} records`);
     });
   } finally {

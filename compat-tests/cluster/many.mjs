@@ -29,7 +29,7 @@ try {
   const descriptions = Array.from({ length: brokers }, (_, at) => (at < controllers ? 'samsa' : 'samsa:broker'));
   await step(`${brokers} brokers form a cluster`, () => cluster.start(...descriptions));
   writer = startJavaService(clusterClassPath(), 'Writer', [], [cluster.address]);
-  await step(`${options.partitions} partitions with ${replicas} replicas each are written to`, async () => {
+  await step(`a producer writes to ${options.partitions} partitions with ${replicas} replicas each`, async () => {
     await writer.ask(`create many ${options.partitions} ${replicas} min.insync.replicas=2`);
     await writer.ask(`write many ${everyMs}`);
     await writer.ask(`settle ${brokers}`);

@@ -25,13 +25,13 @@ import { fromLevel, settings as guarded, upgrade } from './upgrade.mjs';
 const scenarios = {
   brokers: () => withCluster('a Samsa broker joins Apache Kafka', ['kafka', 'samsa:broker'], moveBothWays),
   controllers: () => withCluster('an Apache Kafka broker joins Samsa', ['samsa', 'kafka:broker'], moveBothWays),
-  quorum: () => withCluster('a quorum of both', ['samsa', 'kafka', 'samsa'], takeOver),
+  quorum: () => withCluster('a mixed quorum', ['samsa', 'kafka', 'samsa'], takeOver),
   migration: async () => {
     const how = { knownAhead: 1 };
     await withCluster('from Apache Kafka to Samsa', ['kafka'], (run) => migrate(run, 'samsa'), how);
     await withCluster('from Samsa to Apache Kafka', ['samsa'], (run) => migrate(run, 'kafka'), how);
   },
-  addresses: () => withCluster('brokers exchange their addresses', ['samsa', 'kafka'], exchange, { mayMislead: true }),
+  addresses: () => withCluster('brokers swap addresses', ['samsa', 'kafka'], exchange, { mayMislead: true }),
   upgrade: async () => {
     const old = 'kafka-4.3.1';
     const how = { release: fromLevel, settings: guarded };
@@ -46,7 +46,7 @@ const scenarios = {
     ]) {
       const [, active] = newer;
       const nodes = [old, 'kafka', 'samsa', `${old}:broker`];
-      await withCluster(`from 4.3 to 4.4 by ${active}`, nodes, (run) => upgrade(run, { newer, active }), how);
+      await withCluster(`4.3 to 4.4, led by ${active}`, nodes, (run) => upgrade(run, { newer, active }), how);
     }
   },
 };
@@ -104,7 +104,7 @@ async function withCluster(title, descriptions, work, { mayMislead = false, ...h
       `-DclientLog=${clientLog}`,
     ];
     writer = startJavaService(clusterClassPath(), 'Writer', logging, [cluster.address]);
-    await run.step('a producer writes and a group reads', async () => {
+    await run.step('a producer writes and a consumer group reads', async () => {
       await writer.ask(`create load 4 ${cluster.nodes.length}`);
       await writer.ask(`write load ${everyMs}`);
       await writer.ask('follow');
@@ -145,7 +145,7 @@ async function moveBothWays({ cluster, step, ask }) {
   const topics = codecs.map((codec) => `moved.${codec}`);
   await step('a Java client writes with every codec', () => client('produce', cluster, topics));
   for (const id of options.short ? [2, 1] : [2, 1, 2]) {
-    await step(`everything moves to node ${id}, which is ${cluster.node(id).kind}`, async () => {
+    await step(`all partitions move to node ${id} (${cluster.node(id).kind})`, async () => {
       await move(cluster, [...topics, 'load'], [id]);
       await client('consume', cluster, topics);
     });
@@ -155,7 +155,7 @@ async function moveBothWays({ cluster, step, ask }) {
     await ask('settle 2');
   });
   if (!options.short) {
-    await step('transactions of Java and librdkafka work', () =>
+    await step('transactions work with the Java and librdkafka clients', () =>
       node('transactions', 'clients.mjs', '--against', cluster.node(1).address, '--only', 'java,librdkafka'),
     );
   }
@@ -179,7 +179,7 @@ async function takeOver({ cluster, step, ask }) {
   for (let time = 1; seen.size < kinds.size; time++) {
     const active = cluster.node(Number(await ask('controller')));
     seen.add(active.kind);
-    await step(`node ${active.id}, which is ${active.kind}, is the active controller and is killed`, async () => {
+    await step(`the active controller, node ${active.id} (${active.kind}), is killed`, async () => {
       assert.ok(time <= 20, 'the same implementation won every election');
       await active.kill();
       await ask(`create made-after-${time} 1 2`);

@@ -152,7 +152,7 @@ try {
     assert.equal(count(), 2);
     await write('wide', 4);
   });
-  await step('a second signal kills all nodes immediately, as does killing the command', async () => {
+  await step('a second signal kills all nodes immediately, as does killing the parent process', async () => {
     nodes.process.kill('SIGINT');
     nodes.process.kill('SIGINT');
     await nodes.ended;
@@ -167,7 +167,7 @@ try {
     assert.equal(await nodes.ended, 2);
     assert.match(nodes.lines.join('\n'), /has the data of 4 nodes, so start 4/);
   });
-  await step('a single broker becomes the first of three nodes', async () => {
+  await step('a single broker grows into a three-node cluster', async () => {
     rmSync(data, { recursive: true });
     nodes = new Nodes();
     await nodes.waitForOutput('ready after');

@@ -119,7 +119,7 @@ function scenarios() {
       await waitForOutput(describe('orders-eu'), /^(?!.*throttled)/);
     },
 
-    async 'unclean and preferred leader elections'() {
+    async 'unclean and preferred leader elections change the leader'() {
       await tool('kafka-topics --create --topic thin --replica-assignment 2:3');
       await cluster.node(3).stop();
       await waitForOutput(describe('thin'), /Leader: 2\s.*Isr: 2\s/);

@@ -22,7 +22,7 @@ export const settings = [
  */
 export async function upgrade(run, { newer, active, isShort }) {
   const { cluster, step, ask, tool } = run;
-  await step('transactions copy what the producer writes', async () => {
+  await step('a transactional client copies the produced records', async () => {
     await ask(`create copy 4 ${cluster.nodes.length}`);
     await ask('copy copy');
     await ask(`settle ${cluster.nodes.length}`);
@@ -33,7 +33,7 @@ export async function upgrade(run, { newer, active, isShort }) {
 
   const old = cluster.nodes.filter(({ kind }) => kind.includes('-'));
   for (const [at, node] of old.entries()) {
-    await step(`${nameOf(node)} becomes ${newer[at]}`, async () => {
+    await step(`${nameOf(node)} restarts as ${newer[at]}`, async () => {
       await node.stop();
       node.kind = newer[at];
       await node.start();
@@ -58,7 +58,7 @@ async function untilActive(run, kinds, check) {
     const node = await activeNode(run);
     if (kinds.delete(node.kind)) await check(node);
     if (kinds.size === 0) return;
-    await step(`${nameOf(node)} is the active controller, and is restarted`, async () => {
+    await step(`the active controller, ${nameOf(node)}, is restarted`, async () => {
       assert.ok(time <= 20, `${[...kinds]} never won`);
       await node.stop();
       await ask(`resume ${cluster.nodes.length - 1}`);
@@ -125,5 +125,5 @@ function kindOf({ kind }) {
 }
 
 function nameOf({ id, kind }) {
-  return `node ${id}, which is ${kind},`;
+  return `node ${id} (${kind})`;
 }

@@ -70,7 +70,7 @@ try {
 leave();
 
 async function run() {
-  await step('two workers form one group of protocol type connect', async () => {
+  await step('two workers form one group with protocol type "connect"', async () => {
     await Promise.all([cluster.start(1), cluster.start(2)]);
     await cluster.groupHas(2);
     const { groups } = await observer.admin.listGroups();
@@ -93,7 +93,7 @@ async function run() {
     await cluster.rest(2, 'PUT', '/connectors/sink/config', sinkConfig());
     await cluster.tasksRun(allTasks, [1, 2]);
   });
-  await step('every line is in its topic once, in order, and in the sink', async () => {
+  await step('every line reaches its topic once and in order, and arrives in the sink', async () => {
     await lines.areWhole({ once: true });
     for (const [name, partitions] of Object.entries(sources)) {
       assert.equal((await observer.ends(name)).size, partitions, `partitions of ${name}`);
@@ -101,7 +101,7 @@ async function run() {
     }
   });
 
-  await step('a worker is killed mid-run: its tasks move, nothing is lost', async () => {
+  await step('a worker is killed mid-run: its tasks move, and nothing is lost', async () => {
     await lines.whileWritten(async () => {
       await cluster.kill(2);
       await cluster.groupHas(1);

@@ -38,7 +38,7 @@ for (const [name, replicationFactor] of Object.entries({ orders: 3, clicks: 1, d
 await post(`${url}/groups/billing/offsets`, { topic: 'clicks', to: 'earliest' });
 
 await runScenarios({
-  'a config is changed with a unit, after a preview, and with the keyboard alone': () =>
+  'a config value with a unit is previewed and saved using only the keyboard': () =>
     onPage(
       `${url}/#/topics/drafts/configs`,
       async (page) => {
@@ -105,7 +105,7 @@ await runScenarios({
       await page.getByText('0 messages in 4 partitions').waitFor();
     }),
 
-  'an operation is previewed, continues after its page is closed, and is stopped': () =>
+  'an operation is previewed, continues after its page is closed, and can be stopped': () =>
     onPage(`${url}/#/cluster/operations`, async (page) => {
       await post(`${url}/topics`, { name: 'bulk', partitions: 1, replicationFactor: 1 });
       // Each record is large enough to need its own fetch, so the throttled reassignment stays in progress.
@@ -226,7 +226,7 @@ await runScenarios({
       { permits: (fault) => /net::ERR_/.test(fault) },
     ),
 
-  async 'everything is stopped'() {
+  async 'the browser and the cluster shut down'() {
     await browser.close();
     await cluster.end();
   },

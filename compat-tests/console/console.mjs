@@ -44,7 +44,7 @@ await runScenarios({
       await page.getByRole('cell', { name: 'my first message' }).waitFor();
     }),
 
-  'values with a schema are sent, shown, found and resent': async () => {
+  'messages with a schema can be sent, viewed, searched and resent': async () => {
     const fields = [{ name: 'city', type: 'string' }];
     const schemas = {
       arrivals: { schema: JSON.stringify({ type: 'record', name: 'Arrival', fields }) },
@@ -90,8 +90,8 @@ await runScenarios({
 
   'every page fits a narrow window': () => onEveryPage({ viewport: { width: 360, height: 700 } }, fitsWindow),
 
-  'axe-core finds nothing serious in light mode': () => onEveryPage({ colorScheme: 'light' }, seriousOn),
-  'axe-core finds nothing serious in dark mode': () => onEveryPage({ colorScheme: 'dark' }, seriousOn),
+  'axe-core finds no serious violations in light mode': () => onEveryPage({ colorScheme: 'light' }, seriousOn),
+  'axe-core finds no serious violations in dark mode': () => onEveryPage({ colorScheme: 'dark' }, seriousOn),
 
   'a queue shows pending and failing messages, and a dead letter is requeued': async () => {
     const broker = await startSamsaWithHttp();
@@ -123,7 +123,7 @@ await runScenarios({
     }
   },
 
-  'a topic is created, filled, and deleted': () =>
+  'a topic can be created with configs, and deleted': () =>
     onPage(
       large.url,
       async (page) => {
@@ -146,7 +146,7 @@ await runScenarios({
       { permits: (fault) => /status of 404/.test(fault) },
     ),
 
-  'a message is sent, found, and resent': () =>
+  'a message can be sent, searched for and resent': () =>
     onPage(`${large.url}/#/topics/${largeTopic}`, async (page) => {
       await page.getByRole('button', { name: 'Send message' }).click();
       const dialog = page.getByRole('dialog');
@@ -379,7 +379,7 @@ await runScenarios({
     });
   },
 
-  'an open message is part of the URL': () =>
+  'the URL links to the open message': () =>
     onPage(
       `${large.url}/#/topics/${largeTopic}`,
       async (page) => {
@@ -446,7 +446,7 @@ await runScenarios({
       await onPage(url, work, alice);
     }),
 
-  'http.console=read-only offers no changes': () =>
+  'http.console=read-only hides the editing controls': () =>
     withBroker(['http.console=read-only'], async ({ url }) => {
       await post(`${url}/produce`, { topic: 'orders', value: 'tea' });
       await onPage(url, async (page) => {

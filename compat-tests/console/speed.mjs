@@ -27,7 +27,7 @@ const times = [];
 for (let left = attempts; left > 0; left--) times.push(await timesOfVisit());
 
 await runScenarios({
-  [`the first page can be used within ${firstPageMs} ms`]: async () => within(firstPageMs, 'firstPage'),
+  [`the first page is interactive within ${firstPageMs} ms`]: async () => within(firstPageMs, 'firstPage'),
   [`a topic of 1,000,000 records is shown within ${largeTopicMs} ms`]: async () => within(largeTopicMs, 'largeTopic'),
   async 'the broker stops cleanly'() {
     await browser.close();

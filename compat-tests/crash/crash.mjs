@@ -84,7 +84,7 @@ function losesNoPower() {
     stdio: 'inherit',
     env,
   });
-  console.log(`${vitest.status === 0 ? 'ok' : 'not ok'} ${histories} histories lose power at every step`);
+  console.log(`${vitest.status === 0 ? 'ok' : 'not ok'} ${histories} histories survive a power loss at every step`);
   return vitest.status === 0;
 }
 

@@ -46,28 +46,24 @@ for (const [maker, heir] of [
 ]) {
   await scenario(
     'unfinished',
-    `transactions that ${maker} leaves open, prepared or finished when it is killed: ${heir} completes them correctly`,
+    `${heir} recovers the open, prepared and finished transactions left when ${maker} is killed`,
     async (home) => {
       // Imported dynamically, after the build that it depends on.
       const { unfinished } = await import('./unfinished.mjs');
       return unfinished(home, maker, heir);
     },
   );
-  await scenario(
-    'groups',
-    `groups of all types with members migrate from ${maker} to ${heir} and back`,
-    async (home) => {
-      const { runningGroups } = await import('./running-groups.mjs');
-      return runningGroups(home, maker, heir);
-    },
-  );
+  await scenario('groups', `active groups of all types migrate from ${maker} to ${heir} and back`, async (home) => {
+    const { runningGroups } = await import('./running-groups.mjs');
+    return runningGroups(home, maker, heir);
+  });
 }
 await scenario('streams', 'streams groups migrate from Kafka to Samsa and back, byte for byte', async (home) => {
   const { streamsGroupsThereAndBack } = await import('./streams-groups.mjs');
   return streamsGroupsThereAndBack(home);
 });
 for (const [name, how] of Object.entries(variants)) {
-  await scenario('variants', `Samsa opens a directory of Kafka's ${name}: clients see the same data`, async (home) => {
+  await scenario('variants', `Samsa opens a Kafka directory ${name}: clients see the same data`, async (home) => {
     const { compared, differences } = await variant(home, how, seed);
     holds(differences, kafkasOwn);
     return `${compared} values`;

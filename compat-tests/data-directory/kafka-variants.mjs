@@ -13,10 +13,10 @@ import { dumpOfSamsa } from './samsa-on-kafka.mjs';
 
 /** For each variant, `lives` lists how each successive broker run ends. Every run adds data. */
 export const variants = {
-  'filled and stopped': { lives: ['SIGTERM'] },
-  'killed after it was filled': { lives: ['SIGKILL'] },
-  'over three log dirs': { lives: ['SIGTERM', 'SIGTERM'], dirs: 3 },
-  'of many lives': { lives: ['SIGTERM', 'SIGKILL', 'SIGTERM', 'SIGKILL', 'SIGKILL', 'SIGTERM'] },
+  'after a graceful shutdown': { lives: ['SIGTERM'] },
+  'after a kill': { lives: ['SIGKILL'] },
+  'split across three log.dirs': { lives: ['SIGTERM', 'SIGTERM'], dirs: 3 },
+  'after many restarts': { lives: ['SIGTERM', 'SIGKILL', 'SIGTERM', 'SIGKILL', 'SIGKILL', 'SIGTERM'] },
 };
 
 const busy = ['log.cleaner.backoff.ms=300', 'offsets.topic.num.partitions=5', 'transaction.state.log.num.partitions=3'];

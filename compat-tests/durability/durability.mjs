@@ -48,7 +48,7 @@ for (let round = 1; round <= kills; round++) {
   );
   await verify(`after SIGKILL ${round}`, outcome);
 }
-await verify('the calm load, after all', first);
+await verify('the initial load, after all kills', first);
 await broker.stop();
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 && passed > 0 ? 0 : 1;

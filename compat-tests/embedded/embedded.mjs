@@ -55,11 +55,11 @@ const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
 let tarball;
 let failed = 0;
 try {
-  await scenario('npm pack: tarball contents and size', pack);
-  await scenario('npm install: into an empty project, no script run, engines checked', install);
-  await scenario('README: the example with vitest', () => runExample('README.md', 'greetings.test.mjs', vitest));
-  await scenario('README: the example with jest', () => runExample('README.md', 'greetings.test.js', jest));
-  await scenario('docs/testing.md: billing.test.mjs with vitest', () =>
+  await scenario('npm pack: the tarball has the expected contents and size', pack);
+  await scenario('npm install: succeeds in an empty project, without scripts and with the engines check', install);
+  await scenario('README: the example passes with vitest', () => runExample('README.md', 'greetings.test.mjs', vitest));
+  await scenario('README: the example passes with jest', () => runExample('README.md', 'greetings.test.js', jest));
+  await scenario('docs/testing.md: billing.test.mjs passes with vitest', () =>
     runExample('docs/testing.md', 'billing.test.mjs', vitest),
   );
   for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
@@ -69,7 +69,7 @@ try {
     await scenario(`node:test ${process.version}: ${file}`, () => nodeTest(file));
   }
   for (const moduleResolution of ['node16', 'bundler', 'node10']) {
-    await scenario(`TypeScript: the declarations under ${moduleResolution}`, () => compile(moduleResolution));
+    await scenario(`the types compile with moduleResolution ${moduleResolution}`, () => compile(moduleResolution));
   }
   await scenario('jest, CommonJS: worker threads, HTTP, fake timers, OpenTelemetry', () => {
     jest(join('jest', 'package.test.js'));
@@ -80,9 +80,7 @@ try {
   ]) {
     for (const suite of ['hundred', 'hundred-kafkajs']) {
       const file = join(runner, `${suite}.test.${ending}`);
-      await scenario(`${runner}: a suite of 100 tests with a reset before each, ${suite}`, () =>
-        timedSuite(runIt, file),
-      );
+      await scenario(`${file}: 100 tests pass with a reset before each`, () => timedSuite(runIt, file));
     }
   }
   await scenario('npx samsa start: serves HTTP and TLS, and exits on SIGTERM', () =>
@@ -94,8 +92,8 @@ try {
   ]) {
     await onOtherNode(name, binary);
   }
-  await scenario('timing of startup and of 100 tests with resets', timing);
-  await scenario('a cluster of three, until the first record is acknowledged', clusterTiming);
+  await scenario('startup and 100 tests with resets finish in time', timing);
+  await scenario('a three-node cluster acknowledges its first record in time', clusterTiming);
 } finally {
   rmSync(project, { recursive: true, force: true });
 }
@@ -176,7 +174,7 @@ async function onOtherNode(name, binary) {
     symlinkSync('/bin/sh', join(PATH, 'sh'));
     const env = { ...environment(), PATH };
     const there = (...args) => runIn(directory, node, args, env);
-    await scenario(`Node ${name}: npm install without a compiler, into an empty project`, () => {
+    await scenario(`Node ${name}: npm install succeeds in an empty project without a compiler`, () => {
       // The lockfile saves npm from resolving the versions again.
       for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
         cpSync(join(project, name), join(directory, name));
@@ -185,7 +183,7 @@ async function onOtherNode(name, binary) {
       furnish(directory);
       cpSync(join(project, 'greetings.test.js'), join(directory, 'greetings.test.js'));
     });
-    await scenario(`Node ${name}: the README's example with jest, and the tests that need no other package`, () => {
+    await scenario(`Node ${name}: the README's jest example and the dependency-free tests pass`, () => {
       there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
       there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
     });

@@ -127,7 +127,7 @@ async function runGroup(name) {
       assert.equal(watch.owned.size, running.length, 'a member has ended by itself');
     });
   const grow = (size) =>
-    change(`the group grows to ${size}`, () => {
+    change(`the group grows to size ${size}`, () => {
       while (running.length < size) start();
     });
   const killCoordinator = async (meanwhile) => {
@@ -162,7 +162,7 @@ async function runGroup(name) {
         'leave',
       );
     });
-    await step(`${name}: one owner per partition, every record read, no commit regression`, async () => {
+    await step(`${name}: each partition has one owner, all records are read, and no commit regresses`, async () => {
       const written = await producer.stop();
       await watch.when('reading all', () => watch.reads.size >= written);
       assert.equal((await listed(name)).type, name === 'consumer' ? 'consumer' : 'classic');

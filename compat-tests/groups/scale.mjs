@@ -47,7 +47,7 @@ const cases = {
     assert.ok(times[0] <= REBALANCE_MS + CROWD_MS && times[1] <= REBALANCE_MS, `${times} ms`);
   },
 
-  async '10,000 groups of one member'({ newMembers, createTopics, run, cost }) {
+  async '10,000 groups with one member each'({ newMembers, createTopics, run, cost }) {
     await createTopics(['orders'], 12);
     await cost('the members connect and join', async () => {
       // Each member joins as soon as it connects, like a real client.

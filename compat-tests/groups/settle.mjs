@@ -72,7 +72,7 @@ for (const [how, isInTurn] of [
   ['concurrently', false],
   ['sequentially', true],
 ]) {
-  await step(`three Java consumers that join ${how} settle`, async () => {
+  await step(`a group stabilizes after three Java consumers join ${how}`, async () => {
     const times = [];
     while (times.length < Number(options.runs)) times.push(await timeToSettle(isInTurn));
     const median = times.toSorted((a, b) => a - b)[times.length >> 1];

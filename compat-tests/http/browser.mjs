@@ -55,10 +55,10 @@ try {
   await scenario('a WebSocket resumes after two kills without loss or duplicates', () =>
     throughKills('ws', openSocket),
   );
-  await scenario('a binary WebSocket from latest resumes after kills, including one before its first record', () =>
+  await scenario('a binary WebSocket that starts at latest resumes after kills, even before its first record', () =>
     fromLatest('latest'),
   );
-  await scenario('a group member loses nothing in two kills, and only uncommitted records are redelivered', () =>
+  await scenario('a group member loses nothing across two kills, and only uncommitted records are redelivered', () =>
     asMember('group'),
   );
   await scenario('a stalled WebSocket page uses bounded broker memory', () => slowPage('slow-ws', openSocket));

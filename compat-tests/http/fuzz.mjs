@@ -39,7 +39,7 @@ try {
   ]);
   const [, cases = '0'] = /(\d+) generated/.exec(output) ?? [];
   const holds = code === 0 && Number(cases) > Number(examples) && (await fetch(`${url}/ready`)).ok;
-  console.log(`${holds ? 'ok' : 'not ok'} schemathesis finds nothing in ${cases} requests`);
+  console.log(`${holds ? 'ok' : 'not ok'} schemathesis finds no failures in ${cases} requests`);
   if (!holds) console.error(output.slice(output.search(/ERRORS|FAILURES/)).slice(0, 12_000));
   process.exitCode = holds ? 0 : 1;
 } finally {

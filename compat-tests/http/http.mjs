@@ -44,7 +44,7 @@ try {
   await autocannon({ ...batches, connections: 8, duration: warmUpS });
   const many = await autocannon({ ...batches, connections: 8, duration: loadS });
   const perSecond = Math.round((many['2xx'] * batch) / many.duration);
-  check(`batches of ${batch}: all ${many.requests.total} are written`, many.non2xx + many.errors + many.timeouts === 0);
+  check(`batches of ${batch}: all ${many.requests.total} succeed`, many.non2xx + many.errors + many.timeouts === 0);
   measured(`${perSecond} records/s in batches of ${batch}, at least 50,000`, perSecond >= 50_000);
 
   const body = JSON.stringify({ topic: 'singles', key: 'k', value: 'v'.repeat(valueBytes) });

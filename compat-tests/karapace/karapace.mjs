@@ -51,7 +51,7 @@ leave();
 
 async function run() {
   let master;
-  await step('two instances elect one master in a group of protocol type sr', async () => {
+  await step('two instances elect one master in a group with protocol type "sr"', async () => {
     // Start the instances one at a time: if one looks up the topic while another creates it, it may not find the topic
     // for minutes.
     await startRegistry(1);
@@ -88,7 +88,7 @@ async function run() {
     assert.deepEqual(await rest(master, 'GET', path), [1, 2]);
   });
   let afterKill;
-  await step('the master is killed: the other instance takes over and continues the numbering', async () => {
+  await step('the master is killed: the other instance takes over and continues the schema IDs', async () => {
     const dead = master;
     await registries.get(dead).end('SIGKILL');
     registries.delete(dead);

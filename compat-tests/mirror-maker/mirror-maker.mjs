@@ -90,7 +90,7 @@ try {
 leave();
 
 async function run() {
-  await step('both clusters have topics, records, ACLs and groups of their own', async () => {
+  await step('each cluster is seeded with topics, records, ACLs and groups', async () => {
     for (const alias of aliases) {
       const cluster = clusters[alias];
       await cluster.createTopic(topic, partitions, configs[alias]);

@@ -57,7 +57,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
   }
 
   return {
-    async 'messages that were sent before the first worker arrive with key, value and headers'() {
+    async 'messages sent before the first worker starts are delivered with their key, value and headers'() {
       const jobs = open();
       const sent = await jobs.add({ to: 'ada' }, { key: 'k', headers: { trace: 't' } });
       const seen = watch(jobs.process((message) => message.json().to));
@@ -82,7 +82,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.equal(seen.completed[0][0].text(), 'late');
     },
 
-    async 'three workers handle each message of four partitions once, and no more at a time than their concurrency'() {
+    async 'three workers on four partitions handle each message once, within their concurrency limit'() {
       const name = fresh('queue');
       await admin.createTopic(name, 4);
       const jobs = open({}, name);
@@ -180,7 +180,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual([error.message, message.signal.reason], ['the handler did not finish within 200 ms', error]);
     },
 
-    async 'close waits for the running handler, and fetches no more messages'() {
+    async 'close() waits for the running handler, and fetches no more messages'() {
       const jobs = open();
       await jobs.send([{ value: 'first' }, { value: 'second' }]);
       const [started, end] = [gate(), gate()];
@@ -227,7 +227,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual(seen.values('completed'), [['v', count]]);
     },
 
-    async 'a frozen worker loses its lock, is notified, and its process exits after close'() {
+    async 'a frozen worker loses its lock, is notified, and its process exits after close()'() {
       const jobs = open();
       await jobs.send({ value: 'v' });
       await admin.setGroupConfig(jobs.name, 'share.record.lock.duration.ms', `${SHORT_LOCK_MS}`);
@@ -244,7 +244,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual([seen.values('completed'), output()], [[['v', 2]], 'started\nlost INVALID_RECORD_STATE\n']);
     },
 
-    async 'compressed batches and transactions: each committed message once'() {
+    async 'each committed message is delivered once from compressed and transactional batches'() {
       const jobs = open();
       const codecs = ['gzip', 'snappy', 'lz4', 'zstd'];
       for (const codec of codecs) await admin.produce(jobs.name, [`${codec} 1`, `${codec} 2`, `${codec} 3`], codec);

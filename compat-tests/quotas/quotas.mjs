@@ -118,7 +118,7 @@ const classPath = quotasClassPath();
 const brokers = [await startSamsa(), await startKafka()];
 try {
   await Promise.all(brokers.map(fill));
-  await step('the same requests get the same responses and throttle times', async () => {
+  await step('responses and throttle times match those of Apache Kafka', async () => {
     const [samsa, kafka] = [await throttleTimes(brokers[0]), await throttleTimes(brokers[1])];
     for (const [i, [what, ms]] of samsa.entries()) {
       console.log(`# ${what}: ${ms} ms, Apache Kafka ${kafka[i][1]} ms`);
@@ -127,7 +127,7 @@ try {
       assert.ok(Math.abs(ms - kafka[i][1]) <= Math.min(2000, kafka[i][1] / 4), what);
     }
   });
-  await step("Java's clients are within 10 % of their quotas", async () => {
+  await step("the Java clients' rates are within 10% of their quotas", async () => {
     const [samsa, kafka] = await Promise.all(brokers.map(rates));
     const shares = Object.entries(limits).map(([quota, limit]) => [quota, samsa[quota] / limit, kafka[quota] / limit]);
     for (const [quota, ours, theirs] of shares)

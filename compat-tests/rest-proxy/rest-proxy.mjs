@@ -39,7 +39,7 @@ const scenarios = {
       [0, 1, 2].map((id) => [id, 1]),
     );
   },
-  async 'a request without a password gets the REST Proxy error'() {
+  async 'a request without a password fails with the REST Proxy authentication error'() {
     await assert.rejects(promisify((done) => new KafkaRest({ url }).topics.list(done))(), /40101|401/);
   },
   async 'a topic is described with its configuration'() {

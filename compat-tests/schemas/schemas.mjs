@@ -105,16 +105,16 @@ async function flink() {
 }
 
 const steps = [
-  ['java', "Confluent's Java client", () => java(confluentClassPath(), 'Confluent', 'client', url)],
-  ['java', "verdicts and stored texts of Avro schemas match Confluent's", verdicts],
+  ['java', "Confluent's Java client works", () => java(confluentClassPath(), 'Confluent', 'client', url)],
+  ['java', "Avro compatibility results and stored schemas match Confluent's", verdicts],
   [
     'python',
-    "Confluent's serializers for Python",
+    "Confluent's Python serializers work",
     () => run(pythonWith('schemas'), [folder('schemas', 'serializers.py'), broker.address, url, broker.url]),
   ],
-  ['values', 'random values are shown and encoded exactly as by the Python libraries', values],
-  ['node', '@kafkajs/confluent-schema-registry', node],
-  ['flink', 'a Flink job reads Avro with a newer schema, and writes it', flink],
+  ['values', 'random values are decoded and encoded exactly as in the Python libraries', values],
+  ['node', '@kafkajs/confluent-schema-registry works', node],
+  ['flink', 'a Flink job reads Avro records with a newer schema, and writes them back', flink],
 ];
 try {
   await until(

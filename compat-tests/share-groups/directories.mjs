@@ -48,12 +48,12 @@ try {
 async function thereAndBack(data, first, second) {
   let queues;
   let state;
-  await during(first, data, `${first} writes share groups`, async (client) => {
+  await during(first, data, `${first} writes share group state`, async (client) => {
     queues = await fill(client);
     state = await stateOf(queues);
   });
-  await step(`samsa dump-log prints what ${first} wrote as kafka-dump-log does`, () => compareDumps(data));
-  await during(second, data, `${second} shows the same state, and continues`, async (client) => {
+  await step(`samsa dump-log matches kafka-dump-log on logs written by ${first}`, () => compareDumps(data));
+  await during(second, data, `${second} loads the same state, and continues from it`, async (client) => {
     assert.deepEqual(await stateOf(queues), state);
     const [unfinished, , , withMember] = queues;
     await finishTheRest(unfinished, client);
@@ -61,7 +61,7 @@ async function thereAndBack(data, first, second) {
     assert.deepEqual(await heartbeat(withMember, memberEpoch), { errorCode: 0, memberEpoch, hasPartitions: false });
     state = await stateOf(queues);
   });
-  await during(first, data, `${first} shows the state left by ${second}`, async () => {
+  await during(first, data, `${first} loads the state left by ${second}`, async () => {
     assert.deepEqual(await stateOf(queues), state);
   });
 }

@@ -39,7 +39,7 @@ try {
         (await queue.groupCoordinator()).id === leader.id && (await queue.shareCoordinator()).id === other.id;
       for (let at = 0; !(await isAsWanted()); at++) queue.group = `${queue.topic}-${at}`;
     };
-    const title = `${leader.kind} leads, ${other.kind} stores the state`;
+    const title = `${leader.kind} is the leader and ${other.kind} the share coordinator`;
     if (await runScenarios(title, client, address, { leader: leader.id, chooseGroup })) process.exitCode = 1;
     await step(`${title}, then they swap roles`, async () => {
       const queue = await new Queue(address).create({ leader: leader.id });

@@ -220,7 +220,7 @@ export function numbered(count, from = 0) {
   return Array.from({ length: count }, (_, at) => `r${from + at}`);
 }
 
-/** Formats values as `Worker.take` reports first deliveries. */
+/** Appends `#1` to each value, matching the format of `Worker.take` for a first delivery. */
 export function once(values) {
   return values.map((value) => `${value}#1`);
 }

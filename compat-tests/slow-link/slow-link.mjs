@@ -127,7 +127,7 @@ const cases = {
     assert.deepEqual(failures, []);
   },
 
-  async 'librdkafka reads every partition although responses with assignments are lost'() {
+  async 'librdkafka reads every partition even if assignment responses are lost'() {
     const lostBy = new Set();
     const epochs = new Map();
     // Drop only responses that leave the member epoch unchanged. A member that misses a new epoch is fenced and

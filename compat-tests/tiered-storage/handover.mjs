@@ -74,13 +74,13 @@ try {
           `${NAMES[kind]} reads what ${NAMES[turns[turn - 1]]} has tiered, and returns the same responses`,
           () => check(raw, kind),
         );
-      if (turn < turns.length - 1) await step(`${NAMES[kind]} tiers more, and reads it`, () => write(raw, turn, kind));
+      if (turn < turns.length - 1) await step(`${NAMES[kind]} tiers and reads more data`, () => write(raw, turn, kind));
     } finally {
       raw.close();
       await broker.stop();
     }
   }
-  await step("samsa dump-log prints __remote_log_metadata as Kafka's tool does", compareDumps);
+  await step("samsa dump-log matches Kafka's tool on __remote_log_metadata", compareDumps);
 } catch (error) {
   console.error(error);
   process.exitCode = 1;

@@ -149,7 +149,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   });
 
   const { brokerSpeed, storeSpeed, alone, besideStore, besideBroker } = speed;
-  judge(`the disk had at most ${(peakBytes / MB).toFixed(0)} MB`, peakBytes < 1.5 * localBytes);
+  judge(`local disk usage peaked at ${(peakBytes / MB).toFixed(0)} MB`, peakBytes < 1.5 * localBytes);
   judge(
     `old records were read at ${(brokerSpeed / MB).toFixed(0)} MB/s, and the store delivers ${(storeSpeed / MB).toFixed(0)} MB/s`,
     brokerSpeed >= 0.6 * storeSpeed,
@@ -167,7 +167,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   });
 
   if (options.short) return;
-  await step('the store contract holds against this server', () => {
+  await step('the store contract tests pass against SeaweedFS', () => {
     const test = [join(root, 'scripts', 'test.mjs'), 'test/broker/tier/stores.test.ts', '-t', 'S3'];
     return promisify(execFile)(process.execPath, test, {
       cwd: root,

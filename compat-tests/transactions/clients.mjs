@@ -43,7 +43,7 @@ try {
   await observer.close();
   await broker.stop().catch((error) => {
     failed += 1;
-    console.log(`not ok the broker stops: ${error.message.slice(-8000).replaceAll('\n', ' | ')}`);
+    console.log(`not ok the broker stops cleanly: ${error.message.slice(-8000).replaceAll('\n', ' | ')}`);
   });
 }
 process.exit(failed === 0 ? 0 : 1);

@@ -49,7 +49,7 @@ export const scenarios = {
     assert.deepEqual(byPartition(await one.ask(`read ${name} uncommitted`)), inPartitions(all));
   },
 
-  async 'fencing: a zombie can neither commit nor write, and what it wrote is aborted'({ one, other, topic }) {
+  async 'fencing: a zombie can neither commit nor write, and its transaction is aborted'({ one, other, topic }) {
     const name = await topic();
     await one.ask(`init zombie ${name}`);
     await one.ask('begin zombie');
@@ -68,7 +68,7 @@ export const scenarios = {
     assert.deepEqual(seen, inPartitions([...values('a', 10), ...values('b', 10)]));
   },
 
-  async 'consume, transform, produce: each record once, though some transactions are aborted'({ one, other, topic }) {
+  async 'consume, transform, produce: each record is copied once despite aborted transactions'({ one, other, topic }) {
     const [source, sink] = [await topic(), await topic()];
     await one.ask(`init p ${source}`);
     await transaction(one, source, 'aborted', 20, 'abort');

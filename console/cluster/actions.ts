@@ -215,7 +215,7 @@ export const removeThrottles = action<Json<'throttlesRemoved'>>(
   ({ topics }, preview) => post('cluster/throttles/remove', { topics: wordsOf(topics), preview }),
   ({ brokers, topics }) => ({
     lines: [...brokers.map(({ broker }) => `broker ${broker ?? 'default'}`), ...topics.map(({ topic }) => topic)].map(
-      (name) => `No throttle for ${name}`,
+      (name) => `Remove the throttle for ${name}`,
     ),
   }),
 );

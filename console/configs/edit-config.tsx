@@ -40,7 +40,7 @@ export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigP
   const danger = change && dangerOf(config, change.from, change.to);
   const save = async (): Promise<void> => {
     await changeConfigs(owner, { configs: { [config.name]: value } });
-    notify(`Changed ${config.name} of ${name}`);
+    notify(`Changed ${config.name} for ${name}`);
     onDone();
     onClose();
   };

@@ -127,7 +127,7 @@ function markOf(letter: DeadLetter): string {
 
 function reasonOf({ reason, deliveryCount }: DeadLetter): string {
   if (/rejected/.test(reason)) return 'rejected';
-  return /delivery count/.test(reason) ? `failed ${deliveryCount} times` : reason;
+  return /delivery count/.test(reason) ? `failed ${deliveryCount === 1 ? 'once' : `${deliveryCount} times`}` : reason;
 }
 
 const columns: Column<DeadLetter>[] = [

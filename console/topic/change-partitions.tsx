@@ -98,7 +98,7 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
     // If the chosen leader is already the preferred leader, an election is enough.
     if (replicas.join() === old.join()) await electLeaders({ topic, partition });
     else await setReplicas(topic, partition, replicas);
-    notify(`Changing partition ${partition}`);
+    notify(`Updating partition ${partition}`);
     onClose();
   };
   return (

@@ -30,7 +30,7 @@ export function useOpenMessage(topic: string, listed: readonly Message[]): Messa
     const open = async (): Promise<void> => {
       const message = await readMessage(topic, id, controller.signal);
       if (message !== undefined) return setRead(message);
-      notify(`There is no message ${id}`);
+      notify(`Message ${id} not found`);
       closeMessage();
     };
     // The list already reports read failures.

@@ -276,7 +276,7 @@ function batchAt(buffer: Buffer, at: number, end = buffer.length): BatchView | u
   if (fault !== undefined) throw corrupt(at, fault);
   if (length > end - at - LOG_OVERHEAD_BYTES) return undefined;
   const offset = readInt64(buffer, at);
-  if (!Number.isSafeInteger(offset)) throw corrupt(at, `base offset ${buffer.readBigInt64BE(at)}`);
+  if (!Number.isSafeInteger(offset)) throw corrupt(at, `invalid base offset ${buffer.readBigInt64BE(at)}`);
   const batch = new BatchView(buffer, at);
   if (!Number.isSafeInteger(batch.producerId)) {
     const exact = buffer.readBigInt64BE(at + PRODUCER_ID);

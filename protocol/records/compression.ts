@@ -23,7 +23,7 @@ export function compressionCode(type: CompressionType): number {
 export function compressionType(code: number): CompressionType {
   const type = TYPE_BY_CODE[code];
   if (type === undefined) {
-    throw new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', `compression type ${code} is not between 0 and 4`);
+    throw new KafkaError('UNSUPPORTED_COMPRESSION_TYPE', `unknown compression type ${code}: expected 0 to 4`);
   }
   return type;
 }

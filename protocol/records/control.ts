@@ -52,7 +52,10 @@ export function controlType(record: Record): ControlType | 'unknown' {
   }
   const version = key.readInt16BE(0);
   if (version < 0) {
-    throw new KafkaError('INVALID_RECORD', `the control record at offset ${record.offset} has key version ${version}`);
+    throw new KafkaError(
+      'INVALID_RECORD',
+      `the control record at offset ${record.offset} has invalid key version ${version}`,
+    );
   }
   return TYPES[key.readInt16BE(2)] ?? 'unknown';
 }

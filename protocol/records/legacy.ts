@@ -46,7 +46,7 @@ export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number):
     // Inner offsets are relative to the outer offset, unless that is 0: some librdkafka versions left it unset and
     // wrote absolute inner offsets.
     if (lastOffset !== 0) shift = lastOffset - last.offset;
-    if (shift < 0) throw invalid(lastOffset, `holds a message at relative offset ${last.offset}`);
+    if (shift < 0) throw invalid(lastOffset, `contains a message with invalid relative offset ${last.offset}`);
   }
   const { timestamp, exactTimestamp } = outer.message;
   return inner.map((message) => ({
@@ -62,7 +62,7 @@ function readInner(body: Buffer, outerOffset: number): LegacyMessage[] {
   let at = 0;
   while (body.length - at >= LOG_OVERHEAD_BYTES) {
     const size = body.readInt32BE(at + LENGTH);
-    if (size < LEGACY_OVERHEAD_BYTES[0]) throw invalid(outerOffset, `holds a message of ${size} bytes`);
+    if (size < LEGACY_OVERHEAD_BYTES[0]) throw invalid(outerOffset, `contains a message with invalid size ${size}`);
     const end = at + LOG_OVERHEAD_BYTES + size;
     if (end > body.length) break;
     const { message, compression } = readMessage(body.subarray(at, end));
@@ -85,7 +85,7 @@ function readMessage(bytes: Buffer): ReadMessage {
   const magic = bytes.readInt8(MAGIC);
   const smallest = LEGACY_OVERHEAD_BYTES[magic];
   if (smallest === undefined || bytes.length < LOG_OVERHEAD_BYTES + smallest) {
-    throw invalid(offset, `has magic ${magic} and ${bytes.length} bytes`);
+    throw invalid(offset, `has an invalid magic (${magic}) or size (${bytes.length} bytes)`);
   }
   const reader = new Reader(bytes, MAGIC + 1);
   const attributes = reader.int8();

@@ -24,7 +24,8 @@ const NO_HEADERS: readonly RecordHeader[] = Object.freeze([]);
  * `INVALID_RECORD` if the records do not fill the bytes exactly.
  */
 export function* readRecords(open: () => Buffer, count: number, base: RecordBase): Generator<Record> {
-  if (count < 0) throw new KafkaError('INVALID_RECORD', `the batch at offset ${base.offset} has ${count} records`);
+  if (count < 0)
+    throw new KafkaError('INVALID_RECORD', `the batch at offset ${base.offset} has a negative record count (${count})`);
   if (count === 0) return;
   const reader = new Reader(open());
   for (let i = 0; i < count; i++) {
@@ -49,7 +50,9 @@ export function* readRecords(open: () => Buffer, count: number, base: RecordBase
 function readRecord(reader: Reader, base: RecordBase): Record {
   const size = reader.varint();
   if (size < 0 || size > reader.remaining) {
-    throw new DecodeError(`record of ${size} bytes before byte ${reader.position}, ${reader.remaining} are left`);
+    throw new DecodeError(
+      `invalid record size ${size} before byte ${reader.position}: ${reader.remaining} bytes remain`,
+    );
   }
   const end = reader.position + size;
   reader.int8(); // attributes: none are defined
@@ -109,7 +112,9 @@ function readHeaders(reader: Reader, end: number): readonly RecordHeader[] {
   if (count === 0) return NO_HEADERS;
   // A header takes at least two bytes.
   if (count < 0 || count > (end - reader.position) / 2) {
-    throw new DecodeError(`${count} headers before byte ${reader.position}, ${end - reader.position} bytes are left`);
+    throw new DecodeError(
+      `invalid header count ${count} before byte ${reader.position}: ${end - reader.position} bytes remain`,
+    );
   }
   const headers: RecordHeader[] = [];
   for (let i = 0; i < count; i++) {

@@ -93,7 +93,7 @@ export class RecordCursor {
     if (at >= end) throw this.#fault('its value does not fit');
     this.#headersAt = at;
     at = bytes[at] === 0 ? at + 1 : skipHeaders(bytes, at, end);
-    if (at !== end) throw this.#fault(`it has a size of ${size}, but its fields do not fill it`);
+    if (at !== end) throw this.#fault(`its fields do not match its declared size of ${size} bytes`);
     return true;
   }
 

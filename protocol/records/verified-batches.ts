@@ -40,8 +40,9 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
     // The base offset of a legacy batch is known only after decompression.
     if (typeof next === 'object' && next.magic >= 2 && next.baseOffset < batch.nextOffset) {
       // After a gap, it is this batch that has moved.
-      if (batch.baseOffset > offset) throw new CorruptBatchError(partition, offset, `base offset ${batch.baseOffset}`);
-      next = `base offset ${next.baseOffset}`;
+      if (batch.baseOffset > offset)
+        throw new CorruptBatchError(partition, offset, `unexpected base offset ${batch.baseOffset}`);
+      next = `unexpected base offset ${next.baseOffset}`;
     }
     yield batch;
     offset = Math.max(offset, batch.nextOffset);

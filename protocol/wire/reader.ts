@@ -205,7 +205,7 @@ export class Reader {
     const length = compact ? this.uvarint() - 1 : this.int32();
     if (length > 0 && length * minimumBytes > this.remaining) {
       throw new DecodeError(
-        `array of ${length} elements before byte ${this.position}, ${this.remaining} bytes are left`,
+        `array of ${length} elements before byte ${this.position} exceeds the remaining ${this.remaining} bytes`,
       );
     }
     if (length < -1) throw new DecodeError(`negative array length ${length} before byte ${this.position}`);
@@ -233,7 +233,9 @@ export class Reader {
       );
     }
     if (count * 2 > this.remaining) {
-      throw new DecodeError(`${count} tagged fields before byte ${this.position}, ${this.remaining} bytes are left`);
+      throw new DecodeError(
+        `${count} tagged fields before byte ${this.position} exceed the remaining ${this.remaining} bytes`,
+      );
     }
     this.#count(count);
     return count;

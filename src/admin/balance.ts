@@ -53,7 +53,7 @@ export async function previewBalance(
     ({ replicas, isr, leader, isMoving }) => isMoving || leader < 0 || replicas.some((id) => !isr.includes(id)),
   );
   if (waiting.length > 0) {
-    const text = `skipped because they are being reassigned or are out of sync: ${count(waiting.length, 'partition')}`;
+    const text = `skipped ${count(waiting.length, 'partition')} with a reassignment in progress or replicas out of sync`;
     warn(text, 'Run `samsa cluster` for details.');
   }
   for (const { id, state, isClosed, availableBytes } of layout.brokers) {

@@ -238,7 +238,7 @@ async function lowerMinIsr(cluster: Cluster, topic: string, value: number): Prom
     for (const { nodeId } of (await cluster.metadata([])).brokers) {
       const [config] = await describeConfigs(cluster, resource, { keys: [MIN_ISR], nodeId });
       if (config?.value === `${value}`) continue;
-      throw new KafkaError('REQUEST_TIMED_OUT', `broker ${nodeId} does not have the new ${MIN_ISR} of ${topic}`);
+      throw new KafkaError('REQUEST_TIMED_OUT', `broker ${nodeId} has not yet applied the new ${MIN_ISR} of ${topic}`);
     }
   });
 }

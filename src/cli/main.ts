@@ -135,7 +135,7 @@ storageCommand('info')
 program
   .command('wire')
   .description('decode captured messages: read JSON lines {name, type, version, hex}, write {name, version, json, hex}')
-  .option('--frame', 'hex is a whole request or response, with its header')
+  .option('--frame', 'treat hex as a complete request or response, including its header')
   .action(async ({ frame = false }: { frame?: boolean }) => {
     const { wire } = await import('./wire.ts');
     const { watchOutputReader } = await import('../common/platform/output-reader.ts');

@@ -133,7 +133,7 @@ async function startHttp(
     return http;
   } catch (failure) {
     if (isRequested) throw failure;
-    logger.warn({}, `HTTP is not served: ${sentence(failure).text}`);
+    logger.warn({}, `could not start the HTTP server: ${sentence(failure).text}`);
     return undefined;
   }
 }

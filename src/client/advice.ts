@@ -41,11 +41,11 @@ const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: 'The certificate is self-signed: set ssl.truststore.location to it.',
   SELF_SIGNED_CERT_IN_CHAIN: "This machine does not trust the CA: set ssl.truststore.location to the CA's certificate.",
   UNABLE_TO_VERIFY_LEAF_SIGNATURE:
-    "This machine does not know the CA: set ssl.truststore.location to the CA's certificate.",
+    "This machine does not trust the CA: set ssl.truststore.location to the CA's certificate.",
   UNABLE_TO_GET_ISSUER_CERT:
     'An intermediate certificate is missing: put the whole chain into the keystore of the broker.',
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
-    "This machine does not know the CA: set ssl.truststore.location to the CA's certificate.",
+    "This machine does not trust the CA: set ssl.truststore.location to the CA's certificate.",
   CERT_HAS_EXPIRED: 'The certificate has expired: renew it, and replace ssl.keystore.* of the broker.',
   CERT_NOT_YET_VALID: 'The certificate is not valid yet: check the clocks of both machines.',
 };
@@ -59,7 +59,7 @@ export function certificateAdvice(failure: unknown, { host }: Address): string {
   const code = systemCode(failure) ?? '';
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const kind = /^[\d.]+$|:/.test(host) ? 'address' : 'name';
-    return `The certificate is for other names. Use one of them, or issue a certificate for the ${kind} ${host}.`;
+    return `The certificate does not match this host. Use one of its names, or issue a certificate for the ${kind} ${host}.`;
   }
   return CERTIFICATE_ADVICE[code] ?? "Check the broker's log for the reason.";
 }

@@ -166,7 +166,7 @@ export class BrokerConnection {
       return Promise.reject(
         new KafkaError(
           'UNSUPPORTED_VERSION',
-          `${host}:${port} supports no version of ${api[0].name} that this client supports`,
+          `${host}:${port} and this client have no version of ${api[0].name} in common`,
         ),
       );
     }

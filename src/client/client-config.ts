@@ -176,7 +176,7 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
   const password = jaas.get('password') ?? properties.get('sasl.password');
   if (username === undefined || password === undefined) {
     throw new ClientConfigError(
-      `SASL ${mechanism} needs a user: set sasl.jaas.config=… required username="alice" password="secret";`,
+      `SASL ${mechanism} needs a username and password: set sasl.jaas.config=… required username="alice" password="secret";`,
     );
   }
   const tokenAuth = jaas.get('tokenauth')?.toLowerCase() === 'true';

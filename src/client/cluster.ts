@@ -201,7 +201,7 @@ export class Cluster {
     const body = { key, keyType: kind === 'group' ? CoordinatorType.GROUP : CoordinatorType.TRANSACTION };
     const options = { maxVersion: FIND_COORDINATOR_VERSION };
     const response = await (await this.any()).send(FIND_COORDINATOR, body, options);
-    throwIfFailed(response, `the coordinator of ${kind} ${key}`);
+    throwIfFailed(response, `FindCoordinator for ${kind} ${key}`);
     return response;
   }
 

@@ -48,7 +48,7 @@ export async function describeConfigs(
   if (result === undefined) {
     throw new KafkaError('UNKNOWN_SERVER_ERROR', `the broker did not return the configuration of ${resourceName}`);
   }
-  throwIfFailed(result, `configuration of ${resourceName}`);
+  throwIfFailed(result, `DescribeConfigs for ${resourceName}`);
   return result.configs;
 }
 
@@ -82,7 +82,7 @@ export async function alterConfigs(
   const { type: resourceType, name: resourceName } = resource;
   const resources = [{ resourceType, resourceName, configs: [...changes] }];
   const result = await (await linkFor(cluster, resource)).send(INCREMENTAL_ALTER_CONFIGS, { resources, validateOnly });
-  for (const response of result.responses) throwIfFailed(response, `configuration of ${resourceName}`);
+  for (const response of result.responses) throwIfFailed(response, `IncrementalAlterConfigs for ${resourceName}`);
 }
 
 /** Routes requests about a broker or its loggers to that broker. Any broker can serve the rest. */

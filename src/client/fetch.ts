@@ -180,7 +180,7 @@ async function fetchFrom(
         if (each.errorCode === ErrorCode.CORRUPT_MESSAGE) {
           throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
         }
-        throwIfFailed(each, `Fetch of ${name}`);
+        throwIfFailed(each, `Fetch for ${name}`);
         fetched[at] = await withMessages(position, each, options, unpacker);
       } catch (failure) {
         const error = requestError(failure);

@@ -55,7 +55,7 @@ export class IdempotentProducer {
       transactionalId,
       INIT_PRODUCER_ID,
       { transactionalId, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS },
-      (got) => throwIfFailed(got, `InitProducerId of ${transactionalId}`),
+      (got) => throwIfFailed(got, `InitProducerId for ${transactionalId}`),
       { kind: 'transaction', maxVersion: INIT_PRODUCER_ID_VERSION },
     );
     return new IdempotentProducer(transactionalId, response);

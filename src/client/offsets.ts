@@ -61,7 +61,7 @@ export async function listOffsetsOnce(
     for (const { name: topic, partitions: responses } of topics) {
       for (const { partitionIndex: partition, errorCode, offset } of responses) {
         const name = partitionName({ topic, partition });
-        const error = errorOf({ errorCode }, `ListOffsets of ${name}`);
+        const error = errorOf({ errorCode }, `ListOffsets for ${name}`);
         if (error === null) {
           found.set(name, offset);
         } else {

@@ -68,7 +68,7 @@ export class ScramClient {
     const given = Buffer.from(signature ?? '', 'base64');
     const expected = this.#serverSignature;
     if (expected === undefined || given.length !== expected.length || !timingSafeEqual(given, expected)) {
-      throw new Error('the server did not prove that it knows the password');
+      throw new Error('invalid SCRAM server signature');
     }
   }
 }

@@ -73,7 +73,7 @@ export class ActiveFault implements InjectedFault {
     if (this.fired >= times) return Promise.resolve();
     if (this.#hasEnded) return Promise.reject(this.#endedBefore(times));
     const { count = Number.POSITIVE_INFINITY } = this.fault;
-    if (times > count) return Promise.reject(new Error(`${this} never fires ${times} times: its count is ${count}`));
+    if (times > count) return Promise.reject(new Error(`${this} cannot fire ${times} times: its count is ${count}`));
     return new Promise((resolve, reject) => this.#waiting.add({ times, resolve, reject }));
   }
 

@@ -220,14 +220,14 @@ export abstract class EmbeddedClient {
   async createTopic(name: string, options: TopicOptions = {}): Promise<void> {
     checkTopicOptions('createTopic', options);
     const [created] = await this.openLink().createTopics([{ name, ...options }]);
-    throwIfFailed(created!, `CreateTopics of ${name}`);
+    throwIfFailed(created!, `CreateTopics for ${name}`);
   }
 
   /** Deletes a topic. Rejects with INVALID_REQUEST for a system topic, such as `_schemas`. */
   async deleteTopic(name: string): Promise<void> {
     this.#systemTopics.refuse(name, 'deleting it');
     const [deleted] = await this.openLink().deleteTopics([name]);
-    throwIfFailed(deleted!, `DeleteTopics of ${name}`);
+    throwIfFailed(deleted!, `DeleteTopics for ${name}`);
   }
 
   /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
@@ -254,7 +254,7 @@ export abstract class EmbeddedClient {
     const stopWatching = this.onChange(() => changed.raise());
     const late = new Signal();
     const timers = [this.wallClock.after(timeout, late.raise)];
-    let failure: unknown = new Error(`within ${timeout} ms, the callback did not finish: ${callback}`);
+    let failure: unknown = new Error(`the callback did not finish within ${timeout} ms: ${callback}`);
     const isOver = late.raised.then(() => {
       throw failure;
     });
@@ -269,7 +269,7 @@ export abstract class EmbeddedClient {
         failure =
           'failure' in outcome
             ? outcome.failure
-            : new Error(`within ${timeout} ms, the callback returned false every time: ${callback}`);
+            : new Error(`the callback still returned false after ${timeout} ms: ${callback}`);
         timers[1] = this.wallClock.after(interval, changed.raise);
         await Promise.race([changed.raised, isOver]);
         timers[1].cancel();

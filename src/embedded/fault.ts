@@ -77,7 +77,9 @@ export function check(fault: Fault): void {
   const names = Object.keys(fault);
   const unknown = names.find((name) => !KEYS.includes(name));
   if (unknown !== undefined) {
-    throw new TypeError(`a fault has no ${unknown}; it may have ${KEYS.join(', ')}.${didYouMean(unknown, KEYS)}`);
+    throw new TypeError(
+      `unknown fault option ${unknown}; valid options are ${KEYS.join(', ')}.${didYouMean(unknown, KEYS)}`,
+    );
   }
   const effects = names.filter((name) => EFFECTS.includes(name));
   if (effects.length !== 1) {
@@ -95,8 +97,8 @@ export function check(fault: Fault): void {
   }
   if ('error' in fault && (!Object.hasOwn(ErrorCode, fault.error) || fault.error === 'NONE')) {
     const known = Object.keys(ErrorCode).filter((name) => name !== 'NONE');
-    const meant = didYouMean(fault.error, known) || ' Use a name from its Errors enum, such as NOT_LEADER_OR_FOLLOWER.';
-    throw new TypeError(`Kafka has no error ${fault.error}.${meant}`);
+    const meant = didYouMean(fault.error, known) || ' Use a name from the Errors enum, such as NOT_LEADER_OR_FOLLOWER.';
+    throw new TypeError(`unknown Kafka error ${fault.error}.${meant}`);
   }
   for (const name of SWITCHES) {
     const value: unknown = Reflect.get(fault, name);

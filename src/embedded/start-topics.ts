@@ -35,6 +35,7 @@ export async function createMissingTopics(
 ): Promise<void> {
   if (topics.length === 0) return;
   for (const created of await client.createTopics(topics)) {
-    if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created, `CreateTopics of ${created.name}`);
+    if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS)
+      throwIfFailed(created, `CreateTopics for ${created.name}`);
   }
 }

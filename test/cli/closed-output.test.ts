@@ -21,7 +21,7 @@ async function pipedToHead(args: readonly string[], input = ''): Promise<{ line:
 
 describe('when the pipe closes and no further record arrives', { tags: 'long' }, () => {
   test.each(['consume t', 'consume t --json', 'consume t -G readers', 'tail t'])(
-    'samsa %s exits with 0',
+    'samsa %s exits with code 0',
     async (command) => {
       const { port } = await startTestBroker();
       await cli(port, ['produce', 't'], { stdin: 'first\n' });

@@ -104,7 +104,7 @@ function written(name: string, content: string | Buffer): string {
 }
 
 describe('samsa dump-log output matches Kafka', () => {
-  test.each(kafkaRuns)('$flags on $files.length files', async ({ flags, files, stdout }) => {
+  test.each(kafkaRuns)('with flags $flags on $files.length file(s)', async ({ flags, files, stdout }) => {
     const paths = files.map((file) => join(GOLDEN, file));
     const ours = await dump(paths, asFlags(flags));
     expect(ours.stdout.replaceAll(GOLDEN, '')).toBe(stdout);
@@ -123,7 +123,7 @@ describe('samsa dump-log output matches Kafka', () => {
   });
 });
 
-describe('log verdicts', () => {
+describe('log segment validation', () => {
   // From Kafka's dump of txn-0: the second batch is the marker at offset 10, at byte 226.
   const markerOffset = 10;
   const markerPosition = 226;
@@ -186,10 +186,10 @@ describe('log verdicts', () => {
     const path = written('00000000000000000007.log', Buffer.concat([one, one]));
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain(`at byte ${one.length} the batch has base offset 7, below 8`);
+    expect(stderr).toContain(`at byte ${one.length} the batch has base offset 7, below the next offset 8`);
   });
 
-  test('only deep iteration detects unreadable records', async () => {
+  test('detects unreadable records only with deep iteration', async () => {
     const batch = buildBatch([{ timestamp: 5, key: null, value: Buffer.from('abc') }]);
     // Overstate the record count by one, with a matching checksum.
     batch.writeInt32BE(2, 57);
@@ -213,7 +213,7 @@ describe('log verdicts', () => {
   });
 });
 
-describe('index verdicts', () => {
+describe('index validation', () => {
   const name = '00000000000000000000';
 
   test('reports an entry that points to the wrong batch', async () => {
@@ -290,7 +290,7 @@ describe('index verdicts', () => {
   });
 });
 
-describe('small files', () => {
+describe('checkpoint and metadata files', () => {
   test.each([
     ['recovery-point-offset-checkpoint', '0\n1\na.b 3 42\n', 'topic: a.b partition: 3 offset: 42'],
     ['leader-epoch-checkpoint', '0\n2\n0 0\n4 17\n', 'epoch: 0 startOffset: 0\nepoch: 4 startOffset: 17'],

@@ -47,7 +47,7 @@ test('a reset removes all data, and nothing is written to disk', async () => {
   expect((await call('POST', '/produce', HELLO)).body.offsets).toMatchObject([{ offset: 0 }]);
 });
 
-test('a fault applies the given number of times, and a reset removes it', async () => {
+test('an injected fault fires the given number of times, and a reset removes it', async () => {
   const call = await startForTests();
   const fault = { api: 'Produce', topic: 'greetings', error: 'TOPIC_AUTHORIZATION_FAILED', count: 1 };
   const { status, body } = await call('POST', '/test/faults', fault);

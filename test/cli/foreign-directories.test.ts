@@ -31,7 +31,7 @@ test.each([
   ['start', 1],
   ['start --brokers 3', 2],
   ['format', 1],
-])('%s rejects a directory that contains unrelated files', async (command, exitCode) => {
+])('samsa %s rejects a directory that contains unrelated files', async (command, exitCode) => {
   const { cwd, samsa, entries } = project(PROJECT);
   const before = entries();
   const { code, output } = await samsa(`${command} --set log.dirs=data --set listeners=PLAINTEXT://127.0.0.1:0`);

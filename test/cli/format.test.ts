@@ -113,10 +113,10 @@ describe('samsa format', () => {
   });
 
   it.each([
-    ['PLAIN users', { KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' }],
-    ['JAAS file', { KAFKA_OPTS: '-Djava.security.auth.login.config=/not/mounted/jaas.conf' }],
-    ['keystore password', { KAFKA_SSL_KEYSTORE_CREDENTIALS: '/not/mounted/password' }],
-  ])('neither format nor info requires %s', async (_, variables) => {
+    ['SASL/PLAIN users', { KAFKA_SASL_ENABLED_MECHANISMS: 'PLAIN' }],
+    ['the JAAS file', { KAFKA_OPTS: '-Djava.security.auth.login.config=/not/mounted/jaas.conf' }],
+    ['the keystore password', { KAFKA_SSL_KEYSTORE_CREDENTIALS: '/not/mounted/password' }],
+  ])('does not require %s, and neither does samsa info', async (_, variables) => {
     const env = {
       KAFKA_LISTENERS: 'SASL_SSL://localhost:9092',
       SAMSA_HTTP_LISTENERS: 'http://localhost:8082',
@@ -166,7 +166,7 @@ describe('samsa format', () => {
     expect(existsSync(join(directory, 'a'))).toBe(false);
   });
 
-  it('only one of three concurrent runs on the same directories succeeds, and the others report the conflict', async () => {
+  it('succeeds in one of three concurrent runs on the same directories; the others report a conflict', async () => {
     const codes = await Promise.all([run(), run({ clusterId: 'BYoa2hTtRsGZ0XrC9bBtJQ' }), run()]);
     expect(codes.sort()).toEqual([0, 1, 1]);
     expect(err.trimEnd().split('\n')).toHaveLength(2);
@@ -256,7 +256,7 @@ describe('samsa format', () => {
     expect(out).toMatch(/All of the log directories are already formatted.\n$/);
   });
 
-  it('samsa info describes the formatted directories', async () => {
+  it('creates directories that samsa info can describe', async () => {
     expect(await info(options())).toBe(1);
     expect(out).toContain(`${directory}/a does not exist`);
     await run();

@@ -58,7 +58,7 @@ function broker(stop: () => Promise<void> = async () => {}): RunningBroker {
 }
 
 describe('samsa start', () => {
-  test('logs startup time and listeners, shuts down on a signal, and exits with 0', async () => {
+  test('logs startup time and listeners, shuts down on a signal, and exits with code 0', async () => {
     let stops = 0;
     const { lines, signals, exitCode, isReady } = harness({ run: async () => broker(async () => void stops++) });
     await isReady;
@@ -73,10 +73,10 @@ describe('samsa start', () => {
 
   test.each([
     [
-      'only a controller',
+      'a dedicated controller',
       { set: ['process.roles=controller', 'listeners=CONTROLLER://:0', 'controller.listener.names=CONTROLLER'] },
     ],
-    ['supervised, since its supervisor prints the hint', { isSupervised: true }],
+    ['run by a supervisor', { isSupervised: true }],
   ])('prints no console hint if the node is %s', async (_what, options) => {
     const { lines, signals, exitCode, isReady } = harness(options);
     await isReady;
@@ -85,7 +85,7 @@ describe('samsa start', () => {
     expect(lines.filter(({ message }) => message.includes('console'))).toEqual([]);
   });
 
-  test('explains how to enable the console if only the console is off', async () => {
+  test('explains how to enable the console if HTTP is enabled but the console is off', async () => {
     const { lines, signals, exitCode, isReady } = harness({
       set: ['http.listeners=http://localhost:0', 'http.console=off'],
     });
@@ -159,7 +159,7 @@ describe('samsa start', () => {
     expect(lines[0]!.fields).toEqual({ err: mistake });
   });
 
-  test('stops and exits with 1 after a fatal broker error', async () => {
+  test('stops and exits with code 1 after a fatal broker error', async () => {
     let fail!: (failure: Error) => void;
     let stops = 0;
     const { exitCode, isReady } = harness({

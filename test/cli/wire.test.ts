@@ -127,7 +127,7 @@ describe('samsa wire', () => {
       ['HeartbeatResponse', null, 'version is missing'],
       ['NoSuchRequest', 0, 'NoSuchRequest is not a Kafka message type'],
       ['constructor', 0, 'constructor is not a Kafka message type'],
-      ['HeartbeatResponse', 99, 'HeartbeatResponse has versions 0 to 4, not 99'],
+      ['HeartbeatResponse', 99, 'HeartbeatResponse supports versions 0 to 4, not 99'],
       ['HeartbeatResponse', null, 'version is not an integer'],
       ['HeartbeatResponse', null, 'version is not an integer'],
       [null, null, 'name is not a string'],
@@ -178,8 +178,8 @@ describe('samsa wire', () => {
 
 describe('samsa wire --frame', () => {
   test.each([
-    ['with its size', sized(apiVersionsFrame)],
-    ['without its size', apiVersionsFrame],
+    ['with a size prefix', sized(apiVersionsFrame)],
+    ['without a size prefix', apiVersionsFrame],
   ])('decodes and identifies a request %s', async (_, hex) => {
     expect(await askOne({ hex }, true)).toEqual({
       name: 'ApiVersionsRequest',
@@ -215,7 +215,7 @@ describe('samsa wire --frame', () => {
     expect(await askOne({ hex }, true)).toMatchObject({ json: apiVersionsJson, hex });
   });
 
-  test('accepts a frame without a size prefix whose first bytes happen to look like one', async () => {
+  test('accepts an unprefixed frame whose first bytes happen to look like a size prefix', async () => {
     // Correlation ID 6, followed by exactly 6 bytes.
     const hex = '00000006000000010016';
     expect(await askOne({ name: 'HeartbeatResponse', version: 1, hex }, true)).toMatchObject({
@@ -246,7 +246,7 @@ describe('samsa wire --frame', () => {
       '1 bytes are left after ApiVersionsRequest version 3',
       '2 bytes needed at byte 0, but only 0 remain',
       '2 bytes needed at byte 2, but only 0 remain',
-      'ApiVersionsRequest has versions 0 to 5, not 99',
+      'ApiVersionsRequest supports versions 0 to 5, not 99',
     ]);
   });
 });

@@ -52,7 +52,7 @@ describe('client configuration', () => {
     [{ 'security.protocol': 'TLS' }, 'security.protocol=TLS is not one of'],
     [{ 'security.protocol': 'SASL_SSL' }, 'SASL needs a mechanism'],
     [{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'GSSAPI' }, 'sasl.mechanism=GSSAPI is not supported'],
-    [{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'PLAIN' }, 'SASL PLAIN needs a user'],
+    [{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'PLAIN' }, 'SASL PLAIN needs a username and password'],
     [{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'OAUTHBEARER' }, 'needs a token'],
     [
       { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'PLAIN', 'sasl.jaas.config': 'a.B required username="x"' },
@@ -63,7 +63,7 @@ describe('client configuration', () => {
     expect(() => of(properties)).toThrow(sentence);
   });
 
-  test('validates a store as PEM by its content, not its file name', () => {
+  test('rejects a truststore with a .pem name whose content is not PEM', () => {
     const properties = { 'security.protocol': 'SSL', 'ssl.truststore.location': 'a.pem' };
     expect(() => of(properties, () => 'text')).toThrow('ssl.truststore.location=a.pem is not PEM');
   });

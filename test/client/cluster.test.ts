@@ -77,7 +77,7 @@ describe('cluster client', () => {
     expect(await readAll(cluster, 't', 41)).toEqual([...values, 'after']);
   });
 
-  test('reports the error behind repeated retries only once, and throws the last error on timeout', async () => {
+  test('reports the cause of repeated retries only once, and throws the last error on timeout', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const troubles: unknown[] = [];
     const config = clientConfig(new Map([['default.api.timeout.ms', '10000']]), () => '');
@@ -144,7 +144,7 @@ describe('cluster client', () => {
 
   test.each([
     ['cannot be reached', new ConnectionError('nobody there'), 'NETWORK_EXCEPTION'],
-    ['refuses the client', new KafkaError('SASL_AUTHENTICATION_FAILED', 'unknown'), 'SASL_AUTHENTICATION_FAILED'],
+    ['rejects authentication', new KafkaError('SASL_AUTHENTICATION_FAILED', 'unknown'), 'SASL_AUTHENTICATION_FAILED'],
   ])("reports one leader's writes as successful even if another leader %s", async (_, failure, error) => {
     const { port } = await startTestBroker({ 'num.partitions': '2' });
     const open: OpenBroker = async (...args) => {
@@ -169,14 +169,14 @@ describe('cluster client', () => {
     expect(await writeToTwo(port, open)).toEqual([error, 0]);
   });
 
-  test('an unknown topic fails immediately, or is auto-created on request', async () => {
+  test('looking up an unknown topic fails immediately, unless auto-creation is requested', async () => {
     const { port } = await startTestBroker();
     const cluster = clusterAt(port);
     await expect(cluster.topic('nothing')).rejects.toThrow('there is no topic nothing');
     expect((await cluster.topic('something', true)).partitions).toHaveLength(1);
   });
 
-  test('a reader with an out-of-range offset fails, or resets to the earliest offset', async () => {
+  test('a reader with an out-of-range offset fails, unless offsetReset is earliest', async () => {
     const { port } = await startTestBroker();
     const cluster = clusterAt(port);
     await new Producer(cluster).send('t', [{ value: 'a' }]);

@@ -77,7 +77,7 @@ test('heartbeats report an assigned partition as owned before the caller starts 
   expect(second.beginJoin()).toEqual([]);
 });
 
-test('a consumer keeps its position in retained partitions, even without commits', async () => {
+test('a consumer keeps its position in partitions that stay assigned to it, even without commits', async () => {
   const { client, newMember, watched } = await twoPartitions();
   const cluster = watched();
   const options = { groupId: 'g', topics: TOPICS, offsetReset: 'earliest', autoCommit: false } as const;

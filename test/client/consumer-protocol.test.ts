@@ -3,11 +3,11 @@ import { subscriptionsOf, writeSubscription } from '../../src/client/groups/cons
 
 describe('member subscriptions', () => {
   test.each([
-    ['nothing', ''],
+    ['an empty buffer', ''],
     ['a truncated version', '00'],
     ['a negative version', 'ffff 00000000'],
-    ['more topics than bytes', '0001 7fffffff'],
-    ['a truncated topic', '0001 00000001 0005 74'],
+    ['a topic count that exceeds the buffer', '0001 7fffffff'],
+    ['a truncated topic name', '0001 00000001 0005 74'],
   ])('a member with invalid metadata (%s) gets no topics and does not affect other members', (_what, bytes) => {
     const metadata = Buffer.from(bytes.replaceAll(' ', ''), 'hex');
     const members = [

@@ -17,7 +17,7 @@ async function readAll(client: LocalClient, topic: string, partition = 0) {
 
 describe('local client', () => {
   test.each(['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const)(
-    'a network client can read records produced with %s',
+    'a network client can read records produced with compression=%s',
     async (compression) => {
       const { broker, connect } = await startTestBroker();
       const client = broker.localClient();

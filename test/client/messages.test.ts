@@ -6,7 +6,7 @@ import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 
 const NOW_MS = 1_700_000_000_000;
 
-describe('messages to records', () => {
+describe('converting messages to records', () => {
   test('encodes strings as UTF-8, maps missing fields to null, and defaults the timestamp to now', () => {
     expect(toRecord({ value: 'żółw' }, NOW_MS)).toEqual({
       timestamp: NOW_MS,
@@ -40,7 +40,7 @@ describe('messages to records', () => {
     ]);
   });
 
-  test('rejects values that are neither strings nor bytes with a helpful error', () => {
+  test('throws a descriptive error for values that are neither strings nor bytes', () => {
     // Simulates an untyped JavaScript caller.
     const record = (message: unknown): unknown => Reflect.apply(toRecord, undefined, [message, NOW_MS]);
     expect(() => record('hello')).toThrow('a message must be an object, { value: … }, not a string');
@@ -89,8 +89,8 @@ function read(
   return { values: records.map(({ offset, value }) => `${offset}${value}`), nextOffset };
 }
 
-describe('records to messages', () => {
-  test('starts at the requested offset, even mid-batch, and resumes after the last marker', () => {
+describe('converting records to messages', () => {
+  test('starts at the requested offset, even mid-batch, and resumes after the last transaction marker', () => {
     expect(read(1)).toEqual({ values: ['1b', '2aborted', '3c', '5d'], nextOffset: 8 });
   });
 

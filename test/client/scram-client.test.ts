@@ -21,7 +21,7 @@ describe('SCRAM client', () => {
     expect(() => client.final(SERVER_FIRST.replace('r=rOpr', 'r=other'))).toThrow('nonce');
     expect(() => client.final(SERVER_FIRST.replace('i=4096', 'i=999999999'))).toThrow('iteration count');
     client.final(SERVER_FIRST);
-    expect(() => client.verify(SERVER_FINAL.replace('v=6', 'v=7'))).toThrow('did not prove');
+    expect(() => client.verify(SERVER_FINAL.replace('v=6', 'v=7'))).toThrow('invalid SCRAM server signature');
     expect(() => client.verify('e=other-error')).toThrow('rejected the authentication: other-error');
   });
 

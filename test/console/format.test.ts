@@ -36,7 +36,7 @@ test('classifies JSON tokens by kind', () => {
   ]);
 });
 
-test('only objects and arrays are JSON documents', () => {
+test('only objects and arrays are treated as JSON documents', () => {
   expect([' {"a":1}', '[]', '42', '"text"', '{a:1}', '[log] started'].map(isJsonDocument)).toEqual([
     ...[true, true, false, false, false, false],
   ]);

@@ -64,7 +64,7 @@ describe('faults', () => {
     expect(await produceTo(other, 't')).toBe(0);
   });
 
-  test('a delay follows the broker clock and preserves request order on the connection', async () => {
+  test('a delay fault uses the broker clock and preserves request order on the connection', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ api: 'Produce', topic: 't', delayMs: 3_600_000, count: 1 });
@@ -236,7 +236,7 @@ describe('faults', () => {
     expect(await produceTo(await connected(broker), 't', 'struck')).toBe(0);
   });
 
-  test('undefined options are ignored', async () => {
+  test('options set to undefined are ignored', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = { api: 'Produce', topic: undefined, error: 'NOT_LEADER_OR_FOLLOWER', delayMs: undefined };
@@ -261,7 +261,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('faults affect the built-in client only if they name it, and a reset removes all faults', async () => {
+  test('faults affect the built-in client only if they specify its client ID, and a reset removes them', async () => {
     const broker = await started();
     broker.faults.inject({ error: 'UNKNOWN_SERVER_ERROR' });
     await broker.produce('t', { value: 'a' });
@@ -359,11 +359,11 @@ describe('faults', () => {
     [{ disconnect: true, after: false }, 'after must be true or absent, not false'],
     [{ after: true }, 'needs exactly one of'],
     [{ api: 'Prodcue', disconnect: true }, 'there is no API Prodcue'],
-    [{ error: 'NOT_A_LEADER' }, 'Kafka has no error NOT_A_LEADER'],
-    [{ error: 'NONE' }, 'Kafka has no error NONE'],
+    [{ error: 'NOT_A_LEADER' }, 'unknown Kafka error NOT_A_LEADER'],
+    [{ error: 'NONE' }, 'unknown Kafka error NONE'],
     [{ api: 'Produce' }, 'needs exactly one of'],
     [{ disconnect: true, delayMs: 1 }, 'disconnect and delayMs'],
-    [{ delay: 1 }, 'a fault has no delay'],
+    [{ delay: 1 }, 'unknown fault option delay'],
     [{ delayMs: -1 }, 'delayMs'],
     [{ disconnect: true, count: 0 }, 'count'],
     [{ disconnect: false }, 'disconnect must be true or absent, not false'],

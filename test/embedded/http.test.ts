@@ -62,7 +62,7 @@ describe('an embedded broker with http.listeners', () => {
     await expect(fetch(httpUrl)).rejects.toThrow();
   });
 
-  test('httpUrl explains how to enable HTTP, and startup fails if the HTTP port is in use', async () => {
+  test('httpUrl throws with a hint if HTTP is disabled, and startup fails if the HTTP port is in use', async () => {
     const broker = await started({});
     expect(() => broker.httpUrl).toThrow("start the broker with configs: { 'http.listeners'");
     const { httpUrl } = await started();

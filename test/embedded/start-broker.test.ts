@@ -91,7 +91,7 @@ describe('embedded broker', () => {
     await expect(startBroker({ configs: { 'num.partitions': 'many' } })).rejects.toThrow('num.partitions');
   });
 
-  test('a permanent directory keeps the data, and a temporary one is removed on close', async () => {
+  test('a persistent directory keeps its data, and a temporary one is removed on close', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'samsa-embedded-'));
     onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const first = await started({ storage: { directory } });
@@ -275,7 +275,7 @@ describe('embedded broker', () => {
     expect(await broker.topics()).toEqual([]);
   });
 
-  test('the error for a misspelt name suggests the right one', async () => {
+  test('the error for a misspelt option or config name suggests the correct one', async () => {
     const start: (options: object) => Promise<EmbeddedBroker> = startBroker;
     await expect(start({ config: {} })).rejects.toThrow('Did you mean configs?');
     await expect(start({ storage: { directory: '/none', directroy: '/none' } })).rejects.toThrow(
@@ -452,7 +452,7 @@ describe('embedded broker', () => {
       void broker.produce('t', { value: 'a' });
       return false;
     }, timeoutAfter(3));
-    await expect(writing).rejects.toThrow('the callback returned false every time');
+    await expect(writing).rejects.toThrow('the callback still returned false after');
     expect(asked).toBe(3);
     expect(asked).toBeLessThanOrEqual(turns() + 1);
     await broker.produce('t', { value: 'last' });
@@ -460,7 +460,7 @@ describe('embedded broker', () => {
 
   test.each([
     ['waitFor', (broker: EmbeddedBroker) => broker.waitFor.bind(broker)],
-    ['vi.waitFor, its model', () => vi.waitFor],
+    ['vi.waitFor (for comparison)', () => vi.waitFor],
   ])('%s retries while its callback throws or rejects', async (_, waiterOf) => {
     const waitFor = waiterOf(await started());
     let calls = 0;
@@ -483,7 +483,7 @@ describe('embedded broker', () => {
     await expect(broker.waitFor(failing, timeoutAfter(3))).rejects.toThrow('call 3');
   });
 
-  test('waitFor also notices changes outside of the broker', async () => {
+  test('waitFor also detects changes outside the broker', async () => {
     const broker = await started();
     let isDone = false;
     const found = broker.waitFor(() => isDone, POLL_TIMEOUT_MS);

@@ -13,7 +13,7 @@ async function started(): Promise<EmbeddedBroker> {
   return broker;
 }
 
-describe('time', () => {
+describe('the broker clock', () => {
   test('a broker works under the fake timers of the test runner, and its clock is independent of them', async () => {
     vi.useFakeTimers({ now: 0, toFake: [...FAKED] });
     onTestFinished(() => void vi.useRealTimers());
@@ -27,7 +27,7 @@ describe('time', () => {
     await broker.clock.advance(3_600_000);
     expect(broker.clock.now() - beforeMs).toBeGreaterThanOrEqual(3_600_000);
     expect(await broker.waitFor(async () => (await broker.records('t')).length === 1, POLL_TIMEOUT_MS)).toBe(true);
-    await expect(broker.waitFor(() => false, { timeout: 20 })).rejects.toThrow('within 20 ms');
+    await expect(broker.waitFor(() => false, { timeout: 20 })).rejects.toThrow('after 20 ms');
     await stream.return();
     await broker.reset();
     await broker.close();
@@ -66,7 +66,7 @@ describe('time', () => {
     expect(clock.monotonic() - startMs).toBe(30 * 24 * 3_600_000);
   });
 
-  test('upkeep timers fire only a few times while the clock is advanced, and never delay other timers', async () => {
+  test('maintenance timers fire only a few times while the clock advances, and never delay other timers', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     const startMs = clock.monotonic();
     const upkeep: number[] = [];

@@ -93,7 +93,7 @@ describe('a transaction', () => {
     expect(await broker.records('bills')).toEqual([]);
   });
 
-  test('reports descriptive errors for misspelt fields and for messages passed as offsets', async () => {
+  test('throws descriptive errors for misspelt fields and for messages passed as offsets', async () => {
     const commit = (offset: object) =>
       broker.transaction((tx) => tx.commitOffsets('billing', [offset as { topic: string; partition: 0; offset: 1 }]));
     await expect(commit({ topic: 'orders', partion: 0, offset: 1 })).rejects.toThrow('Did you mean partition?');

@@ -17,7 +17,7 @@ beforeAll(() => {
 afterAll(() => broker.remove());
 
 test.each(Object.entries<Target>(targets))(
-  '%s',
+  'the broker survives the "%s" fuzz target',
   (_, target) =>
     fuzz(1, async (random) => {
       await target(broker, random);
@@ -26,7 +26,7 @@ test.each(Object.entries<Target>(targets))(
   timeoutMs,
 );
 
-test('the broker restarts on the data that the targets left behind', async () => {
+test('the broker restarts on the data that the fuzz targets left behind', async () => {
   await broker.restart('SIGKILL');
   expect(await broker.problems()).toEqual([]);
 });

@@ -82,7 +82,7 @@ async function run(directory: string, logged: unknown[], work: (broker: Broker) 
 }
 
 test(
-  'a broker with corrupt files either serves or fails to start with a clear message',
+  'a broker with corrupt files either serves requests or refuses to start with a clear message',
   async () => {
     const home = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));

@@ -30,7 +30,7 @@ async function withTopic() {
   return { samsa, client };
 }
 
-test('an error message that quotes a maximum-length string is truncated to fit', async () => {
+test('an error message that quotes a maximum-length string is truncated to fit the response', async () => {
   const { client } = await withTopic();
   const topics = [
     { name: 'u', numPartitions: 1, replicationFactor: 1, configs: [{ name: 'retention.ms', value: LONGEST }] },

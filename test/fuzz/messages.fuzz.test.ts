@@ -68,9 +68,9 @@ test(
 );
 
 test.each([
-  ['2 GiB', '7fffffff'],
-  ['a negative number', '80000000'],
-  ['minus two', 'fffffffe'],
+  ['a length of 2 GiB', '7fffffff'],
+  ['a length of −2^31', '80000000'],
+  ['a length of −2', 'fffffffe'],
   ['2^32 − 1 as a varint', 'ffffffff0f'],
   ['2^28 as a varint', '8080808001'],
 ])('decoders handle %s injected at every byte position of every version', { tags: 'both' }, (_, hex) => {

@@ -26,7 +26,7 @@ function vectors(file: string): Vector[] {
 describe.each(['messages.jsonl.gz', 'messages-wide.jsonl.gz'])('Kafka’s golden vectors in %s', (file) => {
   const byName = groupByName(vectors(file));
 
-  it.each([...byName])('%s decodes and encodes, and fails cleanly when truncated', (name, cases) => {
+  it.each([...byName])('%s round-trips, and fails cleanly when truncated', (name, cases) => {
     const message = messageNamed(name)!;
     for (const vector of cases) {
       decodesAndEncodes(message, vector);

@@ -35,13 +35,13 @@ describe('header versions', () => {
   });
 });
 
-describe('request headers', () => {
+describe('decodeRequestHeader', () => {
   test.each([
-    ['version 1', '0012000200000007000163', 2, 'c'],
-    ['version 1 without a client ID', '0012000200000007ffff', 2, null],
-    ['version 2', '001200030000000700016300', 3, 'c'],
-    ['version 2 with a tagged field', '00120003000000070001630163020000', 3, 'c'],
-    ['of a version that is newer than the table', '001200630000000700016300', 99, 'c'],
+    ['a v1 header', '0012000200000007000163', 2, 'c'],
+    ['a v1 header without a client ID', '0012000200000007ffff', 2, null],
+    ['a v2 header', '001200030000000700016300', 3, 'c'],
+    ['a v2 header with a tagged field', '00120003000000070001630163020000', 3, 'c'],
+    ['a header with an unknown, newer API version', '001200630000000700016300', 99, 'c'],
   ])('decodes %s', (_, hex, apiVersion, clientId) => {
     const frame = Buffer.from(`${hex}abcd`, 'hex');
     const { header, body } = decodeRequestHeader(frame, apiVersionsRequest);
@@ -50,7 +50,7 @@ describe('request headers', () => {
     expect(peekRequest(frame)).toEqual({ apiKey: 18, apiVersion });
   });
 
-  test('throw DecodeError when truncated at any position', () => {
+  test('throws DecodeError if the header is truncated at any position', () => {
     const frame = Buffer.from('001200030000000700016300', 'hex');
     for (let length = 0; length < frame.length; length++) {
       expect(() => decodeRequestHeader(frame.subarray(0, length), apiVersionsRequest)).toThrow(DecodeError);
@@ -58,12 +58,12 @@ describe('request headers', () => {
   });
 });
 
-describe('response headers', () => {
+describe('encodeResponseHeader', () => {
   test.each([
     [messageNamed('ProduceResponse')!, 8, '00000007'],
     [messageNamed('ProduceResponse')!, 9, '0000000700'],
     [apiVersionsResponse, 4, '00000007'],
-  ])('encodes case %#', (response, version, hex) => {
+  ])('writes the expected bytes (case %#)', (response, version, hex) => {
     const writer = new Writer();
     encodeResponseHeader(response, version, 7, writer);
     expect(writer.toBuffer().toString('hex')).toBe(hex);

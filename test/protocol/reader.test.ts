@@ -37,7 +37,9 @@ it('rejects more than 10,000 tagged fields in a header or body before allocating
   );
   const most = inBody(taggedFields(10_000));
   expect(decodeWhole(heartbeatRequest, 4, most).unknownTaggedFields).toHaveLength(10_000);
-  expect(() => decodeWhole(heartbeatRequest, 4, most.subarray(0, 100))).toThrowError(/before byte 11, 89 bytes/);
+  expect(() => decodeWhole(heartbeatRequest, 4, most.subarray(0, 100))).toThrowError(
+    /before byte 11 exceed the remaining 89 bytes/,
+  );
 });
 
 it('preserves unknown tagged fields', () => {

@@ -28,7 +28,7 @@ async function started() {
   return { world, machine: world.machines[0]!, logStart: () => world.log(1).logStartOffset };
 }
 
-it('reports a jump, and applies retention by the new time only after the grace period', async () => {
+it('a clock jump is reported, and retention uses the new time only after the grace period', async () => {
   const { world, machine, logStart } = await started();
   machine.clockSkewMs = 8 * DAY_MS;
   await world.run(4 * MINUTE_MS);
@@ -43,7 +43,7 @@ it('reports a jump, and applies retention by the new time only after the grace p
   expect(world.node(1).broker.problems()).toEqual([]);
 });
 
-it('deletes nothing if the clock is corrected in time', async () => {
+it('nothing is deleted if the clock is corrected in time', async () => {
   const { world, machine, logStart } = await started();
   machine.clockSkewMs = 8 * DAY_MS;
   await world.run(MINUTE_MS);
@@ -52,7 +52,7 @@ it('deletes nothing if the clock is corrected in time', async () => {
   expect([logStart(), world.node(1).broker.problems()]).toEqual([0, []]);
 });
 
-it('continues the grace period after a restart', async () => {
+it('the grace period continues after a restart', async () => {
   const { world, machine, logStart } = await started();
   machine.clockSkewMs = 8 * DAY_MS;
   await world.run(3.5 * MINUTE_MS);
@@ -78,7 +78,7 @@ it('a broker that starts 8 days later waits for the grace period, which the oper
   expect(logStart()).toBe(3);
 });
 
-it('committed offsets and transactional IDs outlast the grace period', async () => {
+it('committed offsets and transactional IDs are retained during the grace period', async () => {
   const { world, machine } = await started();
   const link = await world.finish(world.client.any());
   const transactionalId = 'billing';
@@ -99,7 +99,7 @@ it('committed offsets and transactional IDs outlast the grace period', async () 
   expect(world.logged(/^info deleting expired offsets of a group .*"orders-0: 2"/)).toHaveLength(1);
 });
 
-it('remote segments and their local copies outlast the grace period', async () => {
+it('remote segments and their local copies are retained during the grace period', async () => {
   const settings = { 'samsa.clock.jump.grace.ms': String(5 * MINUTE_MS) };
   const world = await TieredCluster.start({ settings, configs: { 'local.retention.bytes': '-1' } });
   await world.write(9);

@@ -55,7 +55,7 @@ class StaticVoters extends NewNodes {
 }
 
 describe('a static voter that lost its disk', () => {
-  it('does not elect a voter that lacks an acknowledged topic, even after a restart', async () => {
+  it('does not vote for a candidate that lacks an acknowledged topic, even after a restart', async () => {
     const nodes = await StaticVoters.afterLoss(1);
     nodes.start(nodes.node(3));
     await nodes.run(ELECTIONS_MS);
@@ -65,7 +65,7 @@ describe('a static voter that lost its disk', () => {
     expect(nodes.lines).toContainEqual(expect.stringMatching(/^not voting for node 3: .* node 1 may have newer/));
   });
 
-  it.each(['behind', 'ahead of'])('elects nobody with a partly copied log that is %s that of node 3', async (place) => {
+  it.each(['behind', 'ahead of'])('does not vote while its partial log is %s that of node 3', async (place) => {
     // One batch per fetch.
     const nodes = await StaticVoters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
     const copiedBytes = place === 'behind' ? 0 : nodes.metadataBytes(3);
@@ -90,13 +90,13 @@ describe('a static voter that lost its disk', () => {
     await nodes.form([2, 3]);
   });
 
-  it('elects the only intact voter if all voters are running', async () => {
+  it('helps elect the only intact voter if all voters are running', async () => {
     const nodes = await StaticVoters.afterLoss(4);
     nodes.loseDisk(nodes.node(3));
     await nodes.expectTopicEverywhere();
   });
 
-  it('votes after the operator has deleted the file that the warning names', async () => {
+  it('votes after the operator has deleted the file named in the warning', async () => {
     const nodes = await StaticVoters.afterLoss(5);
     nodes.start(nodes.node(3));
     await nodes.run(ELECTIONS_MS);
@@ -107,14 +107,14 @@ describe('a static voter that lost its disk', () => {
   });
 });
 
-it('new static voters bootstrap a cluster although the first leader crashes before anybody has fetched', async () => {
+it('new static voters bootstrap a cluster even if the first leader crashes before any follower fetches', async () => {
   const nodes = StaticVoters.boot(6);
   await nodes.until('the first record', () => IDS.some((id) => nodes.metadataBytes(id) > 0), SOON_MS);
   nodes.crash(nodes.node(IDS.find((id) => nodes.metadataBytes(id) > 0)!), false);
   await nodes.form(IDS);
 });
 
-it('a static voter refuses to start with bootstrap servers alone until the quorum is upgraded', async () => {
+it('a static voter refuses to start with only bootstrap servers until the quorum is upgraded', async () => {
   const switchNode3 = async (isUpgraded: boolean): Promise<void> => {
     const nodes = StaticVoters.boot(7);
     await nodes.form(IDS);

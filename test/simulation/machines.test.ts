@@ -48,7 +48,7 @@ test('a cluster started on localhost grows to three machines, and spreads its vo
   expect(await world.create('b', 'without-a')).toHaveLength(4);
 });
 
-test('three machines require two in-sync replicas by default, and report topics that require one', async () => {
+test('three machines require two in-sync replicas by default, and report topics that require only one', async () => {
   const world = await threeMachines(9);
   await world.create('b', 'usual');
   await world.create('b', 'chosen', [{ name: 'min.insync.replicas', value: '1' }]);

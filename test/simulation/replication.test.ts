@@ -126,7 +126,7 @@ async function withSmallDisks(seed: number) {
   return { ...cluster, fill };
 }
 
-it.each(['follower', 'leader'])('a %s on a full disk stalls acks=all for less than 2 s', async (role) => {
+it.each(['follower', 'leader'])('a %s with a full disk stalls acks=all for less than 2 s', async (role) => {
   const { world, registration, leader, produce, fill } = await withSmallDisks(11);
   await world.finish(produce('first'));
   const full = world.nodes.find((node) => (node === leader()) === (role === 'leader'))!;
@@ -143,7 +143,7 @@ it.each(['follower', 'leader'])('a %s on a full disk stalls acks=all for less th
   await world.until('the replica is in sync again', () => registration().isr.length === 3, SOON_MS);
 });
 
-it('a replica rejoins the ISR if its disk has space again before its handover is in the metadata', async () => {
+it('a replica rejoins the ISR if disk space is freed before its handover reaches the metadata log', async () => {
   const { world, registration, leader, produce, fill } = await withSmallDisks(12);
   await world.finish(produce('first'));
   const full = world.nodes.find((node) => node !== leader() && node !== world.controller)!;

@@ -24,7 +24,7 @@ async function afterUncleanElection(settings = {}): Promise<ObservedCluster> {
 it.each([
   ['current', 5000, 3],
   ['stale', 3_600_000, 0],
-])('acknowledged records are saved and reported, with a %s high watermark', async (_, intervalMs, highWatermark) => {
+])('lost acknowledged records are saved and reported (%s high watermark)', async (_, intervalMs, highWatermark) => {
   const world = await afterUncleanElection({ 'replica.high.watermark.checkpoint.interval.ms': String(intervalMs) });
   world.start(world.machines[1]!);
   await world.untilIsr(2);
@@ -37,7 +37,7 @@ it.each([
   expect(await world.metric('samsa_log_partitions_with_lost_records')).toBe(1);
 });
 
-it('the finding survives a power failure, and ends when the operator deletes the file', async () => {
+it('the finding survives a power failure, and is cleared when the operator deletes the file', async () => {
   const world = await afterUncleanElection();
   const machine = world.machines[1]!;
   world.start(machine);

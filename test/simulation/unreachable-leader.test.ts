@@ -68,14 +68,14 @@ it('a broker that can fetch but accepts no connections does not regain leadershi
   await world.until('the preferred replica leads again', () => leaders()[0] === 1, SOON_MS);
 });
 
-it('a follower that is cut off moves no leadership', async () => {
+it('an isolated follower causes no leader change', async () => {
   const { world, epochs } = await cluster([1, 3, 2], [2, 3, 1]);
   for (const other of ['node1', 'node2']) world.network.cut('node3', other);
   await world.run(SOON_MS);
   expect(epochs()).toEqual([0, 0]);
 });
 
-it('leadership stays if no broker can reach another', async () => {
+it('leaders do not change if all brokers are isolated from each other', async () => {
   const { world, epochs } = await cluster([1, 2, 3], [2, 3, 1], [3, 1, 2]);
   world.network.cut('node1', 'node2');
   world.network.cut('node1', 'node3');

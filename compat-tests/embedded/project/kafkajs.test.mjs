@@ -28,7 +28,7 @@ async function produced(options, inject) {
 
 const values = async (topic) => (await broker.records(topic)).map(({ value }) => String(value));
 
-test('NOT_LEADER_OR_FOLLOWER: kafkajs refreshes metadata and retries', async () => {
+test('kafkajs refreshes metadata and retries after NOT_LEADER_OR_FOLLOWER', async () => {
   const { fault, outcome } = await produced(
     { retry: { initialRetryTime: 10 } },
     { api: 'Produce', topic: 't', error: 'NOT_LEADER_OR_FOLLOWER', count: 2 },
@@ -38,7 +38,7 @@ test('NOT_LEADER_OR_FOLLOWER: kafkajs refreshes metadata and retries', async () 
   assert.deepEqual(await values('t'), ['first', 'second']);
 });
 
-test('a disconnect: kafkajs reconnects and retries', async () => {
+test('kafkajs reconnects and retries after a disconnect', async () => {
   const { fault, outcome } = await produced(
     { retry: { initialRetryTime: 10 } },
     { api: 'Produce', clientId: 'app', disconnect: true, count: 1 },
@@ -48,7 +48,7 @@ test('a disconnect: kafkajs reconnects and retries', async () => {
   assert.deepEqual(await values('t'), ['first', 'second']);
 });
 
-test('a lost acknowledgement: kafkajs writes the message twice, and once if it is idempotent', async () => {
+test('a lost acknowledgement makes kafkajs write the message twice, unless it is idempotent', async () => {
   await broker.createTopic('t');
   for (const [idempotent, copies] of [
     [false, 2],
@@ -65,7 +65,7 @@ test('a lost acknowledgement: kafkajs writes the message twice, and once if it i
   }
 });
 
-test('a black hole: kafkajs times out, and nothing was written', async () => {
+test('a blackholed request times out in kafkajs, and nothing is written', async () => {
   const { fault, outcome } = await produced(
     { requestTimeout: 2_000, retry: { retries: 0 } },
     { api: 'Produce', blackHole: true },
@@ -75,7 +75,7 @@ test('a black hole: kafkajs times out, and nothing was written', async () => {
   assert.deepEqual(await values('t'), ['first']);
 });
 
-test('a delay: kafkajs waits until the broker’s clock advances', async () => {
+test('a delay fault makes kafkajs wait until the broker’s clock advances', async () => {
   const producer = client().producer();
   await producer.connect();
   const fault = broker.faults.inject({ api: 'Produce', delayMs: 20_000, count: 1 });
@@ -175,7 +175,7 @@ test('advancing the clock expires the session of a silent member, and another ta
   }
 });
 
-test('a disk that rejects writes: KAFKA_STORAGE_ERROR', async () => {
+test('a failed disk write returns KAFKA_STORAGE_ERROR', async () => {
   const own = await startBroker();
   try {
     const producer = client({ brokers: [own.bootstrapServers], retry: { retries: 0 } }).producer();

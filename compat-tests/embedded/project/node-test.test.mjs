@@ -21,7 +21,7 @@ test('no data remains from the previous test', async () => {
   assert.deepEqual(await broker.topics(), []);
 });
 
-test('compaction runs in a worker thread of the package', async () => {
+test('the installed package runs compaction in a worker thread', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-worker-'));
   const configs = { 'log.cleaner.backoff.ms': 50 };
   const onDisk = await startBroker({ storage: { directory }, configs });

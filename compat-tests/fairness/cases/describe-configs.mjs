@@ -5,7 +5,7 @@ const connections = 60;
 const requests = 128;
 
 export default {
-  name: `${connections} connections send ${requests} DescribeConfigs each`,
+  name: `${connections} connections send ${requests} DescribeConfigs requests each`,
   async run({ address }) {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: null }];
     const request = framed('DescribeConfigs', 4, { resources, includeSynonyms: true, includeDocumentation: true });

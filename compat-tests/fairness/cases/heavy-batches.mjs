@@ -101,7 +101,7 @@ export default [
     run: async (broker) => expectAll(await produce(broker, count), 0),
   })),
   {
-    name: 'four batches that decompress to 150 MB, and that the topic stores uncompressed',
+    name: 'four batches that decompress to 150 MB, produced to a topic that stores them uncompressed',
     prepare: (broker) => createTopic(broker, { 'compression.type': 'uncompressed' }, 4),
     run: async (broker) => expectAll(await produce(broker, 4), messageTooLarge),
   },
@@ -122,7 +122,7 @@ export default [
     },
   },
   {
-    name: 'compaction of a batch that grows to 150 MB',
+    name: 'compaction of a batch that decompresses to 150 MB',
     broker: { settings: ['log.cleaner.backoff.ms=100'] },
     async prepare(broker) {
       await createTopic(broker, {

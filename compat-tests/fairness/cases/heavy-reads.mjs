@@ -40,12 +40,12 @@ function avroList(count) {
 /** The kinds of expensive record. Each has its own topic, with the same batch in every partition. */
 const kinds = {
   huge: { what: 'one record of 150 MB', batch: () => batchOf(1, Buffer.alloc(150_000_000)) },
-  control: { what: 'records of 4 MB of control characters', batch: () => batchOf(3, Buffer.alloc(largestBytes, 1)) },
+  control: { what: '4 MB records of control characters', batch: () => batchOf(3, Buffer.alloc(largestBytes, 1)) },
   lists: {
-    what: 'records of 4 MB of empty JSON lists',
+    what: '4 MB records of empty JSON arrays',
     batch: () => batchOf(3, Buffer.from(`[${'[],'.repeat(largestBytes / 3 - 1)}0]`)),
   },
-  avro: { what: 'records with Avro lists of 250,000 numbers', batch: () => batchOf(20, avroList(250_000)) },
+  avro: { what: 'records with Avro arrays of 250,000 numbers', batch: () => batchOf(20, avroList(250_000)) },
   headers: { what: 'a record with a million headers', batch: () => batchOf(1, Buffer.of(49), 1_000_000) },
   plain: {
     what: 'an uncompressed record with 250,000 headers',

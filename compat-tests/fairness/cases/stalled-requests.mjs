@@ -9,7 +9,7 @@ const sentBytes = 0.95 * requestBytes;
 const watchMs = 10_000;
 
 export default {
-  name: `${connections} clients stop at 95 of 100 MB`,
+  name: `${connections} clients stall after sending 95 MB of a 100 MB request`,
   async run({ address }) {
     const size = Buffer.alloc(4);
     size.writeInt32BE(requestBytes);

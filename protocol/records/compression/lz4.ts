@@ -59,7 +59,7 @@ export function decompressLz4(
     const size = word & ~STORED_FLAG;
     const end = at + size;
     if (end > data.length || size > header.blockBytes)
-      throw corrupt('lz4', `has a block of ${size} bytes at byte ${at}`);
+      throw corrupt('lz4', `has a truncated or oversized block of ${size} bytes at byte ${at}`);
     if (header.blockChecksums) {
       if (data.length - end < 4 || data.readUInt32LE(end) !== xxhash32(data, at, end)) {
         throw corrupt('lz4', `has a checksum mismatch in the block at byte ${at}`);
@@ -101,7 +101,7 @@ function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
   }
   const blockSizeId = descriptor >> 4;
   if ((descriptor & 0x0f) !== 0 || blockSizeId < 4 || blockSizeId > 7) {
-    throw corrupt('lz4', `has block descriptor 0x${descriptor.toString(16)}`);
+    throw corrupt('lz4', `has invalid block descriptor 0x${descriptor.toString(16)}`);
   }
   const size = (flags & CONTENT_SIZE_FLAG) !== 0 ? HEADER_BYTES + 8 : HEADER_BYTES;
   if (data.length < size) throw corrupt('lz4', 'has a truncated header');

@@ -43,7 +43,8 @@ export function decompressSnappy(data: Buffer, maxBytes: number): Buffer {
     const size = uncompressedBytes(block);
     total += size;
     if (total > maxBytes) throw tooLarge('snappy', maxBytes);
-    if (size > block.length * MAX_RATIO) throw corrupt('snappy', `claims ${size} bytes in a block of ${block.length}`);
+    if (size > block.length * MAX_RATIO)
+      throw corrupt('snappy', `claims an impossible ${size} bytes in a block of ${block.length}`);
   }
   if (blocks.length === 1) return uncompress(blocks[0]!);
   const output = Buffer.allocUnsafe(total);

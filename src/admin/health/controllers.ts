@@ -54,7 +54,7 @@ export async function quorumOrReason(
   } catch (failure) {
     const isRefused = failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED';
     const isLeaderless = failure instanceof KafkaError && failure.error === 'NOT_LEADER_OR_FOLLOWER';
-    const why = isLeaderless ? 'none of them is active' : failure instanceof Error ? failure.message : failure;
+    const why = isLeaderless ? 'no controller is active' : failure instanceof Error ? failure.message : failure;
     return {
       status: isRefused ? 'warning' : 'problem',
       text: `cannot describe the controller quorum: ${why}`,

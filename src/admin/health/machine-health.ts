@@ -38,7 +38,7 @@ export function machineFindings(
   // With fewer machines or replicas, a higher minimum would stop writes when one of them fails.
   const unsafe = partitions.filter(({ topic, replicaNodes }) => minIsrs.get(topic) === '1' && replicaNodes.length > 2);
   const raise = ({ topic }: Partition): string =>
-    `Losing that broker's machine would lose them. Require a second copy: samsa config set topic ${topic} ${MIN_ISR}=2`;
+    `Those writes are lost if its machine fails. Require a second copy: samsa config set topic ${topic} ${MIN_ISR}=2`;
   return [...outages, ...topicFinding(unsafe, `with ${MIN_ISR}=1, a single broker may acknowledge writes to`, raise)];
 }
 

@@ -91,7 +91,7 @@ function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>):
   return [
     ...(down.size > 0 ? [`Start broker ${list(down)}, or repair its disk.`] : []),
     ...(withoutLog.size > 0 ? [`Repair the offline log directory of broker ${list(withoutLog)}.`] : []),
-    `Only if its data is lost, elect another replica, which loses messages: ${elect}.`,
+    `If the data is unrecoverable, elect another replica and accept message loss: ${elect}.`,
   ].join(' ');
 }
 

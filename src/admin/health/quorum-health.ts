@@ -82,7 +82,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
     findings.push({
       status: 'warning',
       text: `the cluster has ${voters.length === 2 ? 'two controllers' : 'one controller'}`,
-      advice: `If ${voters.length === 2 ? 'either of them' : 'it'} stops, no topic can be created and no leader elected. Run ${nodeCount > 2 ? '' : 'one, or '}three.`,
+      advice: `If ${voters.length === 2 ? 'either of them' : 'it'} stops, no topic can be created and no leader elected. Run ${nodeCount > 2 ? '' : 'either one or '}three controllers.`,
     });
   }
   return findings.length > 0 ? findings : [{ status: 'ok', text: `${count(voters.length, 'controller')} in sync` }];

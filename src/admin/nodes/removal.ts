@@ -63,7 +63,7 @@ export async function removeNode(
     if (node.isBroker) await checkAllVisible(cluster, id);
     succeed(`node ${id} has no replicas and can be shut down now`);
     if (!wait) return 'empty';
-    onEvent({ type: 'step', text: 'waiting until it has stopped' });
+    onEvent({ type: 'step', text: 'waiting for the node to stop' });
     do {
       await sleep(cluster.ports.clock, POLL_MS, signal);
       // While the broker is running, new topics can still be assigned to it.

@@ -93,7 +93,7 @@ function connectionOverrides(settings: Settings): Map<string, number> {
     const at = entry.lastIndexOf(':');
     const limit = Number(entry.slice(at + 1));
     if (at < 1 || !/^\d+$/.test(entry.slice(at + 1).trim())) {
-      throw new ConfigError(`${key}: ${entry} is not allowed. Use host:limit,host:limit … with integer limits.`);
+      throw new ConfigError(`${key}: invalid entry ${entry}. Use host:limit,host:limit … with integer limits.`);
     }
     overrides.set(entry.slice(0, at).trim(), limit);
   }

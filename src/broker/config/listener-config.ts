@@ -248,7 +248,7 @@ function interBrokerName(
   const name = (given || settings.text('security.inter.broker.protocol') || 'PLAINTEXT').toUpperCase();
   if (controllerNames.includes(name)) {
     throw new ConfigError(
-      `inter.broker.listener.name=${name} is one of controller.listener.names; brokers need another listener.`,
+      `inter.broker.listener.name=${name} is one of controller.listener.names; inter-broker traffic needs a separate listener.`,
     );
   }
   if (advertisedListeners.some((endpoint) => endpoint.name === name)) return name;

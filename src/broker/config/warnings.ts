@@ -81,7 +81,7 @@ export function warningsAbout(settings: Settings): string[] {
   if (idle.length > 0) warnings.push(noEffectWarning(idle));
   if (storagePluginKeys.length > 0) warnings.push(storagePluginWarning(storagePluginKeys, settings));
   if (confluentKeys.length > 0) {
-    warnings.push(`Only Confluent's own server has ${confluentKeys.sort().join(', ')}; Apache Kafka and Samsa do not.`);
+    warnings.push(`Ignoring keys that only Confluent Server supports: ${confluentKeys.sort().join(', ')}.`);
   }
   return warnings;
 }
@@ -119,8 +119,8 @@ export function warningsAboutAltered(keys: readonly string[]): string[] {
 }
 
 function noEffectWarning(keys: readonly string[]): string {
-  const action = keys.length === 1 ? 'does not act on it' : 'acts on none of them';
-  return `Samsa knows ${[...keys].sort().join(', ')}, but ${action} yet.`;
+  const pronoun = keys.length === 1 ? 'it' : 'them';
+  return `Samsa recognizes ${[...keys].sort().join(', ')}, but does not use ${pronoun} yet.`;
 }
 
 /** Names the settings that replace those of a remote storage plugin. Shows no value that may be a secret. */

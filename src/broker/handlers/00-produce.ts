@@ -77,7 +77,7 @@ export const produce = handler({
       );
     }
     if (request.acks < -1 || request.acks > 1) {
-      throw new KafkaError('INVALID_REQUIRED_ACKS', `acks is ${request.acks}; −1, 0 and 1 are allowed`);
+      throw new KafkaError('INVALID_REQUIRED_ACKS', `invalid acks value ${request.acks}: expected -1, 0 or 1`);
     }
     checkTransaction(request, context, broker);
     return new RunningProduce(request, context, broker).start();
@@ -144,7 +144,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
         this.#abortError = isStopping
           ? new KafkaError(
               'NOT_LEADER_OR_FOLLOWER',
-              'the broker is shutting down before the records were replicated to the ISR',
+              'the broker began shutting down before the records were replicated to the ISR',
             )
           : new KafkaError('REQUEST_TIMED_OUT', 'timed out waiting for the in-sync replicas to replicate the records');
         for (const append of this.#appends) append.abortWait(this.#abortError);

@@ -52,14 +52,14 @@ async function find(keyType: number, key: string, context: RequestContext, broke
     if (keyType === CoordinatorType.TRANSACTION)
       checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, key);
     const found = broker.coordinators.ofKeyType(keyType);
-    if (found === undefined) throw new KafkaError('INVALID_REQUEST', `there are no coordinators of type ${keyType}`);
+    if (found === undefined) throw new KafkaError('INVALID_REQUEST', `unsupported coordinator type ${keyType}`);
     const canonical = keyType === CoordinatorType.SHARE ? shareKey(key, context) : key;
     const { topic, coordinator } = found;
     await broker.topics.ensureInternal(topic.name);
     const partition = broker.image().topicsByName.get(topic.name)?.partitions.get(coordinator.partitionFor(canonical));
     const node = broker.liveBrokers(listenerName).find(({ nodeId }) => nodeId === partition?.leader);
     if (node === undefined) {
-      throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `the partition of ${topic.name} has no leader`);
+      throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `the ${topic.name} partition for this key has no leader`);
     }
     const { nodeId, host, port } = node;
     return { errorCode: ErrorCode.NONE, nodeId, host, port };

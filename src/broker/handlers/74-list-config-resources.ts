@@ -17,7 +17,7 @@ export const listConfigResources = handler({
     const served = context.apiVersion === 0 ? [ConfigResourceType.CLIENT_METRICS] : ALL_TYPES;
     const unknown = resourceTypes.find((type) => !served.includes(type));
     if (unknown !== undefined) {
-      throw new KafkaError('UNSUPPORTED_VERSION', `cannot list resources of type ${unknown}`);
+      throw new KafkaError('UNSUPPORTED_VERSION', `unsupported config resource type ${unknown}`);
     }
     const wanted = resourceTypes.length === 0 ? served : served.filter((type) => resourceTypes.includes(type));
     return {

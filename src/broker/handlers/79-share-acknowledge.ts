@@ -16,7 +16,7 @@ export const shareAcknowledge = handler({
     const { shares } = broker;
     const member = memberOf(request, broker);
     if (epoch === INITIAL_EPOCH) {
-      throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', 'only ShareFetch opens a share session');
+      throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', 'ShareAcknowledge cannot open a share session');
     }
     const session = shares.sessions.resume(member, epoch);
     const results = await acknowledgeAll(requestedPartitions(request), { isRenewAck, ...member }, context, broker);

@@ -83,6 +83,6 @@ export async function runElsewhere<Input extends WithRecords, Output>(
   if (output !== null) return output;
   throw new KafkaError(
     'MESSAGE_TOO_LARGE',
-    `a batch of ${input.records.length} bytes decompresses to more than ${DEFAULT_MAX_DECOMPRESSED_BYTES}`,
+    `a batch of ${input.records.length} bytes decompresses to more than ${DEFAULT_MAX_DECOMPRESSED_BYTES} bytes`,
   );
 }

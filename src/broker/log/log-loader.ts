@@ -206,7 +206,7 @@ class LogLoader {
       const path = this.#segments.get(baseOffset)?.path('.txnindex');
       const bytes = path === undefined ? null : this.#storage.fs.startup.readFile(path);
       if (bytes === null || new TransactionIndex(bytes).isSane(baseOffset)) continue;
-      this.#logger.warn({ path }, 'a transaction index is unreadable; the indexes are rebuilt from the log');
+      this.#logger.warn({ path }, 'a transaction index is unreadable; rebuilding the indexes from the log');
       this.#indexed.delete(baseOffset);
     }
   }
@@ -367,7 +367,7 @@ class LogLoader {
       const lostOffsets = parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
       this.#logger.error(
         { segment: path, lostOffsets, kept },
-        `the log is damaged on disk: the records ${lostOffsets.join(', ')} cannot be read, and all others are served. ` +
+        `the log is damaged on disk: offsets ${lostOffsets.join(', ')} are unreadable; all other records are available. ` +
           `The damaged bytes are kept; read them with: samsa dump-log --print-data-log ${kept[0]}`,
       );
       return true;
@@ -377,7 +377,7 @@ class LogLoader {
     }
     const end = segment.sizeInBytes;
     if (parts.length === 0 && hasAllWrites && !(await isTornEnd(segment, at.position))) {
-      if (refusesDamage) throw damaged(at.offset, where, 'it is not the result of an interrupted write');
+      if (refusesDamage) throw damaged(at.offset, where, 'the cause is not an interrupted write');
       await this.#keep(segment, { ...at, end });
     }
     for (const [index, part] of parts.entries()) {

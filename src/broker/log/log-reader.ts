@@ -40,7 +40,7 @@ export class LogReader {
     this.#checkReadable();
     const { name, logStartOffset, logEndOffset } = this.#log;
     if (from < logStartOffset || from > logEndOffset) {
-      const message = `offset ${from} of ${name} is outside ${logStartOffset} to ${logEndOffset}`;
+      const message = `offset ${from} of ${name} is outside the range ${logStartOffset} to ${logEndOffset}`;
       throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
     }
     if (from < this.#log.localStartOffset) return this.#requireRemote().read(from, limits);

@@ -213,7 +213,7 @@ export class LogShortener {
     const { logStartOffset, localStartOffset } = log;
     const { retentionMs, retentionBytes } = limits;
     const fromOffset = deletable[0]!.baseOffset;
-    const reason = localStartOffset <= limits.logStartOffset ? 'the log start offset' : 'retention';
+    const reason = localStartOffset <= limits.logStartOffset ? 'an advanced log start offset' : 'retention';
     this.#options.logger.info(
       { log: log.name, segments: deletable.length, logStartOffset, localStartOffset, retentionMs, retentionBytes },
       `deleted old segments of ${log.name} with offsets ${fromOffset} to ${localStartOffset - 1} because of ${reason}`,

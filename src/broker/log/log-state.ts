@@ -552,7 +552,10 @@ export class LogState {
 
   /** Logs an exception thrown by an append listener. The log itself has not failed. */
   onListenerError(error: unknown): void {
-    this.#options.logger.error({ log: this.name, err: error }, 'a listener threw after an append; the log continues');
+    this.#options.logger.error(
+      { log: this.name, err: error },
+      'a listener threw after an append; the log is unaffected',
+    );
   }
 
   refusal(): KafkaError {

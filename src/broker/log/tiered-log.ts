@@ -51,7 +51,7 @@ export class TieredLog {
   /** Returns `remote`, or throws REPLICA_NOT_AVAILABLE. */
   requireRemote(): RemotePart {
     if (this.#remote !== undefined) return this.#remote;
-    const why = 'this broker has not opened it: it is starting, or samsa.remote.storage is not set';
+    const why = 'this broker cannot read them: it is still starting, or samsa.remote.storage is not set';
     throw new KafkaError(
       'REPLICA_NOT_AVAILABLE',
       `old records of ${this.#state.name} are in remote storage, and ${why}`,

@@ -94,15 +94,15 @@ export class AutoVoters {
     const { error, message } = await (kind === 'add'
       ? metadata.quorum.addVoter({ ...request, endpoints, ackWhenCommitted: true, timeoutMs: fetchTimeoutMs })
       : metadata.quorum.removeVoter(request));
-    const what = `controller ${id} on ${machine} ${kind === 'add' ? 'is added as a voter' : 'is removed as a voter'}`;
+    const what = `${kind === 'add' ? 'adding' : 'removing'} voter ${id} on ${machine}`;
     if (error === 'NONE') {
-      logger.info({ nodeId: id }, `${what}: ${reason}`);
+      logger.info({ nodeId: id }, `finished ${what}: ${reason}`);
       return true;
     }
     this.#warnings.warn(what, (leftOut) =>
       logger.warn(
         { nodeId: id, error, message, leftOut },
-        `${what}: attempt failed, will retry. If this persists, check that the controllers can reach each other's listeners`,
+        `${what} failed; will retry. If this persists, check that the controllers can reach each other's listeners`,
       ),
     );
     return false;

@@ -204,7 +204,7 @@ export class BrokerLifecycle {
         failure.error === 'DUPLICATE_BROKER_REGISTRATION'
           ? ': another broker with this node.id is running or has just stopped. Each node needs a unique ID'
           : '';
-      logger.info({ err: failure }, `registering the broker failed; retrying${reason}`);
+      logger.info({ err: failure }, `broker registration failed; retrying${reason}`);
       return heartbeatIntervalMs;
     });
   }

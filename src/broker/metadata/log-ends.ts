@@ -11,7 +11,7 @@ import type { MetadataImage } from './image/image.ts';
 export interface LogEnd {
   readonly topicId: string;
   readonly partition: number;
-  /** The partition's current leader epoch. It has no leader, so no committed record can be added. */
+  /** The current leader epoch. The partition is leaderless, so no more records can be committed. */
   readonly leaderEpoch: number;
   /** The leader epoch of the last record; −1 if the log is empty. */
   readonly lastEpoch: number;
@@ -54,7 +54,10 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
   const data = fields.find(({ tag }) => tag === TAG)?.data;
   if (data === undefined) return undefined;
   if (data.length % ENTRY_BYTES !== 0) {
-    throw new KafkaError('INVALID_REQUEST', `tag ${TAG} has ${data.length} bytes, not a multiple of ${ENTRY_BYTES}`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `tagged field ${TAG} has ${data.length} bytes, not a multiple of ${ENTRY_BYTES}`,
+    );
   }
   return Array.from({ length: data.length / ENTRY_BYTES }, (_, index) => {
     const at = index * ENTRY_BYTES;

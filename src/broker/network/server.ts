@@ -398,7 +398,7 @@ const LISTEN_ADVICE: Readonly<Record<string, string>> = {
   ENOTFOUND: 'the host cannot be resolved; correct it in `listeners`',
   // Occurs in containers without a name server.
   EAI_AGAIN: 'the host cannot be resolved, or no name server responds; correct it in `listeners`',
-  EACCES: 'the port needs privileges; choose one above 1023 in `listeners`',
+  EACCES: 'the port requires elevated privileges; choose one above 1023 in `listeners`',
 };
 
 function listenError(listener: ListenerConfig, cause: unknown): ListenError {

@@ -100,7 +100,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
 
   close(reason: string): void {
     if (this.#isOver) return;
-    this.#ports.logger.debug({ connection: this.id, reason }, 'connection is closed');
+    this.#ports.logger.debug({ connection: this.id, reason }, 'closing connection');
     this.#end();
   }
 
@@ -240,7 +240,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   broke(error: unknown): void {
     this.#ports.logger.warn(
       { connection: this.id, err: error },
-      'connection is closed: failed to read the log file while sending the response',
+      'closing connection: failed to read the log file while sending the response',
     );
     this.destroy();
   }
@@ -261,7 +261,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     // Rate-limit the warning, because misconfigured clients reconnect many times per second.
     warnings.warn(`${this.listenerName} ${this.clientHost} ${reason}`, (leftOut) => {
       const fields = { connection: this.id, listener: this.listenerName, leftOut };
-      logger.warn(fields, `connection is closed: ${reason}`);
+      logger.warn(fields, `closing connection: ${reason}`);
     });
     this.#end();
   }

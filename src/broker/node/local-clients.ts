@@ -103,7 +103,7 @@ export class LocalClients {
     const address = advertisedListeners.find((each) => each.name === name);
     if (address === undefined) {
       const names = advertisedListeners.map((each) => each.name).join(', ');
-      throw new RangeError(`there is no listener ${name}; the broker has ${names}`);
+      throw new RangeError(`unknown listener ${name}: expected one of ${names}`);
     }
     return { address, listenerName: name, securityProtocol: config.securityProtocols.get(name) ?? 'PLAINTEXT' };
   }

@@ -39,7 +39,7 @@ export function openFetchers(
     const { topics } = await brokerClient.send(leaderId, LIST_OFFSETS, request);
     const { errorCode, offset } = topics[0]!.partitions[0]!;
     if (errorCode === 0) return offset;
-    throw new KafkaError(errorName(errorCode), `ListOffsets for ${partition.name} failed at its leader`);
+    throw new KafkaError(errorName(errorCode), `ListOffsets for ${partition.name} failed on the leader`);
   };
   const endOfEpoch = async (leaderId: number, of: Partition, currentLeaderEpoch: number, leaderEpoch: number) => {
     const { topic, partition } = of.topicPartition;
@@ -49,7 +49,7 @@ export function openFetchers(
     };
     const response = (await brokerClient.send(leaderId, OFFSET_FOR_LEADER_EPOCH, request)).topics[0]!.partitions[0]!;
     if (response.errorCode === 0) return response;
-    throw new KafkaError(errorName(response.errorCode), `OffsetForLeaderEpoch for ${of.name} failed at its leader`);
+    throw new KafkaError(errorName(response.errorCode), `OffsetForLeaderEpoch for ${of.name} failed on the leader`);
   };
   const reachability = new LeaderReachability({
     clock,

@@ -76,7 +76,7 @@ async function endOffsets(
       for (const { partitionIndex, errorCode, offset } of topic.partitions) {
         const name = partitionName({ topic: topic.name, partition: partitionIndex });
         const error = errorName(errorCode);
-        ends.set(name, error === 'NONE' ? offset : new KafkaError(error, `the end offset of ${name} is unknown`));
+        ends.set(name, error === 'NONE' ? offset : new KafkaError(error, `failed to fetch the end offset of ${name}`));
       }
     }
   });

@@ -37,7 +37,7 @@ function adviceFor(error: ErrorName, prefix: string | undefined): string {
       return `Lower ${prefix === undefined ? '' : `${prefix}.`}num.partitions.`;
     case 'INVALID_CONFIG':
       return prefix === undefined
-        ? "Correct the broker's default of that topic config."
+        ? 'Correct the broker default for that topic config.'
         : `Correct ${prefix}.segment.bytes.`;
     default:
       return '';

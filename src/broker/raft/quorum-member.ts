@@ -262,5 +262,5 @@ export const quorumTransitions: Readonly<Record<QuorumStateName, readonly Quorum
  * (KIP-996). Observers (non-voting replicas) can only be unattached or followers.
  */
 export function assertTransition(from: QuorumStateName, to: QuorumStateName): void {
-  if (!quorumTransitions[from].includes(to)) throw new Error(`a replica that is ${from} cannot become ${to}`);
+  if (!quorumTransitions[from].includes(to)) throw new Error(`invalid quorum state transition from ${from} to ${to}`);
 }

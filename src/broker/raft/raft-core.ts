@@ -388,7 +388,7 @@ export class RaftCore {
     const last = all.at(-1);
     if (last === undefined) return;
     if (all[0]!.baseOffset !== this.nextOffset) {
-      throw new Error(`the leader sent offset ${all[0]!.baseOffset} instead of ${this.nextOffset}`);
+      throw new Error(`the leader sent a batch at offset ${all[0]!.baseOffset}, expected ${this.nextOffset}`);
     }
     const controls = all.filter((view) => view.isControl).map(readBatch);
     const { nextOffset, partitionLeaderEpoch } = last;

@@ -62,7 +62,7 @@ export class Follower {
     if (log.damagedFrom !== undefined && !mayBeElected) {
       // A cleanly elected leader has all committed records.
       const isLoss = this.#precedesUncleanElection(log.damagedFrom);
-      await log.truncateTo(log.damagedFrom, { reason: 'it is damaged there, and is refetched', isLoss });
+      await log.truncateTo(log.damagedFrom, { reason: 'it is damaged at that offset and will be refetched', isLoss });
     }
     if (log.latestEpoch() === undefined && log.logEndOffset > log.highWatermark) {
       await this.#truncate(log.highWatermark, 'it has no leader epochs to compare with the leader');

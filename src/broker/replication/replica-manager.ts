@@ -169,7 +169,7 @@ export class ReplicaManager {
     if (this.#image().topicsByName.get(topic)?.partitions.has(partition) === true) {
       throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `this broker has no replica of ${name}`);
     }
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no ${name}`);
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `partition ${name} does not exist`);
   }
 
   *all(): Generator<Partition> {

@@ -72,7 +72,7 @@ export class Scrub {
       if (signal.aborted) return;
       if (sealed.nextOffset > partition.log.highWatermark) continue;
       await repair.verify(partition, sealed, signal, pace).catch((err) => {
-        if (!signal.aborted) logger.error({ err, segment: sealed.segment.path('.log') }, 'cannot scrub a segment');
+        if (!signal.aborted) logger.error({ err, segment: sealed.segment.path('.log') }, 'failed to scrub a segment');
       });
     }
   }

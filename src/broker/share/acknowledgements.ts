@@ -24,7 +24,10 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
     const { firstOffset, lastOffset, acknowledgeTypes: types } = batch;
     const fault = faultOf(batch, previousOffset, mayRenew);
     if (fault !== undefined) {
-      throw new KafkaError('INVALID_REQUEST', `the acknowledgement of ${firstOffset} to ${lastOffset} ${fault}`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `the acknowledgement batch for offsets ${firstOffset} to ${lastOffset} ${fault}`,
+      );
     }
     if (firstOffset === previousOffset && ranges.length > 0) {
       throw new KafkaError('INVALID_RECORD_STATE', `offset ${firstOffset} is acknowledged twice`);
@@ -46,10 +49,10 @@ function faultOf(
   previousOffset: number,
   mayRenew: boolean,
 ): string | undefined {
-  if (firstOffset > lastOffset) return 'ends before it begins';
-  if (firstOffset < previousOffset) return 'is not in ascending order';
+  if (firstOffset > lastOffset) return 'has a first offset greater than its last offset';
+  if (firstOffset < previousOffset) return 'overlaps or precedes the previous batch';
   if (types.length !== 1 && types.length !== lastOffset - firstOffset + 1) {
-    return `has ${types.length} types; it needs one, or one for each offset`;
+    return `has ${types.length} acknowledge types; expected one, or one per offset`;
   }
   const highest = mayRenew ? AcknowledgeType.RENEW : AcknowledgeType.REJECT;
   const unknown = types.find((type) => type < 0 || type > highest);

@@ -87,7 +87,10 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
 async function prepareTopic(topic: string, { image, settings, createTopic }: DeadLetterPorts): Promise<void> {
   const prefix = settings().text(PREFIX) ?? '';
   if (!topic.startsWith(prefix)) {
-    throw new KafkaError('INVALID_CONFIG', `the name ${topic} must start with ${prefix} (the broker's ${PREFIX})`);
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `the dead-letter topic name ${topic} must start with ${prefix} (the broker's ${PREFIX})`,
+    );
   }
   if (!image().topicsByName.has(topic)) {
     if (settings().value(AUTO_CREATE) !== true) {

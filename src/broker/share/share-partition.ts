@@ -161,7 +161,10 @@ export class SharePartition {
       // Locks survive a leader epoch bump, unless another broker may have been leader in between.
       partition.checkLeader(-1);
       if (partition.leaderEpoch > this.#leaderEpoch + 1) {
-        throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${partition.name} may have had another leader`);
+        throw new KafkaError(
+          'NOT_LEADER_OR_FOLLOWER',
+          `the leader epoch of ${partition.name} has changed, so its share state may be stale`,
+        );
       }
     } catch (thrown) {
       this.close(toKafkaError(thrown));
@@ -253,7 +256,10 @@ export class SharePartition {
     return this.#window.change(acknowledgements, (run, { type }) => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
         const why = 'its lock has expired, or it was already acknowledged';
-        throw new KafkaError('INVALID_RECORD_STATE', `this member does not hold offset ${run.firstOffset}: ${why}`);
+        throw new KafkaError(
+          'INVALID_RECORD_STATE',
+          `this member does not hold the acquisition lock for offset ${run.firstOffset}: ${why}`,
+        );
       }
       switch (type) {
         case AcknowledgeType.ACCEPT:

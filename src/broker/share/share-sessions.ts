@@ -114,7 +114,10 @@ export class ShareSessions {
     }
     if (epoch !== FINAL_EPOCH) {
       if (epoch !== session.epoch) {
-        throw new KafkaError('INVALID_SHARE_SESSION_EPOCH', `the session expects epoch ${session.epoch}, not ${epoch}`);
+        throw new KafkaError(
+          'INVALID_SHARE_SESSION_EPOCH',
+          `invalid share session epoch ${epoch}: expected ${session.epoch}`,
+        );
       }
       session.epoch = nextSessionEpoch(epoch);
     }

@@ -137,7 +137,7 @@ export class MetadataTopic {
   #requireTopic(): TopicImage {
     const topic = this.#topic;
     if (topic !== undefined) return topic;
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${REMOTE_METADATA_TOPIC} yet`);
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${REMOTE_METADATA_TOPIC} does not exist yet`);
   }
 
   #indexOf(partition: TopicIdPartition): number {

@@ -108,7 +108,7 @@ function addConfigCommands(program: Command, run: Run): void {
     .description('show the values that are set, and their sources')
     .argument('<type>', 'topic, broker, broker-logger, group or client-metrics')
     .argument('<name>', "the resource name; for a broker its ID, or 'default' for all brokers")
-    .argument('[key...]', 'only these')
+    .argument('[key...]', 'show only these keys')
     .option('-a, --all', 'with defaults')
     .option('--doc', 'include descriptions')
     .action(run((actions) => actions.getConfig));
@@ -141,7 +141,7 @@ function addAclCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.addAcls));
   withAclOptions(withClientOptions(acl.command('remove')))
     .description('remove matching ALLOW rules, or DENY rules with --deny')
-    .option('--yes', 'allow the command without a resource or principal; without other flags it removes all ACLs')
+    .option('--yes', 'confirm removal without a resource or principal filter; on its own, removes all ACLs')
     .action(run((actions) => actions.removeAcls));
 }
 
@@ -248,13 +248,13 @@ function withAclOptions(command: Command): Command {
     .option('--group <id>', "a group, or '*'")
     .option('--transactional-id <id>', "a transactional ID, or '*'")
     .option('--delegation-token <id>', "a delegation token, or '*'")
-    .option('--user <name>', 'a user, for tokens on behalf of others')
+    .option('--user <name>', 'a user on whose behalf delegation tokens are created or described')
     .option('--cluster', 'the cluster')
     .option('--prefix', 'treat the resource name as a prefix')
     .option('--principal <name>', 'User:alice, or alice')
     .option('--host <address>', "the client's address (default: any)")
     .option('-o, --operation <name>', 'read, write, create, describe, alter, delete, all …', collect)
-    .option('--deny', 'rules that deny access');
+    .option('--deny', 'use DENY rules instead of ALLOW rules');
 }
 
 function withMessageOptions(command: Command): Command {
@@ -369,7 +369,7 @@ function addFeatureCommands(cluster: Command, run: Run): void {
   change('upgrade', 'kraft.version=1').description('raise feature levels; most upgrades are irreversible');
   change('downgrade', 'share.version=0')
     .description('lower feature levels; level 0 turns a feature off')
-    .option('--unsafe', 'even if metadata is lost');
+    .option('--unsafe', 'downgrade even if metadata would be lost');
 }
 
 function addThrottleCommands(cluster: Command, run: Run): void {

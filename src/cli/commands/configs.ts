@@ -68,7 +68,9 @@ function isSetOn(type: number, source: number): boolean {
 export function resource(typeText: string, nameText: string): ConfigResource {
   const type = TYPES[typeText];
   if (type === undefined) {
-    throw new UsageError(`'${typeText}' has no configuration: expected one of ${Object.keys(TYPES).join(', ')}`);
+    throw new UsageError(
+      `invalid config resource type '${typeText}': expected one of ${Object.keys(TYPES).join(', ')}`,
+    );
   }
   const isOfBroker = type === ConfigResourceType.BROKER || type === ConfigResourceType.BROKER_LOGGER;
   if (isOfBroker && nameText !== 'default' && !/^\d+$/.test(nameText)) {
@@ -126,7 +128,8 @@ export async function setConfig(
   assignments: readonly string[],
   flags: SetConfigFlags,
 ): Promise<void> {
-  if (flags.append === true && flags.subtract === true) throw new UsageError('use either --append or --subtract');
+  if (flags.append === true && flags.subtract === true)
+    throw new UsageError('--append and --subtract are mutually exclusive');
   const configOperation = flags.append
     ? AlterConfigOp.APPEND
     : flags.subtract
@@ -164,5 +167,5 @@ async function alter(
   await alterConfigs(cluster, wanted, changes, { validateOnly });
   const names = changes.map(({ name }) => name);
   output.json({ changed: validateOnly ? [] : names });
-  output.line(validateOnly ? 'would be accepted' : `changed: ${names.join(', ')}`);
+  output.line(validateOnly ? 'the change would be accepted' : `changed: ${names.join(', ')}`);
 }

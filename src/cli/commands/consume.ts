@@ -63,7 +63,7 @@ async function partitionsOf(
     const indexes = partitions.map(({ partitionIndex }) => partitionIndex);
     for (const partition of wanted ?? indexes) {
       if (!indexes.includes(partition)) {
-        throw new UsageError(`${topic} has no partition ${partition}: it has 0 to ${indexes.length - 1}`);
+        throw new UsageError(`${topic} has no partition ${partition}: valid partitions are 0 to ${indexes.length - 1}`);
       }
       found.push({ topic, partition });
     }

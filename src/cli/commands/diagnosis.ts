@@ -57,7 +57,7 @@ export async function* diagnose(
 async function* resolve({ host }: Address, { network }: DiagnosisPorts): AsyncGenerator<Finding, readonly string[]> {
   try {
     const found = await network.lookup(host);
-    yield ok(found.includes(host) ? `${host} is an address` : `${host} resolves to ${found.join(', ')}`);
+    yield ok(found.includes(host) ? `${host} is an IP address` : `${host} resolves to ${found.join(', ')}`);
     return found;
   } catch (failure) {
     yield {

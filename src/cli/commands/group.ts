@@ -85,7 +85,7 @@ function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopi
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);
   for (const { topic, partition, offset, deliveryCount } of deliveredOften.slice(0, MAX_FAILING)) {
     const where = partitionName({ topic, partition });
-    output.line(`offset ${offset} of ${where} is not done after ${count(deliveryCount, 'attempt')}`);
+    output.line(`offset ${offset} of ${where} is still unacknowledged after ${count(deliveryCount, 'attempt')}`);
   }
   if (deadLetters !== null) output.line(`${count(deadLetters, 'dead letter')} in ${deadLetterTopic}`);
 }

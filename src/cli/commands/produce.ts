@@ -59,7 +59,7 @@ function parseAcks(text: string): 1 | -1 {
 }
 
 function delimiterBytes(text: string, flag: string): Buffer {
-  if (text === '') throw new UsageError(`${flag} may not be empty`);
+  if (text === '') throw new UsageError(`${flag} must not be empty`);
   return unescaped(text);
 }
 

@@ -59,7 +59,7 @@ export async function withCluster(
     cluster = new Cluster(await loadClientConfig(flags, environment.env), {
       clock: new SystemClock(),
       random: systemRandom,
-      onTrouble: (failure) => void stderr.write(`samsa: still trying: ${explain(failure).text}\n`),
+      onTrouble: (failure) => void stderr.write(`samsa: retrying: ${explain(failure).text}\n`),
     });
     const output = new Output(environment.stdout, flags.json === true);
     const code = await work({ ...environment, stderr, cluster, output });

@@ -136,7 +136,7 @@ export async function createTopic({ cluster, output }: Session, name: string, fl
     response === null ? { topic: name, created: false } : { topic: name, created: !validateOnly, ...sizes(response) },
   );
   if (response === null) output.line(`${name} already exists`);
-  else output.line(`${name} ${validateOnly ? 'could be created' : 'created'}: ${countText(sizes(response))}`);
+  else output.line(`${name} ${validateOnly ? 'can be created' : 'created'}: ${countText(sizes(response))}`);
 }
 
 function sizes({ numPartitions, replicationFactor }: { numPartitions: number; replicationFactor: number }) {
@@ -159,7 +159,7 @@ export async function alterTopics(
   if (partitions === undefined && replicationFactor === undefined && config.length + unset.length === 0) {
     throw new UsageError('nothing to change: specify --partitions, --replication-factor, --config or --unset');
   }
-  if (replicationFactor === 0) throw new UsageError('a partition needs at least one replica');
+  if (replicationFactor === 0) throw new UsageError('--replication-factor must be at least 1');
   const bytesPerSecond = rateOf(flags);
   const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseAssignment)]);
   const request = { topics, partitions, replicationFactor, configs };

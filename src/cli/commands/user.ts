@@ -74,7 +74,7 @@ export async function quota(
     if ((user ?? clientId ?? ip) === undefined)
       throw new UsageError("specify the quota entity: --user, --client-id or --ip, each with a name or 'default'");
     const values = changes.map(parseAssignment).map(([key, text]) => {
-      if (!Number.isFinite(Number(text))) throw new UsageError(`${key}=${text} is not a number`);
+      if (!Number.isFinite(Number(text))) throw new UsageError(`invalid value '${text}' for ${key}: expected a number`);
       return [key, text === '' ? null : Number(text)] as const;
     });
     await alterQuotas(cluster, owner, values);

@@ -166,7 +166,8 @@ export function clusterMetadataDecoder(): Decoder {
       if (value === null) throw new DecodeError('it has no value');
       const reader = new Reader(value);
       const frameVersion = reader.uvarint();
-      if (frameVersion !== METADATA_FRAME_VERSION) throw new DecodeError(`it has frame version ${frameVersion}`);
+      if (frameVersion !== METADATA_FRAME_VERSION)
+        throw new DecodeError(`it has unsupported frame version ${frameVersion}`);
       const apiKey = reader.uvarint();
       const version = reader.uvarint();
       const found = types.get(apiKey);

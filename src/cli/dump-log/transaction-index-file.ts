@@ -24,11 +24,11 @@ export function* dumpTransactionIndex(bytes: Buffer, baseOffset: number): Genera
     if (firstOffset > lastOffset) faults.add(`the transaction starts at ${firstOffset}, after its last offset`, at);
   }
   const rest = bytes.length % ENTRY_BYTES;
-  if (rest > 0) faults.add(`an entry of ${rest} bytes, expected ${ENTRY_BYTES}`, bytes.length - rest);
+  if (rest > 0) faults.add(`the entry has ${rest} bytes, expected ${ENTRY_BYTES}`, bytes.length - rest);
   return {
     faults: faults.list(),
     content: counted(index.count, 'aborted transaction'),
     remedy:
-      'Crash recovery rebuilds it if it covers this part of the log. Otherwise consumers with read_committed may get wrong records.',
+      'The index is rebuilt if crash recovery covers this part of the log. Otherwise consumers with read_committed may get wrong records.',
   };
 }

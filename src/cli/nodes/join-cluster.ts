@@ -133,7 +133,7 @@ export class Controllers {
 
 function adviceFor(failure: ConnectionError | KafkaError, { host }: Address): string {
   if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') {
-    return 'Nodes must authenticate, with SASL or certificates. Add the principal of the nodes to super.users on all machines.';
+    return "Nodes must authenticate with SASL or certificates. Add the nodes' principal to super.users on every machine.";
   }
   if (failure instanceof KafkaError) return 'Start a majority of its controllers; samsa cluster lists them.';
   return (

@@ -166,7 +166,9 @@ function localHostFor(other: Address, config: BrokerConfig, { network }: Machine
       socket.destroy();
     });
     socket.once('error', (cause) =>
-      reject(new ConnectionError(`this machine's address is unknown without --host: ${cause.message}`, { cause })),
+      reject(
+        new ConnectionError(`cannot detect this machine's address: ${cause.message}; set it with --host`, { cause }),
+      ),
     );
   });
 }
@@ -200,7 +202,7 @@ function checkReachable(host: string, config: BrokerConfig, other: Address | und
 
 function brokerEndpoint({ advertisedListeners, interBrokerListenerName }: BrokerConfig) {
   const endpoint = advertisedListeners.find(({ name }) => name === interBrokerListenerName);
-  if (endpoint === undefined) throw new ConfigError('--brokers starts brokers. Remove process.roles.');
+  if (endpoint === undefined) throw new ConfigError('--brokers requires the broker role. Remove process.roles.');
   return endpoint;
 }
 

@@ -92,7 +92,7 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
   const highest = shifted(Math.max(...ofListeners, ...ofHttp, port), firstId + brokers - 1);
   if (highest > HIGHEST_PORT) {
     throw new ConfigError(
-      `The ports of ${brokers} brokers would go up to ${highest}, and ${HIGHEST_PORT} is the highest. Set lower ones in ` +
+      `The ports of ${brokers} brokers would go up to ${highest}, above the maximum of ${HIGHEST_PORT}. Set lower ones in ` +
         'listeners and http.listeners: each broker uses higher ports than the previous one.',
     );
   }

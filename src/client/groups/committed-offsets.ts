@@ -37,9 +37,9 @@ export async function committedOffsets(
     OFFSET_FETCH,
     { groupId, topics, requireStable: isStable },
     (got) => {
-      throwIfFailed(got, `offsets of group ${groupId}`);
+      throwIfFailed(got, `OffsetFetch for group ${groupId}`);
       for (const each of got.topics.flatMap(({ partitions: found }) => found)) {
-        throwIfFailed(each, `offsets of group ${groupId}`);
+        throwIfFailed(each, `OffsetFetch for group ${groupId}`);
       }
     },
     { maxVersion: OFFSET_FETCH_VERSION },
@@ -129,7 +129,7 @@ export async function commitOffsets(
     (response) => {
       for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
         if (ignoresDeleted && each.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
-        throwIfFailed(each, `the offsets of group ${groupId}`);
+        throwIfFailed(each, `OffsetCommit for group ${groupId}`);
       }
     },
     { maxVersion: OFFSET_COMMIT_VERSION, ...(retryTimeoutMs === undefined ? {} : { retryTimeoutMs }) },

@@ -59,6 +59,6 @@ function write<M extends Message>(message: M, value: Encodable<M>): Buffer {
 function read<M extends Message>(message: M, bytes: Buffer): Decoded<M> {
   const { low, high } = versionRange(message.versions);
   const version = new Reader(bytes).int16();
-  if (version < low) throw new DecodeError(`${message.name} of version ${version}`);
+  if (version < low) throw new DecodeError(`unsupported ${message.name} version ${version}`);
   return decodePayload(message, Math.min(version, high), bytes);
 }

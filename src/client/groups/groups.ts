@@ -52,7 +52,7 @@ export function listGroups(cluster: Cluster): Promise<ListedGroup[]> {
 
 async function groupsAt(link: BrokerLink, coordinator: number): Promise<ListedGroup[]> {
   const response = await link.send(LIST_GROUPS, {});
-  throwIfFailed(response, `groups of broker ${coordinator}`);
+  throwIfFailed(response, `ListGroups on broker ${coordinator}`);
   return response.groups.map(({ groupId, groupType, groupState: state, protocolType }) => {
     const type = groupType === '' ? 'classic' : groupType.toLowerCase();
     return { groupId, type, protocolType, state, coordinator };

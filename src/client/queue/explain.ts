@@ -27,7 +27,7 @@ function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: Cl
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return 'Set brokers to a host name that the certificate covers.';
   if (isCertificateError(failure)) return "Set ssl: { ca } to the certificate of the broker's CA.";
   const address = bootstrapServers.find(({ host, port }) => failure.message.includes(`${host}:${port}`));
-  if (address === undefined) return 'This address is from advertised.listeners of a broker.';
+  if (address === undefined) return 'This address comes from the advertised.listeners config of a broker.';
   if (code === 'ECONNREFUSED' || code === 'ENOTFOUND') return connectAdvice(failure, address);
   if (failure.received?.toString('latin1').startsWith('HTTP'))
     return 'An HTTP server responded: use the port for Kafka clients.';

@@ -164,6 +164,6 @@ export function isFinal(failure: unknown): boolean {
 function withoutShareGroups(): KafkaError {
   return new KafkaError(
     'UNSUPPORTED_VERSION',
-    'the cluster has no share groups. Queues need Samsa or Apache Kafka 4.2 or later, with the feature share.version of 1 or more',
+    'the cluster does not support share groups. Queues need Samsa or Apache Kafka 4.2 or later, with share.version 1 or higher',
   );
 }

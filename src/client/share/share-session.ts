@@ -180,7 +180,7 @@ export class ShareSession {
         const partition = wanted.get(partitionKey({ topicId, partition: each.partitionIndex }));
         if (partition === undefined) continue;
         try {
-          throwIfFailed(each, `ShareFetch of ${partitionName(partition)}`);
+          throwIfFailed(each, `ShareFetch for ${partitionName(partition)}`);
           if (each.acquiredRecords.length === 0) continue;
           this.#packed.push(this.#lockAll(partition, each, response.acquisitionLockTimeoutMs));
         } catch (failure) {
@@ -250,7 +250,7 @@ export class ShareSession {
 
   /**
    * Takes up to `maxRecords` from `packed`. Releases oversized and corrupt records, so that they eventually hit the
-   * delivery limit. Appends corruption to `errors`.
+   * delivery limit. Adds an error to `errors` if a batch is corrupt.
    */
   async #deliveries(
     packed: Packed,
@@ -346,7 +346,7 @@ export class ShareSession {
       const result = results.get(key);
       if (result === undefined)
         throw new KafkaError('NETWORK_EXCEPTION', 'the ShareAcknowledge response is missing a partition');
-      const error = errorOf(result, `ShareAcknowledge of ${partitionName(list[0]!.lock.partition)}`);
+      const error = errorOf(result, `ShareAcknowledge for ${partitionName(list[0]!.lock.partition)}`);
       if (error !== null) {
         mustPause = this.#refused(list, error) || mustPause;
         continue;

@@ -67,7 +67,7 @@ export class Transaction {
         { transactionalId: transactionalId ?? '', groupId, ...identity, ...committerFields(committer), topics },
         (response) => {
           for (const each of response.topics.flatMap(({ partitions }) => partitions)) {
-            throwIfFailed(each, `the offsets of group ${groupId}`);
+            throwIfFailed(each, `TxnOffsetCommit for group ${groupId}`);
           }
         },
         { maxVersion: TXN_OFFSET_COMMIT_VERSION },
@@ -102,7 +102,7 @@ export class Transaction {
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     if (this.#isOver) {
-      return Promise.reject(new Error('the transaction has ended; await its calls before its function returns'));
+      return Promise.reject(new Error('the transaction has ended; await all calls on it before the callback returns'));
     }
     const done = this.#calls.run(() => {
       if (this.#failure !== null) throw this.#failure.reason;

@@ -68,7 +68,7 @@ export class TransactionalProducer {
         transactionalId,
         END_TXN,
         request,
-        (response) => throwIfFailed(response, `EndTxn of ${transactionalId}`),
+        (response) => throwIfFailed(response, `EndTxn for ${transactionalId}`),
         { kind: 'transaction' },
       );
     producer.nextTransaction(await send());

@@ -20,7 +20,9 @@ export function parseEndpoints(key: string, entries: readonly string[]): Endpoin
   const endpoints = entries.map((entry) => {
     const match = ENDPOINT.exec(entry);
     if (match === null || match[1] === '') {
-      throw new ConfigError(`${key}=${entries.join(',')}: ${entry} is not a listener; write NAME://host:port.`);
+      throw new ConfigError(
+        `${key}=${entries.join(',')}: ${entry} is not a valid listener; expected NAME://host:port.`,
+      );
     }
     const port = Number(match[3]);
     if (port < 0 || port > 65_535) {
@@ -76,7 +78,7 @@ export function parseProtocolMap(key: string, text: string): Map<string, Securit
     );
     if (at < 1 || protocol === undefined) {
       throw new ConfigError(
-        `${key}: ${entry} is not allowed; write NAME:PROTOCOL with one of ${SECURITY_PROTOCOLS.join(', ')}.`,
+        `${key}: ${entry} is invalid; expected NAME:PROTOCOL, where PROTOCOL is one of ${SECURITY_PROTOCOLS.join(', ')}.`,
       );
     }
     map.set(name, protocol);

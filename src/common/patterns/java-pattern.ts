@@ -155,7 +155,7 @@ function translated(pattern: string, { classes, kept, codeUnit }: Dialect): stri
     }
     if (/^\\[a-zA-Z0-9]/.test(token) && !kept.test(token)) throw refused(token);
     if (/^\(\?/.test(token) && !/^\(\?[ims-]+$/.test(token)) throw refused(token);
-    if (isInClass && /^(?:\[|&&|\\[b1-9])/.test(token)) throw refused(`${token} in a class`);
+    if (isInClass && /^(?:\[|&&|\\[b1-9])/.test(token)) throw refused(`${token} in a character class`);
     if (!isInClass && token === '{') throw refused('{ without a count');
     if (token.startsWith('[')) {
       isInClass = true;

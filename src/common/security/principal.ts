@@ -42,6 +42,6 @@ export function encodePrincipal({ type, name, tokenAuthenticated }: Principal): 
 export function decodePrincipal(bytes: Buffer): Principal {
   const reader = new Reader(bytes);
   const version = reader.int16();
-  if (version !== PRINCIPAL_VERSION) throw new DecodeError(`principal of unknown version ${version}`);
+  if (version !== PRINCIPAL_VERSION) throw new DecodeError(`unsupported principal version ${version}`);
   return codec(defaultPrincipalData, version).decode(reader);
 }

@@ -40,7 +40,7 @@ export function warnOfOldCertificates(logger: Logger, listener: string, { cert, 
   if (old.length === 0) return;
   logger.warn(
     { listener },
-    `old certificates on ${listener}: ${old.join('; ')}. Java clients accept them. Other clients reject them (librdkafka, Python, ` +
+    `weak certificates on ${listener}: ${old.join('; ')}. Java clients accept them. Other clients reject them (librdkafka, Python, ` +
       'Node, browsers): issue new ones with SHA-256 and RSA keys of 2048 bits',
   );
 }
@@ -51,7 +51,7 @@ export function principalMapper({ principalMappingRules, prefix }: SslConfig): S
     return new SslPrincipalMapper(principalMappingRules);
   } catch (cause) {
     throw new ConfigError(
-      `${prefix}ssl.principal.mapping.rules=${principalMappingRules} cannot be read: ${String(cause)}.`,
+      `${prefix}ssl.principal.mapping.rules=${principalMappingRules} is invalid: ${String(cause)}.`,
       { cause },
     );
   }

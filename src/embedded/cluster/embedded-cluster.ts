@@ -259,7 +259,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     if (nodeId < 0) throw new Error(`no broker is ${role}`);
     const node = this.#node(nodeId);
     if (this.#isReachable(node)) return node;
-    throw new Error(`broker ${nodeId} is ${role}, and cannot be reached`);
+    throw new Error(`broker ${nodeId} is ${role} but cannot be reached`);
   }
 
   #isReachable(node: ClusterNode): boolean {
@@ -274,7 +274,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return newest;
   }
 
-  /** Connects the built-in client to a broker. Fails for an isolated broker, whose responses could block the client. */
+  /** Connects the built-in client to a broker. Fails for an isolated broker, which might never respond. */
   async #connect(address: string): Promise<BrokerLink> {
     const node = this.#parts.nodes.find((each) => each.address === address);
     if (node !== undefined && !this.#isolated.has(node)) return node.connect();

@@ -49,7 +49,7 @@ export async function launchCluster(options: StartClusterOptions): Promise<Embed
   rejectUnknown('startCluster', options, OPTIONS);
   const { brokers = 3, configs = {}, losesWrites = false, logger = silentLogger } = options;
   if (!Number.isInteger(brokers) || brokers < 1)
-    throw new TypeError(`brokers must be a number such as 3, not ${brokers}`);
+    throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
   rejectUnknownKeys(Object.keys(configs));
   const topics = newTopics(options.topics ?? {});
   const clock = new SystemClock();

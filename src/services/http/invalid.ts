@@ -44,9 +44,9 @@ function sentence(error: ErrorObject, whole: string, member: string): string {
       return `${place} has no ${member} ${shown(given)}; ${hint}`;
     }
     case 'required':
-      return `${place} lacks the ${member} ${params.missingProperty}${exampleIn(schema)}`;
+      return `${place} is missing the required ${member} ${params.missingProperty}${exampleIn(schema)}`;
     case 'enum':
-      return `${place} is one of ${params.allowedValues.join(', ')}, not ${shown(data)}`;
+      return `${place} must be one of ${params.allowedValues.join(', ')}, not ${shown(data)}`;
     case 'anyOf':
     case 'pattern':
       return `${place} is ${shown(data)}, which is not valid. ${schema.description ?? message}.`;

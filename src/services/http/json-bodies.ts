@@ -15,7 +15,7 @@ import { InvalidJsonRequest, parseInSlices } from './request-json.ts';
 /** Fastify's error codes for unreadable bodies. */
 const BODY_ERRORS: Readonly<Record<string, string>> = {
   FST_ERR_CTP_INVALID_JSON_BODY: 'the body is not JSON',
-  FST_ERR_CTP_INVALID_MEDIA_TYPE: 'the body is not sent as JSON',
+  FST_ERR_CTP_INVALID_MEDIA_TYPE: 'the Content-Type must be application/json',
 };
 
 export function registerJsonParser(app: FastifyInstance, scheduler: Scheduler): void {
@@ -52,7 +52,7 @@ async function parseBody(bytes: Buffer, isKept: IsKept | undefined, slices: Slic
   const text = bytes.toString().replace(/^\uFEFF/, '');
   const body = await parseInSlices(text, isKept, slices);
   if (/proto|\\u00/.test(text) && hasPrototype(body)) {
-    throw new InvalidJsonRequest('the body has a property __proto__ or constructor.prototype');
+    throw new InvalidJsonRequest('the body contains a forbidden property: __proto__ or constructor.prototype');
   }
   return body;
 }
@@ -81,7 +81,7 @@ export function problemOfBody(failure: unknown, request: FastifyRequest): Proble
   if (why === undefined) return undefined;
   const { url, schema } = request.routeOptions;
   const example = exampleOf(schema?.body);
-  const hint = example === undefined ? '' : `; write: curl ${request.host}${url} --json '${JSON.stringify(example)}'`;
+  const hint = example === undefined ? '' : `; try: curl ${request.host}${url} --json '${JSON.stringify(example)}'`;
   return problem(new KafkaError('INVALID_REQUEST', `${why}${hint}`), Number(failure.statusCode));
 }
 

@@ -96,7 +96,7 @@ function timestampOf(name: string, time: string, nowMs: number): number {
   const given = JSON.stringify(time);
   throw new KafkaError(
     'INVALID_REQUEST',
-    `${name} is ${given}; use milliseconds since 1970, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago`,
+    `invalid ${name} value ${given}; use milliseconds since 1970, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago`,
   );
 }
 

@@ -195,7 +195,10 @@ export async function startingOffsets(
   if (offset === 'latest') return client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation);
   if (/^\d{1,16}$/.test(offset) && Number.isSafeInteger(Number(offset))) {
     if (partitions.length === 1) return new Map([[partitions[0]!, Number(offset)]]);
-    throw new KafkaError('INVALID_REQUEST', `offset ${offset} needs a partition: ${topic} has ${all.length}`);
+    throw new KafkaError(
+      'INVALID_REQUEST',
+      `offset ${offset} needs a partition: ${topic} has ${all.length} partitions`,
+    );
   }
   const known = parseOffsets(offset);
   const unknownPartition = [...known.keys()].find((partition) => !all.includes(partition));

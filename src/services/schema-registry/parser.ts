@@ -123,7 +123,7 @@ function referencesOf(
         );
       }
       if (target.schemaType !== content.schemaType)
-        throw invalidSchema(`its reference ${name} is ${target.schemaType}`);
+        throw invalidSchema(`reference ${name} has schema type ${target.schemaType}, expected ${content.schemaType}`);
       length += target.schema.length;
       if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
         throw invalidSchema('it has too many references, or they are too long');

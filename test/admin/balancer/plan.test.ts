@@ -71,7 +71,7 @@ test('swaps a large partition for a small one, unless the gain is negligible', (
   expect(plan(1000, 2, 1, 1).moves).toEqual([]);
 });
 
-test('moves many small partitions to correct a byte imbalance', () => {
+test('moves many small partitions to balance disk usage', () => {
   const partitions = Array.from({ length: 1000 }, (_, at) =>
     placed(at, [at < 500 ? 1 : 2], { bytes: at < 500 ? MB : 0 }),
   );
@@ -79,7 +79,7 @@ test('moves many small partitions to correct a byte imbalance', () => {
   expect(planBalance({ brokers: [up(1), up(2)], partitions }).moves).toHaveLength(2 * 238);
 });
 
-test('swaps a busy partition for a quiet one, unless that would unbalance the bytes', () => {
+test('swaps a busy partition for a quiet one, unless that would unbalance disk usage', () => {
   const plan = (...sizes: number[]) =>
     planBalance({
       brokers: [up(1), up(2)],

@@ -320,7 +320,7 @@ describe('without a matching ALLOW ACL', () => {
     controller.close();
   });
 
-  it('an IPv4-mapped IPv6 address, as reported by HTTP, matches the IPv4 host of an ACL', async () => {
+  it('the IPv4-mapped IPv6 address of an HTTP client matches the IPv4 host of an ACL', async () => {
     const { samsa } = await guarded(
       { operation: AclOperation.DELETE },
       { operation: AclOperation.DELETE, permissionType: DENY, host: '10.0.0.5' },
@@ -367,12 +367,15 @@ it.each([
   ['samsa.auto.balance.moves', '{"bytesPerSecond":1,"moves":[]}'],
   ['samsa.auto.balance', 'true'],
   ['samsa.balance.excluded.brokers', '1'],
-])('%s reassigns partitions, so it needs ALTER on the cluster as well as ALTER_CONFIGS', async (name, value) => {
-  const alterWith = async (...operations: number[]) => {
-    const { client } = await guarded(...operations.map((operation) => ({ ...ADMIN, operation })));
-    const resources = [{ resourceType: 4, resourceName: '', configs: [{ name, value, configOperation: 0 }] }];
-    return (await client.request(api.incrementalAlterConfigs, 1, { resources })).responses[0]!.errorCode;
-  };
-  expect(await alterWith(AclOperation.ALTER_CONFIGS)).toBe(CLUSTER_AUTHORIZATION_FAILED);
-  expect(await alterWith(AclOperation.ALTER_CONFIGS, AclOperation.ALTER)).toBe(NONE);
-});
+])(
+  'setting %s needs ALTER on the cluster as well as ALTER_CONFIGS, because it reassigns partitions',
+  async (name, value) => {
+    const alterWith = async (...operations: number[]) => {
+      const { client } = await guarded(...operations.map((operation) => ({ ...ADMIN, operation })));
+      const resources = [{ resourceType: 4, resourceName: '', configs: [{ name, value, configOperation: 0 }] }];
+      return (await client.request(api.incrementalAlterConfigs, 1, { resources })).responses[0]!.errorCode;
+    };
+    expect(await alterWith(AclOperation.ALTER_CONFIGS)).toBe(CLUSTER_AUTHORIZATION_FAILED);
+    expect(await alterWith(AclOperation.ALTER_CONFIGS, AclOperation.ALTER)).toBe(NONE);
+  },
+);

@@ -61,12 +61,12 @@ it('a denial is logged once per minute, naming the ACL that denied it or stating
   for (let i = 0; i < 3; i++) await alice.produce('secret-orders', [{ value: 'x' }]);
   expect(take()).toEqual([
     expect.stringMatching(
-      /Produce of User:alice .* is refused: WRITE on TOPIC .*denied by the ACL DENY User:alice from \* WRITE on PREFIXED/,
+      /Produce of User:alice .* was denied: WRITE on TOPIC .*denied by the ACL DENY User:alice from \* WRITE on PREFIXED/,
     ),
   ]);
   await alice.deleteTopics(['orders']);
   expect(take()).toEqual([
-    expect.stringMatching(/DeleteTopics \["orders"\] of User:alice .* is refused: no ACL allows DELETE on TOPIC/),
+    expect.stringMatching(/DeleteTopics \["orders"\] of User:alice .* was denied: no ACL allows DELETE on TOPIC/),
   ]);
   await alice.deleteTopics(['secret-orders']);
   expect(take()).toEqual([
@@ -98,7 +98,7 @@ it('a denial is logged for an HTTP route that sends no Kafka request', async () 
   onTestFinished(() => http.stop());
   expect((await fetch(`http://127.0.0.1:${http.listeners[0]!.port}/metrics`)).status).toBe(403);
   expect(lines.join('\n')).toContain(
-    'GET /metrics of User:ANONYMOUS at 127.0.0.1 is refused: no ACL allows DESCRIBE on CLUSTER',
+    'GET /metrics of User:ANONYMOUS at 127.0.0.1 was denied: no ACL allows DESCRIBE on CLUSTER',
   );
 });
 
@@ -133,5 +133,5 @@ it('a denial is logged even if thousands of authorized entries precede it in the
     { name: 'secret-orders', partitions: partitions.slice(0, 1) },
   ];
   await alice.request(api.listOffsets, 7, { replicaId: -1, topics });
-  expect(take()).toEqual([expect.stringMatching(/ListOffsets of User:alice .* is refused: .* "secret-orders"/)]);
+  expect(take()).toEqual([expect.stringMatching(/ListOffsets of User:alice .* was denied: .* "secret-orders"/)]);
 });

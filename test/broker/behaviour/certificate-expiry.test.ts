@@ -38,7 +38,7 @@ const LISTENERS = {
   'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL',
 };
 
-test('a warning is logged daily, starting 30 days before expiry', async () => {
+test('a warning is logged daily, starting 30 days before a certificate expires', async () => {
   const clock = new StoppedClock();
   const lines: string[] = [];
   const expiry = new CertificateExpiry(1, clock, linesLogger(lines));
@@ -50,7 +50,7 @@ test('a warning is logged daily, starting 30 days before expiry', async () => {
   expiry.close();
 });
 
-test('a warning is logged at startup and after a reload', async () => {
+test('a certificate expiry warning is logged at startup and after a reload', async () => {
   const lines: string[] = [];
   const settings = { ...LISTENERS, ...keystore('ssl', expiringIn(100)), ...keystore('controller', expiringIn(5)) };
   const { connect } = await startTestBroker(settings, undefined, lines);

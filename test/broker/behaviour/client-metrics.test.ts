@@ -94,7 +94,7 @@ describe('client metric totals', () => {
   const values = (totals: ClientMetricTotals) =>
     Array.from(totals.samples(), ({ clientInstanceId, name, value }) => [clientInstanceId, name, value]);
 
-  it('are sums for counters, and the latest value for other metrics', () => {
+  it('accumulate counters, and keep the latest value of other metrics', () => {
     const totals = new ClientMetricTotals();
     totals.add('a', 'User:alice', [
       sample({ value: 3 }),

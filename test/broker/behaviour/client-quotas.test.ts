@@ -93,7 +93,7 @@ describe('client quotas', () => {
       'Invalid quota entity combination, IP entity shouldnot be combined with User or ClientId',
     ],
     [{ ip: 'a host.invalid' }, { connection_creation_rate: 1 }, 'a host.invalid is not a valid IP or resolvable host.'],
-  ])('for the entity %j cannot be set to %j', async (entity, values, message) => {
+  ])('are rejected for the entity %j with the values %j', async (entity, values, message) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, entity, values)).toEqual([INVALID_REQUEST, message]);
     expect(await described(client)).toEqual([]);

@@ -96,7 +96,7 @@ describe('a controller listener', () => {
     expect((await send(Buffer.alloc(0), null)).errorCode).toBe(ErrorCode.PRINCIPAL_DESERIALIZATION_FAILURE);
   });
 
-  it('rejects the same broker registrations as Kafka', async () => {
+  it('rejects invalid broker registrations as Kafka does', async () => {
     const { samsa, controller } = await fresh();
     const register = async (more: object) => {
       const response = await controller.request(api.brokerRegistration, 4, {

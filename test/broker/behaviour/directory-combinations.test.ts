@@ -87,9 +87,13 @@ describe('log directory combinations', () => {
   ]);
 
   const tried = choices.filter((_, index) => isTried(index, 16));
-  it.each(tried.map((names) => [names.join(' + '), names] as const))('%s', { tags: 'both' }, async (_, names) => {
-    for (const metadataLogDir of [undefined, ...PLACES.slice(1, names.length)]) await tryOut(names, metadataLogDir);
-  });
+  it.each(tried.map((names) => [names.join(' + '), names] as const))(
+    'lose no records with the disks [%s]',
+    { tags: 'both' },
+    async (_, names) => {
+      for (const metadataLogDir of [undefined, ...PLACES.slice(1, names.length)]) await tryOut(names, metadataLogDir);
+    },
+  );
 
   it.each<readonly DiskName[]>([
     ['empty', 'data'],

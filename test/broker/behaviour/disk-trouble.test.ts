@@ -93,11 +93,15 @@ async function standing(client: RawClient) {
 const ONLINE = { errorCode: 0, leaderId: 1, offlineReplicas: [] };
 const OFFLINE = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, leaderId: -1, offlineReplicas: [1] };
 
-describe('a failing log directory', () => {
+describe('a log directory', () => {
   const faults: [string, Fault, Record<string, string>][] = [
     ['is full', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'ENOSPC' }, {}],
-    ['does not write', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'EIO' }, {}],
-    ['does not flush', { operation: 'sync', path: /^\/second\//, code: 'EIO' }, { 'log.flush.interval.messages': '1' }],
+    ['returns write errors', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'EIO' }, {}],
+    [
+      'returns fsync errors',
+      { operation: 'sync', path: /^\/second\//, code: 'EIO' },
+      { 'log.flush.interval.messages': '1' },
+    ],
   ];
 
   it.each(faults)('that %s takes only its own partitions offline until it is repaired', async (_, fault, settings) => {
@@ -187,7 +191,7 @@ describe('a failing log directory', () => {
     }
   });
 
-  it('stops the broker with a suggested fix if it holds the metadata log or is the last directory', async () => {
+  it('that fails stops the broker with a suggested fix if it holds the metadata log or is the last directory', async () => {
     const fs = new MemoryFileSystem();
     const { client, fatal } = await start(fs);
     await create(client);
@@ -212,7 +216,7 @@ describe('a failing log directory', () => {
     );
   });
 
-  it('stops the broker with a suggested fix if it holds only the metadata log', async () => {
+  it('that fails stops the broker with a suggested fix if it holds only the metadata log', async () => {
     const fs = new MemoryFileSystem();
     const settings = { 'log.dirs': '/second', 'metadata.log.dir': '/first' };
     const { client, fatal } = await start(fs, settings, new StoppedClock());

@@ -163,7 +163,7 @@ const examples: Readonly<Record<string, Example>> = {
 };
 
 test.each(Object.entries(examples))(
-  '%s starts, and serves clients as configured',
+  'the example %s starts and serves clients as configured',
   { tags: 'long' },
   async (name, example) => {
     const { port } = await startExample(example);
@@ -202,9 +202,9 @@ function defaultsOfImage(env: Readonly<Record<string, string>>): string[] {
 }
 
 test.each([
-  ['nothing', {}, ['PLAINTEXT://:9092']],
+  ['an empty environment', {}, ['PLAINTEXT://:9092']],
   [
-    'Confluent, with the advertised listeners alone',
+    'Confluent variables that set only advertised listeners',
     {
       KAFKA_BROKER_ID: '1',
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: 'PLAINTEXT:PLAINTEXT,PLAINTEXT_HOST:PLAINTEXT',
@@ -213,7 +213,7 @@ test.each([
     ['PLAINTEXT://0.0.0.0:29092', 'PLAINTEXT_HOST://0.0.0.0:9092'],
   ],
   [
-    'Bitnami',
+    'Bitnami variables',
     {
       KAFKA_CFG_NODE_ID: '0',
       KAFKA_CFG_PROCESS_ROLES: 'controller,broker',
@@ -224,8 +224,8 @@ test.each([
     },
     ['PLAINTEXT://:9092', 'CONTROLLER://:9093'],
   ],
-  ['wurstmeister', { KAFKA_ADVERTISED_HOST_NAME: 'localhost', KAFKA_PORT: '9094' }, ['PLAINTEXT://:9094']],
-])('the Samsa image accepts the environment variables of other images: %s', { tags: 'long' }, (_, env, listeners) => {
+  ['wurstmeister variables', { KAFKA_ADVERTISED_HOST_NAME: 'localhost', KAFKA_PORT: '9094' }, ['PLAINTEXT://:9094']],
+])('the Samsa image derives its listeners from %s', { tags: 'long' }, (_, env, listeners) => {
   const { config } = loadBrokerConfig({ defaults: defaultsOfImage(env), env });
   expect(config.listeners.map(({ name, host, port }) => `${name}://${host ?? ''}:${port}`)).toEqual(listeners);
 });

@@ -19,8 +19,8 @@ describe('the start command', () => {
     ['Apache Kafka and Confluent', '/var/lib/kafka/data', '/var/lib/kafka/data'],
     ['Confluent', '/var/lib/kafka', '/var/lib/kafka/data'],
     ['Bitnami', '/bitnami/kafka', '/bitnami/kafka/data'],
-    ['older ones of Bitnami', '/bitnami', '/bitnami/kafka/data'],
-    ["Apache Kafka's default directory", '/tmp/kraft-combined-logs', '/tmp/kraft-combined-logs'],
+    ['older Bitnami images', '/bitnami', '/bitnami/kafka/data'],
+    ['Apache Kafka by default', '/tmp/kraft-combined-logs', '/tmp/kraft-combined-logs'],
     ['wurstmeister', '/kafka', '/kafka/data'],
   ])('stores its data in the volume used by %s', (_, volume, directory) => {
     const args = start(container([volume]), ['start', '--set', 'a=b']).join(' ');
@@ -28,7 +28,7 @@ describe('the start command', () => {
     expect(args).toMatch(/ --set a=b$/);
   });
 
-  test('uses the same log directory as format and info', () => {
+  test('uses the same log directory as the format and info commands', () => {
     const root = container(['/var/lib/kafka']);
     for (const command of ['format', 'info']) {
       expect(commandArguments([command, '-g'], root)).toEqual([

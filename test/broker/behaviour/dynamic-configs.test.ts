@@ -61,9 +61,9 @@ it('altering a config that has no effect is logged once', async () => {
   await alter(client, BROKER, '', ['num.io.threads', SET, '16'], ['log.retention.ms', SET, '1000000000']);
   await alter(client, BROKER, '', ['num.io.threads', SET, '8']);
   await alter(client, BROKER, '1', ['num.network.threads', SET, '4'], ['background.threads', SET, '12']);
-  expect(lines.filter((line) => line.startsWith('Samsa knows'))).toEqual([
-    'Samsa knows num.io.threads, but does not act on it yet.',
-    'Samsa knows background.threads, num.network.threads, but acts on none of them yet.',
+  expect(lines.filter((line) => line.startsWith('Samsa recognizes'))).toEqual([
+    'Samsa recognizes num.io.threads, but does not use it yet.',
+    'Samsa recognizes background.threads, num.network.threads, but does not use them yet.',
   ]);
 });
 
@@ -80,7 +80,7 @@ describe('loggers', () => {
     expect(await level('samsa.network')).toBe('ERROR');
   });
 
-  it('apply an altered level immediately', async () => {
+  it('apply a new log level immediately', async () => {
     const lines: string[] = [];
     const samsa = await startTestBroker({}, undefined, lines);
     const client = await samsa.connect();
@@ -116,7 +116,7 @@ describe('loggers', () => {
 });
 
 describe('a client metrics subscription', () => {
-  it('is described with its own and the default configs, and is listed only while it has configs', async () => {
+  it('is described with its overrides and defaults, and is listed only while it has overrides', async () => {
     const client = await (await startTestBroker()).connect();
     const listed = async () => {
       const { configResources } = await client.request(api.listConfigResources, 0, {});
@@ -192,7 +192,7 @@ describe('broker configs', () => {
     ]);
     expect(await alter(client, BROKER, '1', ['listeners', SET, 'PLAINTEXT://:1'])).toEqual([
       INVALID_REQUEST,
-      'Samsa cannot update listeners dynamically; set it and restart',
+      'Samsa cannot update listeners dynamically; set it in the broker configuration and restart',
     ]);
     expect(await alter(client, BROKER, '2', ['log.cleaner.threads', SET, '2'])).toEqual([
       INVALID_REQUEST,
@@ -205,7 +205,7 @@ describe('broker configs', () => {
     ['listener.name.plaintext.principal.builder.class', 'principal.builder.class'],
     ['listener.name.plaintext.ssl.engine.factory.class', 'ssl.engine.factory.class'],
     ['metric.reporters', 'metric.reporters'],
-  ])('cannot name an unknown class: %s', async (name, key) => {
+  ])('reject an unknown class in %s', async (name, key) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '1', [name, SET, 'com.example.Shop'])).toEqual([
       INVALID_REQUEST,
@@ -213,7 +213,7 @@ describe('broker configs', () => {
     ]);
   });
 
-  it('may name the default classes of Apache Kafka', async () => {
+  it('accept the default class names of Apache Kafka', async () => {
     const client = await (await startTestBroker()).connect();
     const security = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder';
     const changes: Change[] = [

@@ -57,7 +57,7 @@ describe('features', () => {
     expect(await levels(restarted)).toMatchObject({ 'group.version': 1 });
   });
 
-  it('of a Kafka 3.6 cluster can be upgraded to the latest level while the cluster is in use', async () => {
+  it('can be upgraded from Kafka 3.6 to the latest levels while the cluster is in use', async () => {
     const samsa = await startTestBroker({}, await directoryOf('3.6'));
     const client = await samsa.connect();
     const create = (name: string) =>
@@ -75,7 +75,7 @@ describe('features', () => {
     expect(await leaders(await (await samsa.restart()).connect())).toEqual(['before 1', 'after 1', 'last 1']);
   });
 
-  it('of a static quorum can be upgraded, after which the voter is recorded in the metadata log', async () => {
+  it('can be upgraded on a static quorum, after which the voter is recorded in the metadata log', async () => {
     const settings = { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' };
     const samsa = await startTestBroker(settings, await directoryOf('3.6', 'static'));
     const client = await samsa.connect();
@@ -193,7 +193,7 @@ describe('features', () => {
   });
 });
 
-describe('an unregistered broker', () => {
+describe('a broker that has been unregistered', () => {
   it('is removed from the metadata and leads no partitions until it restarts and re-registers', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
@@ -214,9 +214,9 @@ describe('an unregistered broker', () => {
   });
 });
 
-describe('an unregistered controller', () => {
+describe('unregistering a controller', () => {
   // Error codes and messages match Apache Kafka 4.4.0.
-  it('is removed from the metadata if metadata.version is 4.4-IV2 or later', async () => {
+  it('removes it from the metadata if metadata.version is 4.4-IV2 or later', async () => {
     const samsa = await startTestBroker(WITH_CONTROLLER, await directoryOf('4.3'));
     const [client, controller] = [await samsa.connect(), await samsa.connect('CONTROLLER')];
     const unregister = async (controllerId: number) => {

@@ -57,7 +57,7 @@ function values(stored: Buffer | null): string[] {
   );
 }
 
-describe('fetch', () => {
+describe('a fetch', () => {
   it('from the middle of a batch returns the whole batch', async () => {
     const { client } = await withTopic();
     await produce(client, ['a', 'b', 'c']);
@@ -206,7 +206,7 @@ describe('fetch', () => {
   });
 });
 
-describe('fetch, when in-flight responses exhaust their memory limit,', () => {
+describe('when in-flight responses exhaust their memory limit, a fetch', () => {
   it('returns one batch at a time and keeps making progress', async () => {
     const samsa = await startTestBroker({ 'samsa.fetch.max.in.flight.bytes': '1' });
     const client = await samsa.connect();

@@ -121,7 +121,7 @@ describe('a full disk', () => {
     await expect.poll(health).toEqual([200, { status: 'ok' }]);
   });
 
-  it('loses no records, and recovers when a topic is deleted', async () => {
+  it('causes no data loss, and the broker recovers when a topic is deleted', async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client, errors } = await start(fs);
@@ -158,7 +158,7 @@ describe('a full disk', () => {
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
   });
 
-  it('on a real file system also recovers when a topic is deleted', { tags: 'long' }, async (context) => {
+  it('on a real file system accepts writes again after a topic is deleted', { tags: 'long' }, async (context) => {
     const disk = mkdtempSync(join(tmpdir(), 'full-disk-'));
     const hasMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', disk]).status === 0;
     onTestFinished(() => {
@@ -189,7 +189,7 @@ describe('a full disk', () => {
     await expect.poll(() => produce(client, 'small', 10)).toBe(0);
   });
 
-  it('also recovers when records are deleted', { tags: 'long' }, async () => {
+  it('accepts writes again after records are deleted', { tags: 'long' }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client } = await start(fs, { 'log.segment.bytes': String(MIB) });

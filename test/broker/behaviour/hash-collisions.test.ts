@@ -72,7 +72,7 @@ async function withTopic() {
   return { samsa, client, produce };
 }
 
-describe('the Kafka protocol', () => {
+describe('hash collision defenses in the Kafka protocol', () => {
   test('no API uses a long string as a Map or Set key', async () => {
     const { client } = await withTopic();
     const { apiKeys } = await client.request(api.apiVersions, 0, {});
@@ -110,7 +110,7 @@ describe('the Kafka protocol', () => {
     expect(longClientId.topics[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('a request with megabytes of long names is decoded, and its response encoded, in slices', async () => {
+  test('a request with megabytes of long names is decoded in slices, and its response is encoded in slices', async () => {
     const { client } = await withTopic();
     const decode = vi.spyOn(Served.prototype, 'decodeInSlices');
     const encode = vi.spyOn(Served.prototype, 'encodeInSlices');
@@ -139,7 +139,7 @@ describe('the Kafka protocol', () => {
     expect(places).toEqual([]);
   });
 
-  test("a classic member's subscription with a long topic name is malformed", async () => {
+  test("a classic member's subscription with a long topic name is treated as malformed", async () => {
     const { client } = await withTopic();
     const metadata = Buffer.concat([Buffer.alloc(2), encodeWhole(consumerProtocolSubscription, 0, { topics: [LONG] })]);
     const join = { sessionTimeoutMs: NEVER_MS, rebalanceTimeoutMs: 30_000, protocolType: 'consumer' };
@@ -180,7 +180,7 @@ describe('the Kafka protocol', () => {
   });
 });
 
-describe('HTTP', () => {
+describe('hash collision defenses in the HTTP API', () => {
   const V2 = 'application/vnd.kafka.v2+json';
   const JSON_TYPE = 'application/json';
 

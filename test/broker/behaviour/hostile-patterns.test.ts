@@ -26,9 +26,9 @@ async function startWithShortTimeout() {
 }
 
 test.each([
-  ['wide ranges', wideRanges(1000)],
+  ['wide character ranges', wideRanges(1000)],
   ['a quoted parenthesis', QUOTED_PARENTHESIS],
-])('a subscription with %s is rejected', async (_, subscribedTopicRegex) => {
+])('a subscription pattern with %s is rejected', async (_, subscribedTopicRegex) => {
   const client = await (await startWithShortTimeout()).connect();
   await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
   const join = { groupId: 'g', memberId: 'm', rebalanceTimeoutMs: 60_000, subscribedTopicRegex, topicPartitions: [] };

@@ -49,15 +49,18 @@ function produceBody() {
 
 describe('malformed input', () => {
   it.each([
-    ['a length of 2 GiB', sized(Buffer.from('00120000', 'hex'), 0x7fffffff)],
-    ['a negative length', sized(Buffer.from('00120000', 'hex'), -1)],
-    ['the most negative length', sized(Buffer.from('00120000', 'hex'), -(2 ** 31))],
+    ['a frame length of 2 GiB', sized(Buffer.from('00120000', 'hex'), 0x7fffffff)],
+    ['a negative frame length', sized(Buffer.from('00120000', 'hex'), -1)],
+    ['a frame length of −2^31', sized(Buffer.from('00120000', 'hex'), -(2 ** 31))],
     ['an empty frame', sized(Buffer.alloc(0))],
     ['a frame of one byte', sized(Buffer.alloc(1))],
-    ['half a header', sized(Buffer.from('001200000000', 'hex'))],
-    ['HTTP', Buffer.from('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')],
-    ['TLS', Buffer.from('16030100c8010000c40303', 'hex')],
-    ['a client ID beyond the frame', sized(Buffer.from('0012000000000001 7fff 61'.replaceAll(' ', ''), 'hex'))],
+    ['a truncated header', sized(Buffer.from('001200000000', 'hex'))],
+    ['an HTTP request', Buffer.from('GET / HTTP/1.1\r\nHost: localhost\r\n\r\n')],
+    ['a TLS handshake', Buffer.from('16030100c8010000c40303', 'hex')],
+    [
+      'a client ID that extends past the frame',
+      sized(Buffer.from('0012000000000001 7fff 61'.replaceAll(' ', ''), 'hex')),
+    ],
     ['an array of 2^31 − 1 topics', sized(Buffer.from('0003000100000001ffff7fffffff', 'hex'))],
     ['an array of −2 topics', sized(Buffer.from('0003000100000001fffffffffffe', 'hex'))],
   ])('%s does not affect other clients', async (_what, bytes) => {

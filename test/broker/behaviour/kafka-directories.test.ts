@@ -114,24 +114,21 @@ describe('a data directory', () => {
     ['old-directories/3.3-killed', '', 7],
     ['old-directories/3.6-stopped', '', 14],
     ['data-directory/4.3.1', 'data', 30],
-  ])(
-    'the directory %s from an earlier release keeps its metadata.version until it is upgraded',
-    async (archive, logDir, level) => {
-      const directory = unpacked(`${archive}.tar.gz`);
-      let samsa = await startTestBroker({ 'log.dirs': join(directory, logDir), 'log.retention.ms': '-1' }, directory);
-      for (const [life, expected] of [level, level, NEWEST].entries()) {
-        const client = await samsa.connect();
-        expect(await features(client)).toMatchObject({ 'metadata.version': expected });
-        const topics = [{ name: `made-in-life-${life}`, numPartitions: 1, replicationFactor: 1 }];
-        expect((await client.request(api.createTopics, 7, { topics })).topics[0]).toMatchObject({ errorCode: 0 });
-        if (life === 1) {
-          const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel: NEWEST, upgradeType: 1 }];
-          expect(await client.request(api.updateFeatures, 2, { featureUpdates })).toMatchObject({ errorCode: 0 });
-        }
-        samsa = await samsa.restart();
+  ])('from an earlier release (%s) keeps its metadata.version until it is upgraded', async (archive, logDir, level) => {
+    const directory = unpacked(`${archive}.tar.gz`);
+    let samsa = await startTestBroker({ 'log.dirs': join(directory, logDir), 'log.retention.ms': '-1' }, directory);
+    for (const [life, expected] of [level, level, NEWEST].entries()) {
+      const client = await samsa.connect();
+      expect(await features(client)).toMatchObject({ 'metadata.version': expected });
+      const topics = [{ name: `made-in-life-${life}`, numPartitions: 1, replicationFactor: 1 }];
+      expect((await client.request(api.createTopics, 7, { topics })).topics[0]).toMatchObject({ errorCode: 0 });
+      if (life === 1) {
+        const featureUpdates = [{ feature: 'metadata.version', maxVersionLevel: NEWEST, upgradeType: 1 }];
+        expect(await client.request(api.updateFeatures, 2, { featureUpdates })).toMatchObject({ errorCode: 0 });
       }
-    },
-  );
+      samsa = await samsa.restart();
+    }
+  });
 
   // Kafka 4.4 stores a new cluster's bootstrap records in the first checkpoint of the metadata log (KIP-1170).
   it.each([

@@ -15,12 +15,12 @@ const numbers = Array.from({ length: PARTS }, (_, i) => i);
  * Guards against request handling that is quadratic in the number of entries, which would block all clients for
  * minutes.
  */
-describe(`a request with ${PARTS} entries is handled normally`, () => {
+describe(`with ${PARTS} entries in a request`, () => {
   const withoutRights = {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   };
 
-  it('IncrementalAlterConfigs from an unauthorized client', { tags: 'both' }, async () => {
+  it('IncrementalAlterConfigs responds to an unauthorized client', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const resources = numbers.map((i) => ({ resourceType: 2, resourceName: String(i), configs: [] }));
     const { responses } = await client.request(INCREMENTAL_ALTER_CONFIGS, 1, {
@@ -29,14 +29,14 @@ describe(`a request with ${PARTS} entries is handled normally`, () => {
     expect(responses).toHaveLength(PARTS);
   });
 
-  it('DeleteTopics from an unauthorized client', { tags: 'both' }, async () => {
+  it('DeleteTopics responds to an unauthorized client', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const topics = numbers.map((i) => ({ name: String(i) }));
     const { responses } = await client.request([deleteTopicsRequest, deleteTopicsResponse], 6, { topics });
     expect(responses).toHaveLength(PARTS);
   });
 
-  it('OffsetCommit for unknown partitions', { tags: 'both' }, async () => {
+  it('OffsetCommit handles unknown partitions', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
     const partitions = numbers.map((i) => ({ partitionIndex: i + 1, committedOffset: 0 }));
@@ -66,7 +66,7 @@ describe(`a request with ${PARTS} entries is handled normally`, () => {
     expect(await described).toBe(3_000);
   });
 
-  it('DescribeLogDirs that lists the same topic many times', { tags: 'both' }, async () => {
+  it('DescribeLogDirs handles a topic that is listed many times', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     // Each topic and each partition counts toward the limit of 100,000 elements.
     const topics = numbers.slice(0, PARTS / 2).map((i) => ({ topic: 'orders', partitions: [i] }));

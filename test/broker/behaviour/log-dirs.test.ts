@@ -47,7 +47,7 @@ describe('log directories', () => {
     expect(all.results[0]?.topics.map(({ name }) => name).sort()).toEqual(['orders', 'others']);
   });
 
-  it('report an error after they fail, without affecting other log directories', async () => {
+  it('fail independently, and are then described with an error', async () => {
     const second = await mkdtemp(join(tmpdir(), 'samsa-second-'));
     onTestFinished(() => rm(second, { recursive: true, force: true }));
     const first = await mkdtemp(join(tmpdir(), 'samsa-first-'));

@@ -42,7 +42,7 @@ describe('new nodes', () => {
       expect(new Set(voters.map(({ replicaDirectoryId }) => replicaDirectoryId)).size).toBe(3);
     });
 
-    it('log which node they are waiting for after five seconds', { tags: 'long' }, async () => {
+    it('log after five seconds which node they are waiting for', { tags: 'long' }, async () => {
       const nodes = new NewNodes(8);
       for (const id of [1, 3]) nodes.boot(id, [bootstrap]);
       const isSaid = () => nodes.lines.filter((line) => line.includes('waiting for the controller at node2:9093'));
@@ -57,11 +57,11 @@ describe('new nodes', () => {
     it.each([
       ['the same node.id', ['node.id=1'], 'node1:9093 and node2:9093 both have node.id=1'],
       [
-        'another list',
+        'a different list of bootstrap servers',
         ['controller.quorum.bootstrap.servers=node2:9093,node3:9093'],
         'bootstrap.servers is node2:9093,node3:9093 at node2:9093',
       ],
-      ['another CLUSTER_ID', [], 'have different cluster IDs'],
+      ['a different CLUSTER_ID', [], 'have different cluster IDs'],
     ])('refuse to bootstrap with a node that has %s, and log the reason', async (_, settings, message) => {
       const nodes = new NewNodes(9);
       const isOther = settings.length === 0;

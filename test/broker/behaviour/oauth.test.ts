@@ -70,7 +70,7 @@ async function open(port: number, properties: Record<string, string>, clock = ne
 const load = (settings: Record<string, string>) =>
   loadBrokerConfig({ set: Object.entries(settings).map((pair) => pair.join('=')) });
 
-describe('a listener', () => {
+describe('an OAUTHBEARER listener', () => {
   it("authenticates a token's user until the token expires, and serves a request pipelined after the token", async () => {
     const { settings, key } = await withProvider();
     const authorizer = {
@@ -220,10 +220,15 @@ describe('an identity provider with a private certificate authority', () => {
 
   it.each([
     ['is trusted with the truststore in the JAAS entry', ca.issue({ CN: 'provider' }), truststore, true],
-    ['is not trusted without it', ca.issue({ CN: 'provider' }), '', false],
-    ['is not trusted under another host name', ca.issue({ CN: 'provider' }, ['other']), truststore, false],
-    ['gets the client certificate in the JAAS entry', mutualTls, `${truststore} ${keystore}`, true],
-    ['rejects a broker without that certificate', mutualTls, truststore, false],
+    ['is not trusted without a truststore', ca.issue({ CN: 'provider' }), '', false],
+    [
+      'is not trusted if its certificate is for a different host name',
+      ca.issue({ CN: 'provider' }, ['other']),
+      truststore,
+      false,
+    ],
+    ['accepts the client certificate configured in the JAAS entry', mutualTls, `${truststore} ${keystore}`, true],
+    ['rejects a broker without a client certificate if it requires mutual TLS', mutualTls, truststore, false],
   ])('%s', async (_, tls, options, isAccepted) => {
     const { settings, key } = await withProvider(tls);
     const { config } = load({ ...settings, [JAAS]: `${MODULE} ${options};` });
@@ -251,7 +256,7 @@ it('the HTTP API accepts the same tokens as the Kafka listener', async () => {
   }
 });
 
-it('an HTTP login with a cached token ends when the token expires', async () => {
+it('HTTP authentication stops accepting a cached token when it expires', async () => {
   const clock = new SimulatedClock(0);
   const principal = { type: 'User', name: 'alice', tokenAuthenticated: false };
   const logins = new TokenLogins(async () => ({ principal, expiresAtMs: 1000 }), clock);

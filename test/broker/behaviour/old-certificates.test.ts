@@ -57,7 +57,7 @@ test('a listener presents legacy certificates, accepts them from clients and nod
   expect(await clusterIdAt(port, client)).toEqual(expect.any(String));
   const node = await nodeTls(new Settings(new Map(Object.entries(stores(broker)))), 'SSL');
   expect(await clusterIdAt(port, node)).toEqual(expect.any(String));
-  expect(lines.filter((line) => line.startsWith('old certificates'))).toEqual([
+  expect(lines.filter((line) => line.startsWith('weak certificates'))).toEqual([
     expect.stringContaining('CN=broker has a signature with SHA-1 and an RSA key of 1024 bits'),
   ]);
 });
@@ -77,11 +77,11 @@ test('an HTTPS listener also presents legacy certificates', async () => {
   expect(response.resume().statusCode).toBe(200);
 });
 
-describe('certificates that Java rejects are rejected', () => {
+describe('as in Java, a weak certificate', () => {
   test.each([
     ['is signed with MD5', { digest: 'md5' }],
     ['an RSA key of only 768 bits', { rsaBits: 768 }],
-  ] as const)('%s', async (fault, strength) => {
+  ] as const)('is rejected with the reason "%s"', async (fault, strength) => {
     const weak = ca.issue({ CN: 'weak' }, ['localhost'], strength);
     const { port, lines } = await start(broker);
     await expect(clusterIdAt(port, { ...weak, ca: ca.cert, verifiesHostName: true })).rejects.toThrow();

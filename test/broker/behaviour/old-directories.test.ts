@@ -25,7 +25,7 @@ function unpacked(name: string): string {
   return directory;
 }
 
-test.each(ARCHIVES)('every coordinator works on the directory %s, also after a restart', async (name) => {
+test.each(ARCHIVES)('every coordinator works on the data directory %s, before and after a restart', async (name) => {
   const settings = {
     'log.retention.ms': '-1',
     'offsets.topic.num.partitions': '2',

@@ -45,7 +45,7 @@ async function produce(client: RawClient, records: Buffer, version = 9, acks = -
 }
 
 describe('produce', () => {
-  it('a topic is usable when CreateTopics returns', async () => {
+  it('succeeds as soon as CreateTopics returns', async () => {
     const { client } = await withTopic();
     expect(await produce(client, batch(['a', 'b']))).toMatchObject({ errorCode: 0, baseOffset: 0, logStartOffset: 0 });
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
@@ -142,16 +142,16 @@ describe('produce', () => {
   it.each([
     ['a control batch', () => batch(['a'], { isControl: true }), ErrorCode.INVALID_RECORD],
     [
-      'magic 1',
+      'a magic 1 message set',
       () => buildLegacy([{ timestamp: NOW, key: null, value: Buffer.from('a') }], { magic: 1 }),
       ErrorCode.INVALID_RECORD,
     ],
-    ['two batches', () => Buffer.concat([batch(['a']), batch(['b'])]), ErrorCode.INVALID_RECORD],
-    ['no batch', () => Buffer.alloc(0), ErrorCode.INVALID_RECORD],
-    ['a wrong CRC', () => withByte(batch(['a']), -1, 0xff), ErrorCode.CORRUPT_MESSAGE],
-    ['a length beyond its bytes', () => withByte(batch(['a']), 11, 0xff), ErrorCode.INVALID_RECORD],
+    ['two batches for one partition', () => Buffer.concat([batch(['a']), batch(['b'])]), ErrorCode.INVALID_RECORD],
+    ['an empty record set', () => Buffer.alloc(0), ErrorCode.INVALID_RECORD],
+    ['a batch with an invalid CRC', () => withByte(batch(['a']), -1, 0xff), ErrorCode.CORRUPT_MESSAGE],
+    ['a batch whose length field exceeds its size', () => withByte(batch(['a']), 11, 0xff), ErrorCode.INVALID_RECORD],
     [
-      'a count that does not match its offsets',
+      'a batch whose record count does not match its last offset delta',
       () => batch(['a', 'b'], { lastOffsetDelta: 5 }),
       ErrorCode.INVALID_RECORD,
     ],

@@ -154,7 +154,7 @@ describe('the controller quorum', () => {
     expect(observers).toMatchObject([{ replicaId: 7, logEndOffset: highWatermark }]);
   });
 
-  it('returns the diverging epoch to a replica whose log diverges, and rejects a fetch with another leader epoch', async () => {
+  it('returns the diverging epoch to a replica whose log diverges, and rejects a fetch with the wrong leader epoch', async () => {
     const asked = async (change: object) => {
       const partition = { partition: 0, currentLeaderEpoch: epoch, fetchOffset: 3, lastFetchedEpoch: epoch, ...change };
       const topics = [{ topicId: TOPIC_ID, partitions: [{ ...partition, partitionMaxBytes: 500 }] }];
@@ -207,7 +207,7 @@ describe('the controller quorum', () => {
     }
   });
 
-  it('rejects the same voter changes as Kafka', async () => {
+  it('rejects invalid voter changes as Kafka does', async () => {
     const add = [addRaftVoterRequest, addRaftVoterResponse] as const;
     const remove = [removeRaftVoterRequest, removeRaftVoterResponse] as const;
     const listeners = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];

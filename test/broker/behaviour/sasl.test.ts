@@ -89,7 +89,7 @@ test.each([
   expect(response.toString('hex')).toBe(hex.replaceAll(' ', ''));
 });
 
-test('PLAIN authenticates the users of the JAAS config', async () => {
+test('PLAIN authenticates the users defined in the JAAS config', async () => {
   const { login, saslPort } = await startSasl();
   const { brokers } = await (await login(ALICE)).send(api.metadata, { topics: [] });
   expect(brokers.map(({ port }) => port)).toEqual([saslPort]);
@@ -127,7 +127,7 @@ test('a wrong password gets a delayed response, is logged without the password, 
   });
   await client.closed;
   expect(lines).toContain(
-    'connection is closed: SASL authentication failed: Authentication failed: Invalid username or password',
+    'closing connection: SASL authentication failed: Authentication failed: Invalid username or password',
   );
   expect(lines.join()).not.toContain('hunter2');
   expect(await metric('_failed_authentication_total')).toBe(1);
@@ -410,7 +410,7 @@ test('500 incomplete or failed authentications do not prevent other clients from
 });
 
 // As in Apache Kafka, `kafka-configs` can alter SASL configs without affecting authentication.
-test('altered SASL configs appear in DescribeConfigs, and the broker logs that they have no effect', async () => {
+test('dynamically updated SASL configs appear in DescribeConfigs, and the broker logs that they have no effect', async () => {
   const lines: string[] = [];
   const samsa = await startSasl({}, lines);
   const client = await samsa.connect('PLAINTEXT');

@@ -104,7 +104,7 @@ it('a client can access only its authorized groups and topics, and never the sha
   ]);
 });
 
-it('lag is reported in responses and metrics until share.version disables share groups', async () => {
+it('lag is reported in responses and metrics until share groups are disabled via share.version', async () => {
   const { samsa, client } = await prepared(SMALL);
   const records = buildBatch([1, 2, 3, 4].map((timestamp) => ({ timestamp, key: null, value: null })));
   await client.request(api.produce, 9, {

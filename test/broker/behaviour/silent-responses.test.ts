@@ -7,7 +7,7 @@ import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-it('unset response strings are null or empty as in Apache Kafka', async () => {
+it('unset string fields in responses are null or empty, matching Apache Kafka', async () => {
   const samsa = await startTestBroker({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',

@@ -40,7 +40,7 @@ async function start(settings: Readonly<Record<string, string>> = {}, replicatio
   return { client, join, deny, describe };
 }
 
-it('the broker creates internal topics with only topic-level CREATE permission, and then assigns tasks', async () => {
+it('the broker creates internal topics for a client with only topic-level CREATE permission, then assigns tasks', async () => {
   const { client, join, deny, describe } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   expect(await join()).toMatchObject({

@@ -78,7 +78,7 @@ describe('a telemetry client', () => {
     expect(unmatched).toMatchObject({ metrics: ['org.apache.kafka.'], pushIntervalMs: 60_000 });
   });
 
-  it('gets only * if all metrics are subscribed, and a five-minute interval if there is no subscription', async () => {
+  it('gets only "*" if a subscription covers all metrics, and a five-minute interval if there is no subscription', async () => {
     const { metrics } = fixture({ all: { metrics: '*,a.' } });
     expect(await metrics.subscribe(ZERO, client)).toMatchObject({ metrics: ['*'], pushIntervalMs: 300_000 });
     const none = await fixture({}).metrics.subscribe(ZERO, client);

@@ -88,7 +88,7 @@ describe('a consumer over its quota', () => {
     expect(third.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(3000);
   });
 
-  it('is not throttled if it is a broker', async () => {
+  it('is throttled, but a follower is not', async () => {
     const { client, admin } = await withQuota('request_percentage', 1e-12);
     await produce(admin, 3000, 'other');
     const body = { maxWaitMs: 0, sessionEpoch: -1, topics: partitions(0) };
@@ -146,7 +146,7 @@ describe('a client over its partition mutation quota', () => {
   });
 });
 
-describe('HTTP', () => {
+describe('the HTTP API', () => {
   it('enforces the user quota, and reports when to retry', async () => {
     const samsa = await startHttp(LONG_WINDOWS);
     await setQuota(await samsa.connect(), 'user', 'ANONYMOUS', 'producer_byte_rate', 1);

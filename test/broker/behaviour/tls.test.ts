@@ -92,7 +92,7 @@ test('a client is served over TLS, and gets the addresses of its own listener', 
   expect(brokers.map((each) => each.port)).toEqual([port]);
 });
 
-test('TLS configs of a listener are not reported as having no effect', async () => {
+test('supported listener-prefixed TLS configs cause no warning', async () => {
   const { warnings } = loadBrokerConfig({
     set: [
       'listeners=SSL://localhost:0',
@@ -100,7 +100,7 @@ test('TLS configs of a listener are not reported as having no effect', async () 
       'listener.name.ssl.ssl.keymanager.algorithm=PKIX',
     ],
   });
-  expect(warnings).toEqual(['Samsa knows listener.name.ssl.ssl.keymanager.algorithm, but does not act on it yet.']);
+  expect(warnings).toEqual(['Samsa recognizes listener.name.ssl.ssl.keymanager.algorithm, but does not use it yet.']);
 });
 
 test('startup fails with a clear message if there is no certificate', async () => {
@@ -194,7 +194,7 @@ test('only the enabled protocols and cipher suites are negotiated', async () => 
   expect([socket.getProtocol(), socket.getCipher().name]).toEqual(['TLSv1.2', 'ECDHE-RSA-AES128-GCM-SHA256']);
 });
 
-test('a changed keystore file applies to new connections after its config is altered; an invalid one is rejected', async () => {
+test('a dynamic config update reloads the keystore file for new connections, and rejects an invalid file', async () => {
   const { open, location, connect: plain, port } = await startTls();
   const admin = await plain('PLAINTEXT');
   const old = await open();
@@ -220,19 +220,24 @@ test('a changed keystore file applies to new connections after its config is alt
   await old.send(api.metadata, { topics: [] });
 });
 
-describe('an altered certificate', () => {
+describe('a dynamically updated certificate', () => {
   const more = ca.issue({ CN: 'broker' }, ['localhost', 'kafka.example']);
   const fewer = ca.issue({ CN: 'broker' }, ['kafka.example']);
   const another = ca.issue({ CN: 'another' });
 
   test.each([
-    ['may be for more names', {}, more, null],
-    ['may not be for fewer', {}, fewer, 'Keystore SubjectAltNames do not match'],
-    ['may be for fewer with ssl.allow.san.changes', { 'ssl.allow.san.changes': 'true' }, fewer, null],
-    ['may not be for another subject', {}, another, 'Keystore DistinguishedName does not match'],
-    ['may be for another subject with ssl.allow.dn.changes', { 'ssl.allow.dn.changes': 'true' }, another, null],
-    ['of its own listener’s key, too', { 'listener.name.ssl.ssl.allow.dn.changes': 'true' }, another, null],
-    ['may be of another case', {}, ca.issue({ CN: 'BROKER' }), null],
+    ['may add SANs', {}, more, null],
+    ['must not remove SANs', {}, fewer, 'Keystore SubjectAltNames do not match'],
+    ['may remove SANs with ssl.allow.san.changes', { 'ssl.allow.san.changes': 'true' }, fewer, null],
+    ['must not change the subject', {}, another, 'Keystore DistinguishedName does not match'],
+    ['may change the subject with ssl.allow.dn.changes', { 'ssl.allow.dn.changes': 'true' }, another, null],
+    [
+      'may change the subject with a listener-prefixed ssl.allow.dn.changes',
+      { 'listener.name.ssl.ssl.allow.dn.changes': 'true' },
+      another,
+      null,
+    ],
+    ['may change the letter case of the subject', {}, ca.issue({ CN: 'BROKER' }), null],
   ])('%s', async (_what, settings: Record<string, string>, certificate, refusal) => {
     const { connect: plain, port } = await startTls(settings);
     const before = await serialShown(port);
@@ -262,7 +267,7 @@ test('deleting the dynamic keystore config reverts to the static keystore', asyn
   await eventually(async () => expect(await serialShown(port)).toBe(before));
 });
 
-test('an altered keystore also applies after a restart', async () => {
+test('a dynamically updated keystore stays in effect after a restart', async () => {
   const { connect: plain, restart } = await startTls();
   const renewed = ca.issue({ CN: 'broker' });
   const { errorCode } = await alterKeystore(await plain('PLAINTEXT'), await keystoreFile(renewed));

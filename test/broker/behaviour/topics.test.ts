@@ -63,7 +63,7 @@ describe('a Metadata request', () => {
     expect((await asked).topics).toMatchObject([{ name: 'later', errorCode: ErrorCode.NONE }]);
   });
 
-  it('advertises the port that was bound', async () => {
+  it('returns the port that the listener is bound to', async () => {
     const samsa = await startTestBroker();
     const { brokers } = await (await samsa.connect()).request(api.metadata, 12, { topics: [] });
     expect(brokers).toMatchObject([{ nodeId: 1, host: '127.0.0.1', port: samsa.port }]);
@@ -156,7 +156,7 @@ describe('topics', () => {
 
   it.each([
     ['a name with a space', { name: 'a b', numPartitions: 1, replicationFactor: 1 }, 'INVALID_TOPIC_EXCEPTION'],
-    ['no partitions', { name: 'a', numPartitions: 0, replicationFactor: 1 }, 'INVALID_PARTITIONS'],
+    ['zero partitions', { name: 'a', numPartitions: 0, replicationFactor: 1 }, 'INVALID_PARTITIONS'],
     ['more replicas than brokers', { name: 'a', numPartitions: 1, replicationFactor: 3 }, 'INVALID_REPLICATION_FACTOR'],
     [
       'an unknown config',
@@ -269,10 +269,10 @@ describe('ApiVersions', () => {
   });
 
   it.each([
-    ['an unknown API key', '03e7000000000001ffff'],
-    ['an API that is not served', '0007000000000001ffff'],
-    ['a version that is too new', '0000000e00000001ffff00'],
-    ['a removed version', '0001000300000001ffff'],
+    ['a request with an unknown API key', '03e7000000000001ffff'],
+    ['a request for an unsupported API', '0007000000000001ffff'],
+    ['a request version that is too new', '0000000e00000001ffff00'],
+    ['a removed request version', '0001000300000001ffff'],
   ])('%s closes only its own connection', async (_what, hex) => {
     const samsa = await startTestBroker();
     const other = await samsa.connect();

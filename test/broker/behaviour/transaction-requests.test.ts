@@ -108,7 +108,7 @@ describe('transactional requests', () => {
     expect(await describeId(client)).toMatchObject({ transactionState: 'Empty', topics: [] });
   });
 
-  it('from brokers verify several transactions in one request', async () => {
+  it('from brokers can verify several transactions at once', async () => {
     const client = await ready();
     const producer = await init(client);
     await add(client, producer, 3, [{ name: 'orders', partitions: [1] }]);

@@ -367,7 +367,7 @@ describe('every version of every supported API', { tags: 'long' }, () => {
   const onListener = (listener: string) => (handler: Handler) => [handler.request.name, listener, handler] as const;
 
   it.each([...brokerHandlers.map(onListener('PLAINTEXT')), ...controllerHandlers.map(onListener('CONTROLLER'))])(
-    '%s gets a response on %s',
+    '%s gets a response on the %s listener',
     async (_name, listener, handler) => {
       const { samsa, topicId } = await fresh();
       const { low, high } = versionRange(handler.request.versions);

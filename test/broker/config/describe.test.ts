@@ -107,12 +107,12 @@ describe('DescribeConfigs responses match Apache Kafka', () => {
     ['dynamic broker:1', describeBrokerConfigs(config, altered)],
     ['broker:', describeClusterConfigs(fresh)],
     ['dynamic broker:', describeClusterConfigs(altered)],
-  ])('%s', (resource, entries) => {
+  ])('for the resource "%s"', (resource, entries) => {
     expect(entries.map(asKafkaShows).filter(hasKafkasDefault)).toEqual(golden[resource].filter(hasKafkasDefault));
   });
 });
 
-describe("invalid alterations are rejected with Apache Kafka's messages", () => {
+describe("invalid config changes are rejected with Apache Kafka's messages", () => {
   const refused = Object.entries<string>(golden.errors).filter(([, outcome]) => outcome !== 'OK');
   // Skipped cases: Kafka either crashes ("/ by zero") or checks state that only a running broker has.
   const others = [

@@ -27,7 +27,7 @@ describe("environment variables are read as in Apache Kafka's image", () => {
   });
 });
 
-describe("Samsa's own keys", () => {
+describe("SAMSA_ variables set Samsa's own keys", () => {
   test.each([
     [{ SAMSA_LOG_LEVEL: 'debug' }, 'samsa.log.level', 'debug'],
     [{ SAMSA_HTTP_LISTENERS: 'http://localhost:8082' }, 'http.listeners', 'http://localhost:8082'],
@@ -133,8 +133,8 @@ test('Confluent-only keys are reported in a single warning', () => {
     KAFKA_CONFLUENT_LICENSE_TOPIC_REPLICATION_FACTOR: '1',
   };
   expect(loadBrokerConfig({ env }).warnings).toEqual([
-    "Only Confluent's own server has confluent.license.topic.replication.factor, confluent.support.metrics.enable; " +
-      'Apache Kafka and Samsa do not.',
+    'Ignoring keys that only Confluent Server supports: ' +
+      'confluent.license.topic.replication.factor, confluent.support.metrics.enable.',
   ]);
 });
 
@@ -184,7 +184,7 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
     expect(load(sections)).toEqual([{ a: '1\\"2' }, { b: 'c' }, undefined]);
   });
 
-  test("provides the broker's inter-node credentials for each mechanism", () => {
+  test('provides the inter-broker credentials for each mechanism', () => {
     const scram = 'org.apache.kafka.common.security.scram.ScramLoginModule required';
     const sections = `KafkaServer { ${MODULE} username=b1 password=p user_b1=p; ${scram} username=b1 password=s; };`;
     const config = configWith(sections);

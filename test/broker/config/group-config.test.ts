@@ -43,7 +43,7 @@ describe('validateGroupConfigs', () => {
       { 'errors.deadletterqueue.topic.name': '__dlq' },
       "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'",
     ],
-  ])('%j: %s', (configs, message) => {
+  ])('given %j returns the validation error %j', (configs, message) => {
     expect(refusal(configs)).toBe(message);
   });
 

@@ -22,7 +22,7 @@ function usersOf(settings: Record<string, string>) {
 const SCRAM = [['SCRAM-SHA-256'], ['SCRAM-SHA-512']];
 
 describe('HTTP authentication', () => {
-  test('requires no login if no listener requires authentication', () => expect(usersOf({})).toBeNull());
+  test('is disabled if no listener requires authentication', () => expect(usersOf({})).toBeNull());
 
   test('accepts the users of the client listener, not the inter-broker listener', () =>
     expect(usersOf(SASL)).toEqual([['PLAIN', 'alice']]));
@@ -39,14 +39,14 @@ describe('HTTP authentication', () => {
     expect(usersOf({ 'sasl.enabled.mechanisms': 'PLAIN', ...own })).toEqual([['PLAIN', 'carol']]);
   });
 
-  test('accepts the SCRAM users in the metadata if a login is required and no listener has users', () => {
+  test('falls back to the SCRAM users in the metadata if it is required and no listener has users', () => {
     expect(usersOf({ 'http.authentication.method': 'BASIC' })).toEqual(SCRAM);
     const certificates = { listeners: 'SSL://127.0.0.1:9093', 'ssl.client.auth': 'required' };
     expect(usersOf(certificates)).toEqual(SCRAM);
     expect(usersOf({ ...certificates, 'ssl.client.auth': 'requested' })).toBeNull();
   });
 
-  test('requires no login if http.authentication.method is NONE', () =>
+  test('is disabled if http.authentication.method is NONE', () =>
     expect(usersOf({ ...SASL, 'http.authentication.method': 'NONE' })).toBeNull());
 
   test('accepts the users of an unadvertised listener', () => {

@@ -36,7 +36,7 @@ log.segment.bytes=1073741824
 log.retention.check.interval.ms=300000
 `;
 
-describe('loading the startup configuration', () => {
+describe('loadBrokerConfig', () => {
   test('defaults to listening on localhost only, with data in ./samsa-data', () => {
     const { config, warnings } = loadBrokerConfig({});
     expect(warnings).toEqual([]);
@@ -107,7 +107,7 @@ describe('loading the startup configuration', () => {
   test('an error in listeners derived from advertised.listeners names the key that the user set', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'localhost:9092' };
     expect(() => loadBrokerConfig({ env })).toThrow(
-      /^advertised\.listeners=localhost:9092: .*write NAME:\/\/host:port/,
+      /^advertised\.listeners=localhost:9092: .*expected NAME:\/\/host:port/,
     );
   });
 
@@ -143,10 +143,10 @@ describe('a warning is reported', () => {
     ],
     [['my.own.key=3'], 'my.own.key has no effect: there is no such configuration key.'],
     [['zookeeper.connect=x'], 'zookeeper.connect has no effect: this key no longer exists in Apache Kafka 4.'],
-    [['num.io.threads=9'], 'Samsa knows num.io.threads, but does not act on it yet.'],
+    [['num.io.threads=9'], 'Samsa recognizes num.io.threads, but does not use it yet.'],
     [
       ['num.io.threads=9', 'super.users=User:a', 'background.threads=10'],
-      'Samsa knows num.io.threads, super.users, but acts on none of them yet.',
+      'Samsa recognizes num.io.threads, super.users, but does not use them yet.',
     ],
   ])('for %j', (set, warning) => {
     expect(loadBrokerConfig({ set }).warnings).toEqual([warning]);
@@ -166,7 +166,7 @@ describe('startup fails with a descriptive error', () => {
     [['log.cleanup.policy=shred'], /^log\.cleanup\.policy=shred .* Valid values: any of compact, delete/],
     [['auto.create.topics.enable=yes'], /Valid values: true or false\.$/],
     [['num.partitions'], /^--set num\.partitions is invalid\. Use --set key=value\.$/],
-    [['listeners=PLAINTEXT:9092'], /PLAINTEXT:9092 is not a listener; write NAME:\/\/host:port\./],
+    [['listeners=PLAINTEXT:9092'], /PLAINTEXT:9092 is not a valid listener; expected NAME:\/\/host:port\./],
     [['listeners=PLAINTEXT://:70000'], /an invalid port; the valid range is 0 \(any\) to 65535/],
     [['listeners=PLAINTEXT://:1,PLAINTEXT://:2'], /PLAINTEXT is listed twice/],
     [['listeners=PLAINTEXT://:1,CONTROLLER://:1'], /PLAINTEXT and CONTROLLER both use port 1/],
@@ -214,7 +214,7 @@ describe('startup fails with a descriptive error', () => {
     [['advertised.listeners=OTHER://a:1'], /^advertised\.listeners has OTHER, which is not in listeners/],
     [['controller.listener.names=CTRL'], /^controller\.listener\.names=CTRL names CTRL, which is not in listeners/],
     [['inter.broker.listener.name=INTERNAL'], /is not an advertised listener\. Use one of PLAINTEXT/],
-    [['listener.security.protocol.map=PLAINTEXT:TLS'], /PLAINTEXT:TLS is not allowed; write NAME:PROTOCOL/],
+    [['listener.security.protocol.map=PLAINTEXT:TLS'], /PLAINTEXT:TLS is invalid; expected NAME:PROTOCOL/],
     [['early.start.listeners=OTHER'], /contains OTHER, which is in neither listeners nor controller\.listener\.names/],
     [['process.roles=broker'], /^process\.roles=broker needs controllers elsewhere/],
     [
@@ -285,14 +285,14 @@ function file(text: string | Buffer): string {
   return path;
 }
 
-describe('startup fails if none of the supplied configs would take effect', () => {
+describe('startup', () => {
   const text = 'node.id=4\nlog.dirs=/data/kafka\n';
 
   test.each([
     ['little-endian', Buffer.from(`\ufeff${text}`, 'utf16le')],
     ['big-endian', Buffer.from(`\ufeff${text}`, 'utf16le').swap16()],
     ['without a BOM', Buffer.from(text, 'utf16le')],
-  ])('because the file is UTF-16 (%s)', (_, bytes) => {
+  ])('fails if the config file is UTF-16 (%s)', (_, bytes) => {
     const path = file(bytes);
     expect(() => loadBrokerConfig({ files: [path] })).toThrow(`${path} is not saved as ASCII or UTF-8`);
   });
@@ -300,7 +300,7 @@ describe('startup fails if none of the supplied configs would take effect', () =
   test.each([
     ['services:\n  kafka:\n    image: kafka\n', /contains no broker settings.*first key is services:/],
     ['num.partitons=3', /Did you mean num\.partitions\?/],
-  ])('because the file belongs to another program', (content, message) => {
+  ])('fails if the config file contains no broker settings: %j', (content, message) => {
     expect(() => loadBrokerConfig({ files: [file(content)] })).toThrow(message);
   });
 
@@ -308,7 +308,7 @@ describe('startup fails if none of the supplied configs would take effect', () =
     ['a UTF-8 BOM', `\ufeff${text}`],
     ['Windows line endings', text.replaceAll('\n', '\r\n')],
     ['classic Mac line endings', text.replaceAll('\n', '\r')],
-  ])('but not for %s', (_, content) => {
+  ])('accepts a config file with %s', (_, content) => {
     expect(loadBrokerConfig({ files: [file(content)] }).config).toMatchObject({ nodeId: 4, logDirs: ['/data/kafka'] });
   });
 

@@ -19,7 +19,7 @@ test.each([
     /^zookeeper\.connect is set.*remove it/,
   ],
   [
-    'a broker with several ZooKeepers',
+    'a broker configured with several ZooKeeper servers',
     { ...ZOOKEEPER, KAFKA_ZOOKEEPER_CONNECT: 'zoo1:2181,zoo2:2181,zoo3:2181' },
     /^zookeeper\.connect is set.*remove it/,
   ],
@@ -34,7 +34,7 @@ test.each([
     /^node\.id \(or broker\.id\) is 3/,
   ],
   [
-    'replicas that no other broker can have',
+    'a broker with an offsets topic replication factor of 3',
     { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3' },
     /^offsets\.topic\.replication\.factor=3 needs several brokers/,
   ],
@@ -46,9 +46,9 @@ test.each([
 
 test.each([
   ['no configuration', {}],
-  ['ZooKeeper, as in the examples of Bitnami and wurstmeister', ZOOKEEPER],
+  ['the ZooKeeper settings from the Bitnami and wurstmeister examples', ZOOKEEPER],
   [
-    'ZooKeeper and one replica of the offsets, as in the examples of Confluent',
+    'the ZooKeeper and replication settings from the Confluent examples',
     {
       ...ZOOKEEPER,
       KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka1:9092',
@@ -56,12 +56,12 @@ test.each([
     },
   ],
   [
-    'one replica of the offsets, and three of the transactions, which it does not use',
+    'a replication factor of 3 for the transaction state topic only',
     { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '1', KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: '3' },
   ],
-  ['another node ID on this machine', { KAFKA_NODE_ID: '7' }],
+  ['a non-default node ID and only local listeners', { KAFKA_NODE_ID: '7' }],
   [
-    'a listener through which others can join',
+    'a controller listener through which other nodes can join',
     { KAFKA_LISTENERS: 'PLAINTEXT://:9092,CONTROLLER://:9093', KAFKA_DEFAULT_REPLICATION_FACTOR: '3' },
   ],
   [

@@ -24,7 +24,7 @@ describe('parseProperties matches java.util.Properties', () => {
     ['a=1\na=2', { a: '2' }],
     ['a=1\\\n# not a comment', { a: '1# not a comment' }],
     ['a=C:\\\\dir', { a: 'C:\\dir' }],
-  ])('%j', (text, entries) => {
+  ])('for the input %j', (text, entries) => {
     expect(Object.fromEntries(parseProperties(text))).toEqual(entries);
   });
 });

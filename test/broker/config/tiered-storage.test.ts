@@ -21,7 +21,7 @@ describe('a tiered topic', () => {
     ],
     [{ 'local.retention.ms': '5', 'remote.copy.lag.ms': '6' }, 'Invalid value 6 for configuration remote.copy.lag.ms'],
     [{ 'local.retention.ms': '5', 'remote.log.copy.disable': 'true' }, 'must be set to the identical value'],
-  ])('must not have %o', (configs, message) => {
+  ])('rejects the configs %o', (configs, message) => {
     expect(() => validateTopicConfigs(broker, mapOf({ ...TIERED, ...configs }))).toThrow(message);
   });
 
@@ -53,11 +53,14 @@ it.each([
   ['orders', { 'retention.ms': '5' }, ['log.local.retention.ms=6'], undefined],
   ['orders', {}, ['samsa.remote.storage.for.new.topics=false'], undefined],
   ['__share_group_state', {}, [], undefined],
-])('a new topic %s with %o on a broker with %o has remote.storage.enable=%s', (topic, configs, set, expected) => {
-  const stored = newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable');
-  // Parse the stored value as Kafka does: `Boolean.parseBoolean` ignores case but does not trim.
-  expect(stored?.toLowerCase()).toBe(expected);
-});
+])(
+  'a new topic %s with configs %o and broker configs %o stores remote.storage.enable as %s',
+  (topic, configs, set, expected) => {
+    const stored = newTopicOverrides(brokerWith(...set), topic, mapOf(configs)).get('remote.storage.enable');
+    // Parse the stored value as Kafka does: `Boolean.parseBoolean` ignores case but does not trim.
+    expect(stored?.toLowerCase()).toBe(expected);
+  },
+);
 
 it('a broker refuses to start if local retention exceeds total retention', () => {
   expect(() => brokerWith('log.retention.bytes=5', 'log.local.retention.bytes=6')).toThrow('are inconsistent');

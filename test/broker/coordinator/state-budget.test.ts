@@ -135,7 +135,7 @@ it.each(KINDS)('a client that tries to fill the budget with %s is rejected with 
   expect(lines.filter((line) => /User:mallory.*samsa\.coordinator\.max\.state\.bytes/.test(line))).toHaveLength(1);
 });
 
-describe('a client that has used up its share', () => {
+describe('a client that has used up its share of the state budget', () => {
   it('can still overwrite existing offsets, but cannot add new offsets or long metadata', async () => {
     const { mallory } = await start();
     await fill(mallory, commit);
@@ -246,7 +246,7 @@ it('state that exceeds the budget is still loaded, and leaves half of the budget
   expect(groups).toHaveLength(counts[0]! + counts[1]! + counts[2]!);
 });
 
-describe('charges are released', () => {
+describe('state budget is released', () => {
   async function started() {
     const fixture = await ConsumerFixture.start();
     return { fixture, pool: fixture.budget.pool, before: fixture.budget.pool.used };

@@ -77,7 +77,7 @@ describe('append', () => {
   it.each([
     ['on the event loop', undefined],
     ['in the thread pool', slowWrites],
-  ])('survives a throwing listener when writing %s', async (_, writes) => {
+  ])('tolerates a listener that throws when writing %s', async (_, writes) => {
     const onStorageFailure = vi.fn();
     const { log } = await openLog({}, { onStorageFailure, ...(writes && { writes: writes() }) });
     const thrown = new Error('a bug in the listener');
@@ -131,7 +131,7 @@ describe('append', () => {
 describe.each([
   ['from memory', async (bench: Awaited<ReturnType<typeof openLog>>) => bench.log],
   [
-    'from the file',
+    'from disk',
     async ({ log, reopen }: Awaited<ReturnType<typeof openLog>>) => {
       const { highWatermark } = log;
       await log.close();
@@ -140,7 +140,7 @@ describe.each([
       return again;
     },
   ],
-])('read %s', (_, source) => {
+])('a read %s', (_, source) => {
   it('stops at the last complete batch within the isolation level’s bound', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b']));
@@ -192,7 +192,7 @@ describe.each([
     expect((await log.read(3, ALL)).sizeInBytes).toBe(0);
   });
 
-  it('read_committed stops at the last stable offset and lists the aborted transactions', async () => {
+  it('with read_committed stops at the last stable offset and lists the aborted transactions', async () => {
     const bench = await openLog();
     const { log: first } = bench;
     await append(first, produced(1, 0, ['a1'], { isTransactional: true }));
@@ -295,7 +295,7 @@ describe('magic 0 messages', () => {
   }
 
   it.each([true, false])(
-    'are all served, even if the last is smaller than a v2 batch header (clean: %s)',
+    'are all served, even if the last is smaller than a v2 batch header (clean shutdown: %s)',
     async (wasCleanlyClosed) => {
       const { fs, reopen } = await openLog();
       const bytes = Buffer.concat([smallest(0), smallest(1), smallest(2)]);

@@ -78,11 +78,11 @@ async function check(log: Awaited<ReturnType<LogManager['getOrCreate']>>, run: R
   }
 }
 
-describe('after', () => {
+describe('crash recovery', () => {
   it.each([
-    ['a power failure, a prefix survives that includes everything flushed', true, Number.MAX_SAFE_INTEGER],
-    ['a power failure with flush.messages=1, nothing acknowledged is lost', true, 1],
-    ['kill -9, nothing acknowledged is lost', false, Number.MAX_SAFE_INTEGER],
+    ['keeps a log prefix with all flushed records after a power failure', true, Number.MAX_SAFE_INTEGER],
+    ['loses no acknowledged records in a power failure with flush.messages=1', true, 1],
+    ['loses no acknowledged records after kill -9', false, Number.MAX_SAFE_INTEGER],
   ])('%s', { tags: 'both' }, async (_, tracksDurability, flushMessages) => {
     const keepsAll = flushMessages === 1 || !tracksDurability;
     for (const seed of seeds(5, 60)) {
@@ -103,7 +103,7 @@ describe('after', () => {
     }
   });
 
-  it('kill -9 and then a power failure with flush.messages=1, all records that were readable in between survive', async () => {
+  it('with flush.messages=1 keeps all records that were readable between a kill -9 and a later power failure', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
       await fs.makeDirectory('/data');

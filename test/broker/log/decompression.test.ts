@@ -34,17 +34,17 @@ function compressed(recordBytes: number, options: BatchOptions = {}, count = 10)
 
 describe('a compressed batch', () => {
   it.each([
-    ['small', KIB, []],
-    ['that grows', 200 * KIB, ['preparation']],
+    ['that is small', KIB, []],
+    ['that is large when decompressed', 200 * KIB, ['preparation']],
     ['with a high compression ratio', 2000 * KIB, ['preparation', 'preparation, alone']],
-  ])('(%s) is validated without blocking the event loop', async (_, recordBytes, runs) => {
+  ])('%s is validated without blocking the event loop', async (_, recordBytes, runs) => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({}, { executor });
     expect(await append(log, compressed(recordBytes))).toMatchObject({ baseOffset: 0, lastOffset: 9 });
     expect(executor.runs).toEqual(runs);
   });
 
-  it('with a high compression ratio is searched in a worker', async () => {
+  it('with a high compression ratio is searched by timestamp in a worker', async () => {
     const executor = new WatchedExecutor();
     const { log } = await openLog({ checkCompressedRecords: false }, { executor });
     await append(log, compressed(2000 * KIB));
@@ -64,7 +64,7 @@ describe('a compressed batch', () => {
   });
 });
 
-describe('an excerpt', () => {
+describe('an excerpt of a compressed batch', () => {
   const read = async (sent: Buffer, fromOffset: number, maxRecords: number, maxBytes = KIB * KIB) => {
     const excerpt = excerptsBy(new WatchedExecutor());
     const made = new BatchView(await excerpt(sent, { fromOffset, maxRecords, maxBytes }));

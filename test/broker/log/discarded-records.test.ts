@@ -23,7 +23,7 @@ function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
     .sort();
 }
 
-it('a follower whose leader has a shorter log saves its committed records, one file per segment', async () => {
+it('a follower saves the committed records that it truncates to match a shorter leader log, one file per segment', async () => {
   const { log, fs, bytes } = await filled();
   log.updateHighWatermark(6);
   await new Follower({ log, mayBeElected: false }, 1, () => {}).outOfRange({ logStartOffset: 0, logEndOffset: 1 });
@@ -32,7 +32,7 @@ it('a follower whose leader has a shorter log saves its committed records, one f
   expect(Buffer.concat(paths.map((path) => fs.startup.readFile(path)!))).toEqual(bytes.subarray(bytes.length / 6));
 });
 
-it('a power failure at any step leaves every record in the log or in a file', async () => {
+it('a power failure at any step of a truncation leaves every record either in the log or in a saved file', async () => {
   for (let steps = 1, isDone = false; !isDone; steps++) {
     const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(steps) });
     const { log, bytes } = await filled(fs);
@@ -49,7 +49,7 @@ it('a power failure at any step leaves every record in the log or in a file', as
   }
 });
 
-it('a full disk blocks the truncation of committed records, but not of others', async () => {
+it('a full disk blocks the truncation of committed records, but not of uncommitted ones', async () => {
   const { log, fs, bytes, all } = await filled();
   fs.capacityBytes = 1024 ** 2;
   // Only the first of the three files fits.

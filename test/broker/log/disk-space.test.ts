@@ -7,8 +7,8 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const MIB = 1024 * 1024;
 
 it.each([
-  ['immediately if little space is free', 40 * MIB, 0],
-  ['after ten seconds if much space is free', 400 * MIB, 10_000],
+  ['immediately if free space is low', 40 * MIB, 0],
+  ['after ten seconds if there is plenty of free space', 400 * MIB, 10_000],
 ])('writes the reserve file %s', async (_, capacityBytes, delayMs) => {
   const fs = new MemoryFileSystem();
   fs.capacityBytes = capacityBytes;
@@ -27,7 +27,7 @@ it.each([
   expect(await hasReserve()).toBe(true);
 });
 
-it('accepts appends again when a disk with no size limit recovers from being unwritable at startup', async () => {
+it('accepts appends again once a disk with no size limit that was unwritable at startup becomes writable', async () => {
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/data');
   const repair = fs.inject({ operation: 'write', code: 'ENOSPC' });

@@ -4,7 +4,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const MB = 1_000_000;
 
-test('small writes and batches of 1 MB run on the event loop, larger writes in the thread pool', () => {
+test('writes of up to 1 MB run on the event loop, and larger writes run in the thread pool', () => {
   const writes = new DiskWrites(new SimulatedClock());
   expect([100, MB, 10 * MB].map((bytes) => writes.mayBlock(bytes))).toEqual([true, true, false]);
 });

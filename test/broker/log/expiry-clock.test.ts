@@ -29,16 +29,16 @@ async function opened() {
 }
 
 it.each([
-  ['a suspension of 8 days', { sleptMs: 8 * DAY_MS }, 8 * DAY_MS],
-  ['a step of 5 minutes', { skewMs: 5 * MINUTE_MS }, 5 * MINUTE_MS],
-  ['a backward jump', { skewMs: -DAY_MS }, -DAY_MS],
-])('follows %s immediately', async (_, change, expectedMs) => {
+  ['an 8-day system suspend', { sleptMs: 8 * DAY_MS }, 8 * DAY_MS],
+  ['a 5-minute forward clock jump', { skewMs: 5 * MINUTE_MS }, 5 * MINUTE_MS],
+  ['a backward clock jump', { skewMs: -DAY_MS }, -DAY_MS],
+])('the expiry clock follows %s immediately', async (_, change, expectedMs) => {
   const { clock, expiryClock } = await opened();
   Object.assign(clock, change);
   expect([expiryClock.now() - NOW, expiryClock.jump]).toEqual([expectedMs, undefined]);
 });
 
-it('keeps running during the grace period, which a second jump restarts', async () => {
+it('the expiry clock keeps running during the grace period, and a second clock jump restarts that period', async () => {
   const { clock, expiryClock } = await opened();
   clock.skewMs = DAY_MS;
   expect(expiryClock.now()).toBe(NOW);
@@ -51,7 +51,7 @@ it('keeps running during the grace period, which a second jump restarts', async 
   expect(expiryClock.now()).toBe(NOW + 119 * MINUTE_MS + 8 * DAY_MS);
 });
 
-it('compaction pauses during the grace period', async () => {
+it('compaction pauses during the grace period after a clock jump', async () => {
   const { clock, ports, expiryClock } = await opened();
   const config = { ...defaultLogConfig, cleanupPolicy: new Set(['compact'] as const), segmentBytes: 100 };
   const logs = await LogManager.open({ ...ports, expiryClock, dirs: ['/data'], configFor: () => config });

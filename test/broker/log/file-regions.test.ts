@@ -90,7 +90,7 @@ describe('file region reads', () => {
     expect(aborted).toBeGreaterThan(0);
   });
 
-  it('fall back to memory above the high watermark, where records can still be truncated', async () => {
+  it('fall back to in-memory reads above the high watermark, where records can still be truncated', async () => {
     const { log } = await filledLog(seededRandom(4));
     const [, second] = await storedBatches(log);
     log.updateHighWatermark(second!.nextOffset);
@@ -99,7 +99,7 @@ describe('file region reads', () => {
     expect((await read(log, 0, 1e6, 'logEnd', true)).region).toBeDefined();
   });
 
-  it('fail the log on a disk error', async () => {
+  it('mark the log as failed on a disk error', async () => {
     const { log, fs } = await filledLog(seededRandom(5));
     log.updateHighWatermark(log.logEndOffset);
     const { region } = await read(log, 0, 1e6, 'highWatermark', true);

@@ -53,7 +53,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 1 });
   });
 
-  it('stops appending at the first batch whose epoch is later than the fetch’s epoch', async () => {
+  it('stops appending at the first batch whose epoch is later than the epoch of the fetch request', async () => {
     const { log } = await openLog();
     const fetched = [1, 2, 1].map((partitionLeaderEpoch, baseOffset) =>
       batch(['v'], { baseOffset, partitionLeaderEpoch }),
@@ -106,7 +106,7 @@ describe('a follower', () => {
     },
   );
 
-  it('can discard all records and restart at a given offset', async () => {
+  it('can discard all records and restart its log at a given offset', async () => {
     const { log, reopen } = await openLog();
     for (const value of values('v', 3)) await append(log, batch([value]));
     await log.truncateFullyAndStartAt(100);

@@ -54,7 +54,7 @@ test.each(['postgres-16', 'run-1', 'orders-0', 'mail.to-delete', 'run-1.old-dele
   },
 );
 
-test('an empty directory is a log only if its topic exists', async () => {
+test('an empty directory is loaded as a log only if its topic exists', async () => {
   const { fs, open, files } = disk();
   for (const name of ['orders-0', 'run-1']) await fs.makeDirectory(`/data/${name}`);
   const logs = await open();
@@ -94,18 +94,21 @@ test('recovery of an interrupted compaction keeps unrelated files next to the se
   expect(files('/data/orders-0')).not.toContain(`${SEGMENT}.swap`);
 });
 
-test.each(['after the delay', 'at the next start'])('deleting a log %s removes only its own files', async (when) => {
-  const { clock, fs, open, write, files } = disk();
-  const logs = await open();
-  await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
-  await write('/data/orders-0', BESIDE_A_LOG);
-  await logs.delete([ORDERS]);
-  if (when === 'after the delay') await clock.advance(defaultLogConfig.fileDeleteDelayMs);
-  await logs.close();
-  if (when === 'at the next start') await (await open()).close();
-  const kept = fs.startup.list('/data').filter(({ isDirectory }) => isDirectory);
-  expect(kept.map(({ name }) => files(`/data/${name}`))).toEqual([BESIDE_A_LOG.toSorted()]);
-});
+test.each(['after the delay', 'at the next start'])(
+  'deleting a log %s removes only the log’s own files',
+  async (when) => {
+    const { clock, fs, open, write, files } = disk();
+    const logs = await open();
+    await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
+    await write('/data/orders-0', BESIDE_A_LOG);
+    await logs.delete([ORDERS]);
+    if (when === 'after the delay') await clock.advance(defaultLogConfig.fileDeleteDelayMs);
+    await logs.close();
+    if (when === 'at the next start') await (await open()).close();
+    const kept = fs.startup.list('/data').filter(({ isDirectory }) => isDirectory);
+    expect(kept.map(({ name }) => files(`/data/${name}`))).toEqual([BESIDE_A_LOG.toSorted()]);
+  },
+);
 
 test('only unfinished snapshots are removed from the metadata log directory', async () => {
   const { fs, write, files } = disk();

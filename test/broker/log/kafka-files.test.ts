@@ -44,7 +44,7 @@ afterEach(() => {
 });
 
 describe('a log written by Kafka', () => {
-  it.each(['codecs-0', 'txn-0'])('%s: recovery from the .log alone reproduces Kafka’s other files', async (name) => {
+  it.each(['codecs-0', 'txn-0'])('(%s) has its other files rebuilt identically from the .log file', async (name) => {
     const directory = copyOf(name, (file) => file.endsWith('.log'));
     const log = await open(directory, false);
     await log.close();
@@ -58,7 +58,7 @@ describe('a log written by Kafka', () => {
   it.each([
     ['codecs-0', 500],
     ['txn-0', 132],
-  ])('%s: a clean startup finds the log end offset without a scan, and accepts new appends', async (name, end) => {
+  ])('(%s) opens without a scan after a clean shutdown, and accepts new appends', async (name, end) => {
     const directory = copyOf(name);
     const log = await open(directory, true);
     expect([log.logStartOffset, log.logEndOffset, log.latestEpoch()]).toEqual([0, end, 0]);
@@ -68,7 +68,7 @@ describe('a log written by Kafka', () => {
     await log.close();
   });
 
-  it('preallocated zeros at the end of its indexes are ignored', async () => {
+  it('may have preallocated zeros at the end of its indexes', async () => {
     const directory = copyOf('codecs-0');
     for (const suffix of ['index', 'timeindex'])
       appendFileSync(join(directory, `00000000000000000000.${suffix}`), Buffer.alloc(24_000));
@@ -80,7 +80,7 @@ describe('a log written by Kafka', () => {
     expect(readFileSync(join(directory, index))).toEqual(readFileSync(join(GOLDEN, 'codecs-0', index)));
   });
 
-  it('producer snapshots are re-encoded byte for byte', () => {
+  it('has producer snapshots that round-trip byte for byte', () => {
     for (const name of ['codecs-0', 'txn-0']) {
       const file = readdirSync(join(GOLDEN, name)).find((each) => each.endsWith('.snapshot'))!;
       const bytes = readFileSync(join(GOLDEN, name, file));
@@ -88,11 +88,11 @@ describe('a log written by Kafka', () => {
     }
   });
 
-  it('a zero-filled partition.metadata, as left by a power failure on some file systems, has no topic ID', () => {
+  it('has no topic ID if a power failure left its partition.metadata zero-filled', () => {
     expect(parsePartitionMetadata('\0'.repeat(44), 'x')).toBeUndefined();
   });
 
-  it('partition.metadata is read', () => {
+  it('has its topic ID read from partition.metadata', () => {
     const text = readFileSync(join(GOLDEN, 'codecs-0/partition.metadata'), 'utf8');
     expect(parsePartitionMetadata(text, 'file')).toBe('olpXZd9NRVySqQiP7hNl_g');
   });

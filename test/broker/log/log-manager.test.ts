@@ -41,7 +41,7 @@ describe('LogManager', () => {
     await logs.close();
   });
 
-  it('a re-created log keeps its records when the broker is killed before the next checkpoint', async () => {
+  it('keeps the records of a re-created log when the broker is killed before the next checkpoint', async () => {
     const { fs, open } = bench();
     const logs = await open();
     const first = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -199,9 +199,9 @@ describe('LogManager', () => {
   });
 
   it.each([
-    { what: 'equal', one: [], two: [], serves: '/one', left: /-delete$/ },
-    { what: 'with extra records in the other directory', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
-    { what: 'that diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
+    { what: 'identical', one: [], two: [], serves: '/one', left: /-delete$/ },
+    { what: 'one has extra records', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
+    { what: 'diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
   ])('loses no records if a partition has two logs ($what)', async ({ one, two, serves, left }) => {
     const dirs = ['/one', '/two'];
     const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
@@ -224,7 +224,7 @@ describe('LogManager', () => {
     expect(found.flat().filter((name) => /^orders-0\./.test(name))).toEqual([expect.stringMatching(left)]);
   });
 
-  it('assigns the topic ID to a log that lost it in a power failure', async () => {
+  it('restores the topic ID of a log that lost it in a power failure', async () => {
     const { fs, open } = bench();
     const logs = await open();
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
@@ -273,7 +273,7 @@ describe('LogManager', () => {
     expect(await text(fs, '/data/orders-0/partition.metadata')).toBe(`version: 0\ntopic_id: ${TOPIC_ID}`);
   });
 
-  it('ignores a partition without a log when it deletes logs or sets them aside', async () => {
+  it('skips partitions without a log when deleting logs or marking them as stray', async () => {
     const logs = await bench().open();
     await logs.getOrCreate(ORDERS, TOPIC_ID);
     const absent = { topic: 'orders', partition: 1 };
@@ -312,7 +312,7 @@ describe('LogManager', () => {
     await damaged.close();
   });
 
-  it('keeps the broker epoch across a kill, but not across an interrupted startup, a disk failure or a reboot', async () => {
+  it('keeps the broker epoch across kill -9, but not across an interrupted startup, a disk failure or a reboot', async () => {
     const fs = new MemoryFileSystem({ now: () => NOW, tracksDurability: true });
     const { open } = bench({ fs });
     const killed = await open();
@@ -338,7 +338,7 @@ describe('LogManager', () => {
     expect((await open()).epochBeforeKill).toBe(-1);
   });
 
-  it('truncates a log at writes lost in a power failure, even if the first startup afterwards was interrupted', async () => {
+  it('truncates a log where a power failure lost writes, even if the first startup afterwards was interrupted', async () => {
     const { fs, open } = bench();
     const log = await (await open()).getOrCreate(ORDERS, TOPIC_ID);
     for (const value of values('v', 3)) await append(log, batch([value]));
@@ -363,7 +363,7 @@ describe('LogManager', () => {
     await fs.writeFile('/data/log-start-offset-checkpoint', '1\n0\n');
     await (await open()).close();
     expect(warn.mock.calls.map(([{ err }]) => err.message)).toEqual([
-      '/data/log-start-offset-checkpoint: version "1" in line 1; it must be 0',
+      '/data/log-start-offset-checkpoint: unsupported version "1"; expected 0',
     ]);
   });
 

@@ -90,7 +90,7 @@ async function compare(log: Log, model: Model, probe: number): Promise<void> {
 }
 
 describe('a log', () => {
-  it('behaves like a list of batches in any sequence of operations', async () => {
+  it('behaves like a list of batches for any sequence of operations', async () => {
     await fc.assert(
       fc.asyncProperty(
         fc.array(step, { minLength: 5, maxLength: 60 }),

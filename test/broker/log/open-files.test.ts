@@ -57,7 +57,7 @@ describe('open files', () => {
     expect(state.most).toBe(2);
   });
 
-  it('wait for a free slot while all are in use', async () => {
+  it('wait for a free slot while all slots are in use', async () => {
     const { shared, state } = await counted(3, 1);
     const order: number[] = [];
     await Promise.all(
@@ -101,7 +101,7 @@ describe('open files', () => {
     expect([state.open, files.count]).toEqual([1, 1]);
   });
 
-  it('never exceed the limit in any sequence of operations', async () => {
+  it('never exceed the limit for any sequence of operations', async () => {
     const step = fc.record({
       file: fc.nat(9),
       what: fc.constantFrom('use', 'use', 'use', 'close'),

@@ -11,11 +11,11 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 const DURABLE: Crash = { losesPower: true, flushMessages: 1 };
 const UNFLUSHED: Crash = { losesPower: true, flushMessages: NEVER };
 
-describe('a crash at any disk operation, during rolls, retention, compaction and truncation', () => {
+describe('a crash at any disk operation during rolls, retention, compaction or truncation', () => {
   it.each<[string, Crash]>([
-    ['loses nothing acknowledged when the process is killed', { losesPower: false, flushMessages: NEVER }],
-    ['loses nothing acknowledged in a power failure with flush.messages=1', DURABLE],
-    ['keeps everything flushed after a power loss', UNFLUSHED],
+    ['loses no acknowledged records when the process is killed', { losesPower: false, flushMessages: NEVER }],
+    ['loses no acknowledged records in a power failure with flush.messages=1', DURABLE],
+    ['loses no flushed records in a power failure', UNFLUSHED],
   ])('%s', { timeout: 1_800_000, tags: 'both' }, async (_, crash) => {
     for (let seed = FIRST_SEED; seed < FIRST_SEED + HISTORIES; seed++) {
       const whole = new History(seed, 1, crash);
@@ -35,9 +35,9 @@ describe('a crash at any disk operation, during rolls, retention, compaction and
   });
 });
 
-describe('regression cases that once lost data', () => {
+describe('crash recovery (data loss regressions)', () => {
   it.each<[string, number, number, Crash]>([
-    ['a sealed segment whose stale indexes were trusted', 2000, 68, DURABLE],
-    ['a re-created topic with records of its predecessor', 2006, 246, UNFLUSHED],
+    ['does not trust the stale indexes of a sealed segment', 2000, 68, DURABLE],
+    ['does not give a re-created topic the records of its predecessor', 2006, 246, UNFLUSHED],
   ])('%s', (_, seed, step, crash) => lives(seed, step, crash));
 });

@@ -190,7 +190,7 @@ describe('appends that are recompressed in a worker', () => {
     expect(await lost).toBe('KAFKA_STORAGE_ERROR');
   });
 
-  it('have the same result as without a worker in any sequence of operations', {
+  it('produce the same result as appends without a worker for any sequence of operations', {
     tags: 'both',
   }, async () => {
     for (const seed of seeds(3, 15)) {

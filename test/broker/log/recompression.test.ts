@@ -53,7 +53,7 @@ describe('compression.type', () => {
     expect(control).toMatchObject({ isControl: true, compression: 'none' });
   });
 
-  it('with gzip uses the topic’s compression level', async () => {
+  it('gzip uses the topic’s compression level', async () => {
     const sizes = [];
     for (const level of [1, 9]) {
       const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: level } });

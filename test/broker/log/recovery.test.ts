@@ -11,7 +11,7 @@ function changed(bytes: Buffer, at: number): Buffer {
 }
 
 describe('recovery', () => {
-  it('truncates a log to its last complete batch, wherever the file ends', { tags: 'both' }, async () => {
+  it('truncates a log to its last complete batch, wherever the file is cut off', { tags: 'both' }, async () => {
     const { log, fs, reopen } = await openLog({ indexIntervalBytes: 0 });
     const ends: number[] = [0];
     for (const [at, value] of values('v', 4).entries()) {
@@ -216,7 +216,7 @@ describe('recovery', () => {
     }
   });
 
-  it.each(['a corrupt size', 'the end of a sealed segment that is gone'])(
+  it.each(['a corrupt size', 'a truncated segment file'])(
     'rejects reads of a batch that overruns its segment because of %s, and serves other batches',
     async (by) => {
       const size = batch(['v0']).length;
@@ -303,25 +303,21 @@ describe('recovery', () => {
       },
     );
 
-    it('handles consecutive corrupt batches at the end of a segment', async () => {
+    it('removes consecutive corrupt batches at the end of a segment', async () => {
       const { log } = await recovered((file) => file.fill(0xee, 10, size * 2));
       expect(await readAll(log)).toEqual([2, 3, 4, 5].map((offset) => [offset, `v${offset}`]));
       expect(log.damagedFrom).toBe(0);
     });
 
     it.each([
-      ['a partial batch is truncated', (bytes: Buffer) => bytes.subarray(0, size + 30), []],
+      ['truncates a partial batch', (bytes: Buffer) => bytes.subarray(0, size + 30), []],
+      ['truncates and saves a batch with a corrupt byte', (bytes: Buffer) => changed(bytes, size + 40), ['5.log.cut']],
       [
-        'a last batch with a corrupt byte is truncated and saved',
-        (bytes: Buffer) => changed(bytes, size + 40),
-        ['5.log.cut'],
-      ],
-      [
-        'a last batch with a corrupt length is truncated and saved',
+        'truncates and saves a batch with a corrupt length',
         (bytes: Buffer) => changed(bytes, size + 10),
         ['5.log.cut'],
       ],
-    ])('handles damage at the end of the log: %s', async (_, spoil, kept) => {
+    ])('%s at the end of the log', async (_, spoil, kept) => {
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
       for (const value of values('v', RECORDS)) await append(log, batch([value]));
       await log.abandon();
@@ -334,7 +330,7 @@ describe('recovery', () => {
       expect(names.filter((name) => /damaged|cut/.test(name))).toEqual(kept);
     });
 
-    it('clears the damage once the log is truncated, so that the lost records can be refetched from the leader', async () => {
+    it('removes the .damaged file once the log is truncated, so that the lost records can be refetched from the leader', async () => {
       const { log, fs, reopen } = await recovered((file) => file.fill(0xee, 10, size));
       await log.truncateTo(0);
       expect(log.damagedFrom).toBeUndefined();
@@ -356,7 +352,7 @@ describe('recovery', () => {
     });
   });
 
-  it('saves any records that follow lost writes to a separate file', async () => {
+  it('moves any records found after lost writes into a separate file', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 3 });
     for (const value of values('v', 5)) await append(log, batch([value]));

@@ -47,7 +47,7 @@ describe('deleteOldSegments', () => {
 
   it.each([
     ['its records', NOW],
-    ['its file, if its records are from the future', NOW + 60_000],
+    ['its file, if its records have future timestamps', NOW + 60_000],
   ])('rolls a tiered log’s active segment after local.retention.ms, based on the age of %s', async (_, timestamp) => {
     const tiering = { isCopying: true, localRetentionMs: 5000, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
     const { log, clock } = await openLog({ tiering });

@@ -60,9 +60,9 @@ function mapped(directory: string): string[] {
 }
 
 describe.each([
-  ['mapped', true],
-  ['read', false],
-])('indexes of sealed segments, %s', (_, usesMaps) => {
+  ['memory-mapped', true],
+  ['heap-loaded', false],
+])('%s indexes of sealed segments', (_, usesMaps) => {
   it('locate every record, even with a tiny index cache and a low open file limit', async () => {
     const cache = new IndexCache({ segments: 1 });
     const { log } = await bench(usesMaps, { indexCache: cache, openFiles: new OpenFiles(1), tailBudget: noTail() });

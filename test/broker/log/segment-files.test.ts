@@ -79,7 +79,7 @@ describe('the checkpointed recovery point', () => {
     await again.close();
   });
 
-  it.each(['after a roll', 'that is requested'])(
+  it.each(['after a roll', 'from an explicit flush() call'])(
     'is not advanced past a truncation by a concurrent flush %s',
     async (flush) => {
       const announced: number[] = [];
@@ -119,7 +119,7 @@ describe('index files', () => {
     await log.close();
   });
 
-  it('that are up to date are not rewritten, and so cannot be torn', async () => {
+  it('are not rewritten if they are up to date, so a crash cannot tear them', async () => {
     const { log, fs, reopen } = await bench();
     for (const value of values('', 3)) await append(log, batch([value]));
     await log.close();
@@ -180,7 +180,7 @@ describe('a closed log', () => {
     expect(openFiles.count).toBe(0);
   });
 
-  it.each(['append', 'close'])('leaves no file open, even if its disk failed during the %s', async (when) => {
+  it.each(['append', 'close'])('leaves no file open, even if its disk failed during %s()', async (when) => {
     const openFiles = new OpenFiles(100);
     const { log, fs } = await bench({}, { openFiles });
     await append(log, batch(['0']));

@@ -40,8 +40,8 @@ it('the checkpointed log start offset does not hide new records, even if it was 
 });
 
 it.each([
-  ['without a checkpoint', false],
-  ['with a checkpoint just before', true],
+  ['without a recent checkpoint', false],
+  ['with a recent checkpoint', true],
 ])('a follower killed right after a truncation resumes at the new log end offset, %s', async (_, hasCheckpoint) => {
   const { disk, logs, log, afterKill } = await startingAt8();
   let isCut = false;

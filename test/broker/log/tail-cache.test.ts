@@ -103,7 +103,7 @@ describe('TailCache', () => {
     }
   });
 
-  it('joins appends into a buffer that is reused once the reader releases it', () => {
+  it('concatenates appends into a buffer that is reused once the reader releases it', () => {
     const budget = new TailBudget();
     const cache = new TailCache(budget);
     const appends = Array.from({ length: 17 }, (_, baseOffset) => batch(['v'.repeat(1000)], { baseOffset }));

@@ -10,7 +10,7 @@ async function send(throttle: Throttle, clock: SimulatedClock, pieces: number): 
   }
 }
 
-it.each([1, 4])('limits %i concurrent senders to the configured rate', async (count) => {
+it.each([1, 4])('a throttle enforces the configured rate with %i concurrent sender(s)', async (count) => {
   const clock = new SimulatedClock();
   const startMs = clock.monotonic();
   const throttle = new Throttle(clock);
@@ -25,7 +25,7 @@ it.each([1, 4])('limits %i concurrent senders to the configured rate', async (co
   expect(elapsedMs).toBeLessThan(10_500);
 });
 
-it('allows only a short burst after a long idle time', async () => {
+it('a throttle allows only a short burst after a long idle period', async () => {
   const clock = new SimulatedClock();
   const throttle = new Throttle(clock);
   await clock.advance(60_000);
@@ -33,7 +33,7 @@ it('allows only a short burst after a long idle time', async () => {
   expect(throttle.spend(10_000, 100_000)).toBeCloseTo(100);
 });
 
-it('never delays if there is no rate limit', async () => {
+it('a throttle without a rate limit never delays', async () => {
   const clock = new SimulatedClock();
   const throttle = new Throttle(clock);
   for (let piece = 0; piece < 100; piece++) {

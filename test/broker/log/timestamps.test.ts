@@ -19,10 +19,10 @@ function first(times: readonly number[], from: number, time: number): number | u
 
 describe('offsetForTimestamp', () => {
   it.each([
-    ['rising times', values('', 12).map((each) => Number(each) * 10)],
+    ['increasing timestamps', values('', 12).map((each) => Number(each) * 10)],
     ['equal timestamps across segments', [0, 5, 5, 5, 5, 5, 5, 9, 9, 9, 9]],
-    ['timestamps out of order', [50, 10, 20, 5, 90, 30, 80, 85, 95, 1, 2, 3]],
-  ])('finds the first record at or after a timestamp, at every boundary: %s', async (_, times) => {
+    ['out-of-order timestamps', [50, 10, 20, 5, 90, 30, 80, 85, 95, 1, 2, 3]],
+  ])('finds the first record at or after any given timestamp in a log with %s', async (_, times) => {
     for (const from of [0, 2, 3, 4]) {
       for (const isReopened of [false, true]) {
         const { log: written, reopen } = await withTimes(times);

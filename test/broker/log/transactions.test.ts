@@ -127,7 +127,7 @@ describe('the first batch of a transaction', () => {
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_TXN_STATE'));
   });
 
-  it('can be verified before the previous transaction’s marker arrives with the same epoch', async () => {
+  it('can be verified before the marker of a previous transaction with the same epoch arrives', async () => {
     const { log } = await openLog();
     await append(log, transactional(0, 0));
     begin(log, 1)?.end();
@@ -142,7 +142,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 0);
   });
 
-  it('must have the lowest sequence number received if the epoch is unchanged', async () => {
+  it('must have the lowest sequence number seen so far if the epoch is unchanged', async () => {
     const { log } = await openLog();
     begin(log, 0, 5, false);
     begin(log, 0, 4, false)?.end();

@@ -21,27 +21,31 @@ function changed(change: (bytes: Buffer) => void): Buffer {
 
 describe('a leader rejects', () => {
   it.each([
-    ['nothing', Buffer.alloc(0), 'INVALID_RECORD'],
+    ['an empty buffer', Buffer.alloc(0), 'INVALID_RECORD'],
     ['two batches from a client', Buffer.concat([batch(['a']), batch(['b'])]), 'INVALID_RECORD'],
-    ['bytes after the batch', Buffer.concat([batch(['a']), Buffer.alloc(3)]), 'INVALID_RECORD'],
+    ['trailing bytes after the batch', Buffer.concat([batch(['a']), Buffer.alloc(3)]), 'INVALID_RECORD'],
     ['a truncated batch', batch(['a']).subarray(0, -1), 'INVALID_RECORD'],
-    ['magic 1', buildLegacy([{ timestamp: NOW, key: null, value: null }], { magic: 1 }), 'INVALID_RECORD'],
-    ['magic 3', changed((bytes) => bytes.writeInt8(3, 16)), 'CORRUPT_MESSAGE'],
-    ['a negative length', changed((bytes) => bytes.writeInt32BE(-1, LENGTH_AT)), 'CORRUPT_MESSAGE'],
-    ['a wrong checksum', flipped(batch(['a'])), 'CORRUPT_MESSAGE'],
+    [
+      'a batch with magic byte 1',
+      buildLegacy([{ timestamp: NOW, key: null, value: null }], { magic: 1 }),
+      'INVALID_RECORD',
+    ],
+    ['a batch with magic byte 3', changed((bytes) => bytes.writeInt8(3, 16)), 'CORRUPT_MESSAGE'],
+    ['a negative batch length', changed((bytes) => bytes.writeInt32BE(-1, LENGTH_AT)), 'CORRUPT_MESSAGE'],
+    ['an invalid checksum', flipped(batch(['a'])), 'CORRUPT_MESSAGE'],
     ['a mismatched record count', changed((bytes) => bytes.writeInt32BE(3, COUNT_AT)), 'INVALID_RECORD'],
-    ['no records', buildBatch([]), 'INVALID_RECORD'],
+    ['a batch with no records', buildBatch([]), 'INVALID_RECORD'],
     ['a nonzero base offset', batch(['a'], { baseOffset: 4 }), 'INVALID_RECORD'],
     ['a control batch from a client', marker('commit', 1), 'INVALID_RECORD'],
-    ['a producer ID without a sequence', batch(['a'], { producerId: 1, producerEpoch: 0 }), 'INVALID_RECORD'],
+    ['a producer ID without a sequence number', batch(['a'], { producerId: 1, producerEpoch: 0 }), 'INVALID_RECORD'],
     ['an unknown codec', changed((bytes) => bytes.writeInt16BE(6, 21)), 'UNSUPPORTED_COMPRESSION_TYPE'],
-    ['50 bytes of 0xFF for a record', withRecords(Buffer.alloc(50, 0xff)), 'INVALID_RECORD'],
+    ['a record filled with 0xFF', withRecords(Buffer.alloc(50, 0xff)), 'INVALID_RECORD'],
     ['a record count that is too high', withRecords(ONE_RECORD, 2 ** 31 - 1), 'INVALID_RECORD'],
     ['a record count that is too low', withRecords(Buffer.concat([ONE_RECORD, ONE_RECORD]), 1), 'INVALID_RECORD'],
-    ['a compressed batch of 0xFF', withRecords(gzipSync(Buffer.alloc(50, 0xff)), 1, GZIP), 'INVALID_RECORD'],
+    ['compressed records filled with 0xFF', withRecords(gzipSync(Buffer.alloc(50, 0xff)), 1, GZIP), 'INVALID_RECORD'],
     ['invalid compressed data', withRecords(Buffer.alloc(50), 1, GZIP), 'INVALID_RECORD'],
-    ['too few compressed records', withRecords(gzipSync(ONE_RECORD), 2, GZIP), 'INVALID_RECORD'],
-    ['LogAppendTime without a time', withTime('LogAppendTime', -1), 'INVALID_TIMESTAMP'],
+    ['a compressed batch with missing records', withRecords(gzipSync(ONE_RECORD), 2, GZIP), 'INVALID_RECORD'],
+    ['a LogAppendTime batch without a timestamp', withTime('LogAppendTime', -1), 'INVALID_TIMESTAMP'],
   ])('%s', async (_, records, error) => {
     const { log } = await openLog();
     await expect(append(log, records)).rejects.toMatchObject({ error });
@@ -49,7 +53,7 @@ describe('a leader rejects', () => {
     expect((await append(log, batch(['good']))).baseOffset).toBe(0);
   });
 
-  it.each([0, GZIP])('records with non-consecutive offsets, with attributes %i', async (attributes) => {
+  it.each([0, GZIP])('records with non-consecutive offsets (compression codec %i)', async (attributes) => {
     const { log } = await openLog();
     const body = Buffer.concat([ONE_RECORD, ONE_RECORD]);
     await expect(
@@ -60,7 +64,7 @@ describe('a leader rejects', () => {
     });
   });
 
-  it('trailing bytes after several batches, and reports how many', async () => {
+  it('trailing bytes after several batches, and reports the byte count', async () => {
     const { log } = await openLog();
     const records = Buffer.concat([batch(['a']), batch(['b']), Buffer.alloc(3)]);
     await expect(append(log, records)).rejects.toThrow(/^3 trailing bytes after the last complete batch for orders-0/);
@@ -114,7 +118,7 @@ describe('a leader rejects', () => {
 });
 
 describe('a leader corrects', () => {
-  it.each(['none', 'gzip'] as const)('a wrong max timestamp, with codec %s', async (compression) => {
+  it.each(['none', 'gzip'] as const)('an incorrect max timestamp (compression: %s)', async (compression) => {
     for (const wrong of [NOW, NOW + 10]) {
       const { log } = await openLog();
       const sent = batch(['a', 'b', 'c'], { compression });
@@ -141,7 +145,7 @@ describe('a leader that trusts compressed records', () => {
     await expect(append(log, withRecords(Buffer.alloc(50)))).rejects.toMatchObject({ error: 'INVALID_RECORD' });
   });
 
-  it('still validates them if the topic config requires it', async () => {
+  it('still validates compressed records if the topic config requires it', async () => {
     for (const config of [{ cleanupPolicy: new Set(['compact'] as const) }, { messageTimestampBeforeMaxMs: 1000 }]) {
       const { log } = await openLog({ checkCompressedRecords: false, ...config });
       await expect(append(log, garbage())).rejects.toMatchObject({ error: 'INVALID_RECORD' });
@@ -197,7 +201,7 @@ describe('a producer', () => {
     await append(log, produced(7, 0, ['b'], { producerEpoch: 2 }));
   });
 
-  it('in a transaction must write transactionally, and markers from a zombie coordinator are rejected', async () => {
+  it('with an open transaction cannot write outside it, and is protected from a zombie coordinator', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 0, ['a'], { isTransactional: true }));
     await expect(append(log, produced(7, 1, ['b']))).rejects.toMatchObject({ error: 'INVALID_TXN_STATE' });

@@ -44,7 +44,7 @@ describe('incrementalAlterConfigs', () => {
   });
 
   it.each([APPEND, SUBTRACT])(
-    'does not take quadratic time to apply config operation %i to a long list',
+    'does not take quadratic time to append to or subtract from a long list (operation %i)',
     async (operation) => {
       const name = 'cleanup.policy';
       const list = (prefix: number) => Array.from({ length: 1000 }, (_, i) => `${prefix}-${i}`).join();
@@ -110,9 +110,12 @@ describe('incrementalAlterConfigs', () => {
       'INVALID_CONFIG',
       'The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.',
     ],
-  ])('rejects an invalid change to resource type %i, name %j: %j', async (type, name, operation, error, message) => {
-    expect(await alter(type, name, operation)).toEqual([error, message]);
-  });
+  ])(
+    'rejects an invalid change (resource type %i, name %j, change %j)',
+    async (type, name, operation, error, message) => {
+      expect(await alter(type, name, operation)).toEqual([error, message]);
+    },
+  );
 
   it('uses the last value of a duplicate key, and rejects a duplicate resource', async () => {
     expect(await alter(TOPIC, 't', ['retention.ms', SET, '1'], ['retention.ms', SET, '2'])).toBeNull();

@@ -8,7 +8,7 @@ import { golden } from './golden.ts';
 import { TestNode } from './test-node.ts';
 
 describe('meta.properties', () => {
-  it('round-trips a file written by Kafka', () => {
+  it('written by Kafka is parsed and written back unchanged', () => {
     const text = golden('meta.properties').toString();
     const properties = parseMetaProperties(text, 'meta.properties');
     expect(properties).toEqual({
@@ -25,7 +25,7 @@ describe('meta.properties', () => {
     ['version=1\nnode.id=1\n', 'has no cluster.id'],
     ['version=1\nnode.id=one\ncluster.id=x\n', 'has node.id "one"'],
     ['', 'has version none'],
-  ])('rejects %j', (text, sentence) => {
+  ])('is rejected if it contains %j', (text, sentence) => {
     expect(() => parseMetaProperties(text, 'meta.properties')).toThrow(sentence);
   });
 });
@@ -67,7 +67,7 @@ describe('node directories', () => {
   it('are rejected if they belong to another cluster or node', async () => {
     await (await test.start({ clusterId: 'iYoa2hTtRsGZ0XrC9bBtJQ' })).close();
     await expect(test.start({ clusterId: 'AYoa2hTtRsGZ0XrC9bBtJQ' })).rejects.toThrow(
-      `${test.logDir} belongs to cluster iYoa2hTtRsGZ0XrC9bBtJQ, and the configuration says AYoa2hTtRsGZ0XrC9bBtJQ`,
+      `${test.logDir} belongs to cluster iYoa2hTtRsGZ0XrC9bBtJQ, but the configuration specifies AYoa2hTtRsGZ0XrC9bBtJQ`,
     );
     await expect(test.start({ nodeId: 2 })).rejects.toThrow(`${test.logDir} belongs to node 1, and this is node 2`);
   });

@@ -25,7 +25,7 @@ afterEach(async () => {
 
 const tokens = () => [...securityRecords(node.image()).tokens.values()];
 
-it('tokens are unsupported before metadata.version 3.6-IV2', async () => {
+it('delegation tokens are unsupported before metadata.version 3.6-IV2', async () => {
   const builder = new ImageBuilder(node.image());
   builder.replay(metadataRecord('FeatureLevelRecord', 0, { name: 'metadata.version', featureLevel: 13 }));
   const { image } = builder.build(node.image());
@@ -97,7 +97,7 @@ describe('a delegation token', () => {
     expect(tokens()).toEqual([]);
   });
 
-  it('is deleted by a reset', async () => {
+  it('is deleted by a metadata reset', async () => {
     await requestsTo(node.controller).createToken(alice);
     expect(tokens()).toHaveLength(1);
     await requestsTo(node.controller).reset();

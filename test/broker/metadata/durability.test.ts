@@ -21,7 +21,7 @@ describe('acknowledged metadata', () => {
   });
   afterEach(() => test.remove());
 
-  it('survives an unclean shutdown with the log stored in real files', async () => {
+  it('survives an unclean shutdown when the log is stored in real files', async () => {
     const openLog = openRaftLog;
     const first = await test.startBroker({ openLog });
     await requestsTo(first.controller).createTopics(topics(3, 2));

@@ -18,7 +18,7 @@ describe('a metadata log failure', () => {
   });
   afterEach(() => test.remove());
 
-  it('fails the request, and its records are not visible even after a restart', async () => {
+  it('fails the request, whose changes are not visible even after a restart', async () => {
     const { controller } = test.node;
     test.log.failure = new Error('EIO');
     const asked = [

@@ -23,7 +23,7 @@ const upTo =
 const topic = (name: string, topicId = UUID) => metadataRecord('TopicRecord', 0, { name, topicId });
 const feature = (name: string, featureLevel: number) => metadataRecord('FeatureLevelRecord', 0, { name, featureLevel });
 
-describe('listeners', () => {
+describe('metadata listeners', () => {
   it('receive each image in order, one listener at a time', async () => {
     const loading = loader();
     const seen: string[] = [];
@@ -68,7 +68,7 @@ describe('listeners', () => {
 describe('a metadata transaction', () => {
   const begin = metadataRecord('BeginTransactionRecord', 0, { name: 'n' });
 
-  it('takes effect when it ends', async () => {
+  it('takes effect only when it ends', async () => {
     const loading = loader();
     loading.commit(batch(0, feature('x', 1)), 1);
     loading.commit(batch(1, begin, feature('x', 2)), 1);
@@ -94,7 +94,7 @@ describe('a metadata transaction', () => {
   });
 });
 
-describe('an image', () => {
+describe('a metadata image', () => {
   it('is immutable', async () => {
     const loading = loader();
     loading.commit(batch(0, topic('t')), 1);

@@ -51,7 +51,7 @@ async function live(node: MetadataNode, ledger: Ledger, life: number, count: num
 
 describe('a single node that loses power', () => {
   it.each(seeds(8, 60))(
-    'keeps every acknowledged change and never reuses a leader epoch, seed %i',
+    'keeps every acknowledged change and never reuses a leader epoch (seed %i)',
     { tags: 'both' },
     async (seed) => {
       const random = seededRandom(seed);

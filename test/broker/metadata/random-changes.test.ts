@@ -124,7 +124,7 @@ describe('metadata after random client changes', () => {
   afterEach(() => test.remove());
 
   it.each(seeds(8, 40))(
-    'is identical when loaded from the log and from a snapshot, seed %i',
+    'is identical when loaded from the log and from a snapshot (seed %i)',
     { tags: 'both' },
     async (seed) => {
       const random = seededRandom(seed);

@@ -72,14 +72,14 @@ function comparable(entries: readonly Entry[]): Json[] {
     }));
 }
 
-describe('the metadata log of a single node, compared with one written by Apache Kafka', () => {
+describe('the metadata log of a single node', () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
   });
   afterEach(() => test.remove());
 
-  it('holds the same records after a first start, clean restarts, and a kill', async () => {
+  it('has the same records as in Apache Kafka after a first start, clean restarts, and kill -9', async () => {
     const topic = (name: string, numPartitions: number, configs: { name: string; value: string }[]) => ({
       topics: [{ name, numPartitions, replicationFactor: -1, assignments: [], configs }],
       validateOnly: false,

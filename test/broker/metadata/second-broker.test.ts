@@ -239,7 +239,7 @@ describe('the leader of a partition', () => {
     ['INVALID_REQUEST', [[SECOND]]],
     ['INVALID_REQUEST', [[1, 3]]],
     ['INVALID_REQUEST', [[1, 1]]],
-  ])('receives %s when it proposes the ISR %j', async (error, args) => {
+  ])('receives %s for the invalid ISR change %j', async (error, args) => {
     expect(await alterIsr(...args)).toBe(error);
     expect(partition().isr).toEqual([1, SECOND]);
   });
@@ -291,8 +291,8 @@ describe('a partition without a leader', () => {
   });
 });
 
-describe('a growing topic', () => {
-  it('gets a replica in the same batch that unfences the broker', async () => {
+describe('a topic below its target replication factor', () => {
+  it('gains a replica in the same batch that unfences a new broker', async () => {
     await test.stopBroker();
     const growingTopics = [{ name: 'orders', replicationFactor: 3, minInsyncReplicas: null }];
     node = await test.startBroker({ config: { ...config, growingTopics } });
@@ -412,7 +412,7 @@ describe('brokers whose sessions expire together', () => {
   });
 });
 
-describe('a registration', () => {
+describe('a broker registration', () => {
   it('for another cluster is rejected before any other check, and changes nothing', async () => {
     await heartbeat(await register());
     const other = { clusterId: 'another-cluster' };
@@ -458,7 +458,7 @@ describe('a registration', () => {
     expect(await heartbeat(brokerEpoch, late)).toMatchObject({ isCaughtUp: true, isFenced: false });
   });
 
-  it('after an unclean shutdown starts by removing the broker from the ISR', async () => {
+  it('removes the broker from the ISR first if its last shutdown was unclean', async () => {
     await heartbeat(await register());
     await reassign([1, SECOND]);
     await alterIsr([1, SECOND]);
@@ -472,7 +472,7 @@ describe('a registration', () => {
 });
 
 describe('a heartbeat', () => {
-  it('allows a shutdown when all other brokers know the new leaders', async () => {
+  it('grants a controlled shutdown once all other brokers know the new leaders', async () => {
     const second = await register();
     await heartbeat(second);
     const third = await registerThird();
@@ -488,7 +488,7 @@ describe('a heartbeat', () => {
     expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: true, shouldShutDown: true });
   });
 
-  it('from a fenced broker gets immediate permission to shut down, and writes one record', async () => {
+  it('lets a fenced broker shut down immediately, and writes one record', async () => {
     const brokerEpoch = await register();
     const { offset } = node.image();
     expect(await heartbeat(brokerEpoch, { wantShutDown: true })).toMatchObject({ shouldShutDown: true });
@@ -509,7 +509,7 @@ describe('a heartbeat', () => {
 });
 
 describe('an idle controller', () => {
-  it('writes a NoOpRecord every metadata.max.idle.interval.ms, which is disabled by default', async () => {
+  it('writes periodic NoOpRecords only if metadata.max.idle.interval.ms is set', async () => {
     const idle = node.image().offset;
     await pass(60_000);
     expect(node.image().offset).toBe(idle);

@@ -22,9 +22,9 @@ describe('a single-voter quorum', () => {
   afterEach(() => test.remove());
 
   it.each<[string, () => FileSystem]>([
-    ['a disk', () => test.fs],
-    ['memory, where the quorum state is written before the log is', () => new MemoryFileSystem()],
-  ])('keeps in-flight writes when its leader is re-elected, with the log on %s', async (_where, fileSystem) => {
+    ['on disk', () => test.fs],
+    ['in memory, so the quorum state is written first', () => new MemoryFileSystem()],
+  ])('keeps in-flight writes when its leader is re-elected (log %s)', async (_where, fileSystem) => {
     await test.startBroker({ openLog: openRaftLog, fs: fileSystem() });
     const { controller, quorum } = test.node;
     const asked = requestsTo(controller).createTopics(topic('on-its-way'));

@@ -60,7 +60,7 @@ describe('createTopics', () => {
     });
   });
 
-  it('uses the defaults for −1, capping the replication factor at the number of live brokers', async () => {
+  it('treats −1 as the default, capping the replication factor at the number of live brokers', async () => {
     const [result] = await create(topic('defaults', { numPartitions: -1, replicationFactor: -1 }));
     expect(result).toMatchObject({ error: null, numPartitions: 1, replicationFactor: 1 });
   });
@@ -95,13 +95,13 @@ describe('createTopics', () => {
 
   it.each<[string, Partial<CreatableTopic>, string, string]>([
     [
-      'no partitions',
+      'a partition count of 0',
       { numPartitions: 0 },
       'INVALID_PARTITIONS',
       'Number of partitions was set to an invalid non-positive value.',
     ],
     [
-      'no replicas',
+      'a replication factor of 0',
       { replicationFactor: 0 },
       'INVALID_REPLICATION_FACTOR',
       'Replication factor must be larger than 0, or -1 to use the default value.',
@@ -113,19 +113,19 @@ describe('createTopics', () => {
       'Unable to replicate the partition 2 time(s): The target replication factor of 2 cannot be reached because only 1 broker(s) are registered or some brokers have all their log directories cordoned.',
     ],
     [
-      'an unknown broker',
+      'an assignment with an unknown broker',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [7] }] },
       'INVALID_REPLICA_ASSIGNMENT',
       'The manual partition assignment includes broker 7, but no such broker is registered.',
     ],
     [
-      'a duplicate broker',
+      'an assignment with a duplicate broker',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 0, brokerIds: [1, 1] }] },
       'INVALID_REPLICA_ASSIGNMENT',
       'The manual partition assignment includes the broker 1 more than once.',
     ],
     [
-      'a gap in the partitions',
+      'an assignment with a gap in the partition indexes',
       { numPartitions: -1, replicationFactor: -1, assignments: [{ partitionIndex: 1, brokerIds: [1] }] },
       'INVALID_REPLICA_ASSIGNMENT',
       'partitions should be a consecutive 0-based integer sequence',
@@ -173,7 +173,7 @@ describe('createTopics', () => {
     expect(test.node.image().offset).toBe(offset);
   });
 
-  it('sees earlier changes, even uncommitted ones', async () => {
+  it('validates against earlier changes, even uncommitted ones', async () => {
     const [first, second] = await Promise.all([create(topic('race')), create(topic('race'))]);
     expect(first[0]?.error).toBeNull();
     expect(second[0]?.error?.error).toBe('TOPIC_ALREADY_EXISTS');
@@ -186,7 +186,7 @@ describe('createTopics', () => {
   });
 });
 
-describe('with several log directories', () => {
+describe('with several log directories,', () => {
   it('new partitions go to the directory with the fewest partitions', async () => {
     const logDirs = ['a', 'b'].map((name) => `${test.directory}/${name}`);
     const node = await test.startBroker({ logDirs, metadataLogDir: logDirs[0]! });

@@ -27,7 +27,7 @@ function acls(from: number, count: number): Acl[] {
   }));
 }
 
-it('a request creates at most 10,000 ACLs', { tags: 'long' }, async () => {
+it('a request can create at most 10,000 ACLs', { tags: 'long' }, async () => {
   const { controller } = test.node;
   await expect(requestsTo(controller).createAcls(acls(0, 10_001))).rejects.toMatchObject({
     error: 'POLICY_VIOLATION',
@@ -37,7 +37,7 @@ it('a request creates at most 10,000 ACLs', { tags: 'long' }, async () => {
   expect(securityRecords(test.node.image()).acls.size).toBe(10_000);
 });
 
-it('a request deletes at most 10,000 ACLs', { tags: 'long' }, async () => {
+it('a request can delete at most 10,000 ACLs', { tags: 'long' }, async () => {
   const { controller } = test.node;
   await requestsTo(controller).createAcls(acls(0, 10_000));
   await requestsTo(controller).createAcls(acls(10_000, 1));
@@ -122,7 +122,7 @@ it('one topic with too many partitions fails all topics in the request', async (
   expect(test.node.image().topicsByName.size).toBe(0);
 });
 
-it('detects name collisions among thousands of topics in one request', { tags: 'long' }, async () => {
+it('name collisions are detected among thousands of topics in one request', { tags: 'long' }, async () => {
   const { controller } = test.node;
   const topics = (mark: string) =>
     Array.from({ length: 4_900 }, (_, index) => ({

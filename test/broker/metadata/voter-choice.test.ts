@@ -34,22 +34,22 @@ function follow(first: readonly QuorumSeat[]) {
 }
 
 test.each([
-  ['one machine keeps three voters', 'A1 A2 A3', ''],
-  ['one machine gets three voters', 'A1 a2 a3', '+2 +3'],
-  ['two voters are worse than one', 'A1 a2', ''],
-  ['a second machine does not become a voter', 'A1 b2', ''],
-  ['a second machine changes nothing for three voters', 'A1 A2 A3 b4 b5 b6', ''],
-  ['a third machine grows one voter to three', 'A1 b2 c3', '+2 +3'],
-  ['a third machine spreads three voters, and the leader stays', 'A2 A1 A3 b4 b5 c6', '+4 +6 -1 -3'],
-  ['a third machine must be ready', 'A1 b2 c3?', ''],
-  ['a fourth machine is a spare', 'B2 C3 D4 a1', ''],
+  ['three voters on a single machine are kept', 'A1 A2 A3', ''],
+  ['three nodes on a single machine all become voters', 'A1 a2 a3', '+2 +3'],
+  ['a single voter is not expanded to two', 'A1 a2', ''],
+  ['a node on a second machine does not become a voter', 'A1 b2', ''],
+  ['adding a second machine leaves three existing voters unchanged', 'A1 A2 A3 b4 b5 b6', ''],
+  ['adding a third machine expands the quorum from one voter to three', 'A1 b2 c3', '+2 +3'],
+  ['adding a third machine spreads the voters and keeps the leader', 'A2 A1 A3 b4 b5 c6', '+4 +6 -1 -3'],
+  ['the quorum does not expand until the third machine is ready', 'A1 b2 c3?', ''],
+  ['a fourth machine remains a spare', 'B2 C3 D4 a1', ''],
   ['a temporarily offline voter is not replaced', 'A1 B2 C3? d4', ''],
   ['a lost voter is removed before its replacement is added', 'A1 B2 C3! d4', '-3 +4'],
   ['a lost voter is kept if there is no spare machine', 'A1 a4 a5 B2 C3!', ''],
   ['a voter with a new directory is replaced immediately', 'A1 B2 C3? c3', '-3 +3'],
-  ['two remaining machines keep a single voter', 'B2 A1', '-1'],
+  ['the quorum shrinks to one voter when only two machines remain', 'B2 A1', '-1'],
   ['nothing changes without a majority', 'A1 B2! C3! d4 e5', ''],
-  ['voters are spread across racks if there are enough', 'A1@x B2@x C3@y d4@z', '+4 -2'],
+  ['voters are spread across racks if there are enough racks', 'A1@x B2@x C3@y d4@z', '+4 -2'],
   ['voters are spread across machines if there are too few racks', 'A1@x b2@x c3@x', '+2 +3'],
 ])('%s', (_, seats, changes) => {
   expect(

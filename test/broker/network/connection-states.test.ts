@@ -23,7 +23,7 @@ describe('state transitions', () => {
     }
   });
 
-  test('no state transitions back to open', () => {
+  test('a connection never returns to the open state', () => {
     for (const next of Object.values(connectionTransitions)) expect(next).not.toContain('open');
   });
 

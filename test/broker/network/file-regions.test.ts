@@ -93,7 +93,7 @@ function watchedBuffers() {
 }
 
 describe('responses sent from files', () => {
-  test.each(networks)('arrive intact and in order at slow clients (Node $node)', async (node) => {
+  test.each(networks)('reach slow clients intact and in order (Node $node)', async (node) => {
     const sent = { bytes: 0 };
     const file = await openFile();
     const served = serving(file, sent);
@@ -157,7 +157,7 @@ describe('responses sent from files', () => {
     const [one, other] = [await TestClient.connect(port), await TestClient.connect(port)];
     one.send(framed('records'));
     await expect(one.frame()).rejects.toThrow('the connection is closed');
-    expect(warnings()).toEqual(['connection is closed: failed to read the log file while sending the response']);
+    expect(warnings()).toEqual(['closing connection: failed to read the log file while sending the response']);
     expect(other.socket.destroyed).toBe(false);
   });
 

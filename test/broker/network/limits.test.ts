@@ -100,7 +100,7 @@ describe('backpressure', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('a partial request that stalls while memory is exhausted closes its connection', async () => {
+  test('a connection is closed if its partial request stalls while memory is exhausted', async () => {
     const clock = new SimulatedClock();
     const { port, server, warnings } = await startServer(echo, {
       clock,
@@ -117,7 +117,7 @@ describe('backpressure', () => {
     await stalled.closed;
     expect((await waiting.frame()).equals(body)).toBe(true);
     expect(warnings()).toEqual([
-      'connection is closed: a partial request stalled while queued.max.request.bytes is exhausted',
+      'closing connection: a partial request stalled while queued.max.request.bytes is exhausted',
     ]);
   });
 
@@ -148,7 +148,7 @@ describe('backpressure', () => {
     await trickling.closed;
     expect((await waiting.frame()).equals(body)).toBe(true);
     expect(warnings()).toEqual([
-      'connection is closed: a request is still incomplete after 30000 ms while queued.max.request.bytes is exhausted',
+      'closing connection: a request is still incomplete after 30000 ms while queued.max.request.bytes is exhausted',
     ]);
   });
 
@@ -215,7 +215,7 @@ describe('backpressure', () => {
   });
 });
 
-describe('invalid request sizes', () => {
+describe('request size validation:', () => {
   const size = (bytes: number): Buffer => {
     const buffer = Buffer.alloc(4);
     buffer.writeInt32BE(bytes);
@@ -227,14 +227,14 @@ describe('invalid request sizes', () => {
     [2 ** 31 - 1, 'frame of 2147483647 bytes exceeds the limit of 1000'],
     [-1, 'frame of negative size -1'],
     [-(2 ** 31), 'frame of negative size -2147483648'],
-  ])('a request of %d bytes is logged and closes its connection, without affecting others', async (bytes, line) => {
+  ])('a declared size of %d is logged and closes only the offending connection', async (bytes, line) => {
     const { port, warnings } = await startServer(echo, { limits: { socketRequestMaxBytes: 1000 } });
     const hostile = await TestClient.connect(port);
     const other = await TestClient.connect(port);
     hostile.send(Buffer.concat([framed('before'), size(bytes)]));
     expect(await hostile.text()).toBe('before');
     await hostile.closed;
-    expect(warnings()).toEqual([`connection is closed: ${line}`]);
+    expect(warnings()).toEqual([`closing connection: ${line}`]);
     other.send(framed(Buffer.alloc(1000)));
     expect((await other.frame()).length).toBe(1000);
   });

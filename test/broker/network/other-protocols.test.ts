@@ -18,10 +18,10 @@ describe('a client that speaks another protocol is logged and disconnected', () 
     // RFC 4253, 4.2.
     ['SSH', 'SSH-2.0-OpenSSH_9.6\r\n', 'an SSH client connected to the Kafka listener PLAINTEXT.'],
     // HAProxy's proxy-protocol.txt, 2.1 and 2.2.
-    ['PROXY 1', 'PROXY TCP4 10.0.0.1 10.0.0.2 5000 9092\r\n', /^a proxy sent a PROXY protocol header to/],
-    ['PROXY 2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\f', /^a proxy sent a PROXY protocol header to/],
-    ['Redis', '*1\r\n$4\r\nPING\r\n', /^a client that does not speak Kafka's protocol connected to/],
-  ])('%s', async (_name, greeting, line) => {
+    ['PROXY protocol v1', 'PROXY TCP4 10.0.0.1 10.0.0.2 5000 9092\r\n', /^a proxy sent a PROXY protocol header to/],
+    ['PROXY protocol v2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\f', /^a proxy sent a PROXY protocol header to/],
+    ['the Redis protocol', '*1\r\n$4\r\nPING\r\n', /^a client that does not speak Kafka's protocol connected to/],
+  ])('if it uses %s', async (_name, greeting, line) => {
     const { port, warnings } = await startServer(neverAsked);
     const client = await TestClient.connect(port);
     client.send(Buffer.from(greeting, 'latin1'));
@@ -29,7 +29,7 @@ describe('a client that speaks another protocol is logged and disconnected', () 
     expect(warnings()).toEqual([typeof line === 'string' ? line : expect.stringMatching(line)]);
   });
 
-  it('TLS', async () => {
+  it('if it uses TLS on a plaintext listener', async () => {
     const { port, warnings } = await startServer(neverAsked);
     await new Promise<void>((resolve) => {
       connectTls({ host: '127.0.0.1', port, rejectUnauthorized: false }).on('error', () => resolve());
@@ -52,7 +52,7 @@ describe('a client that speaks another protocol is logged and disconnected', () 
   });
 });
 
-test('curl receives the address of the HTTP listener', async () => {
+test('an HTTP request to a Kafka listener returns the address of the HTTP listener', async () => {
   const { port } = await startServer(neverAsked);
   const { stdout } = await promisify(execFile)('curl', ['--silent', '--include', `http://127.0.0.1:${port}/topics`]);
   expect(stdout).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);

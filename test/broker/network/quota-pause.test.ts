@@ -40,7 +40,7 @@ async function start(limits: Partial<NetLimits> = {}): Promise<Fixture> {
   return { ...server, clock, held, started, turns };
 }
 
-test('the response is sent immediately, and the next request starts after the pause', async () => {
+test('a throttled response is sent immediately, and the next request starts after the pause', async () => {
   const { port, clock, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['pause 1000', 'next'].map(framed)));
@@ -80,7 +80,7 @@ test('the pause is timed from when the response is sent, and no request starts b
   expect(await client.text()).toBe('next');
 });
 
-test('a request without a response also pauses the connection', async () => {
+test('a throttled request without a response also pauses the connection', async () => {
   const { port, clock, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['silent 1000', 'next'].map(framed)));

@@ -155,7 +155,7 @@ describe('requests', () => {
     held.response('a');
     expect(await client.text()).toBe('response to a');
     await expect(client.frame()).rejects.toThrow('closed');
-    expect(warnings()).toEqual(['connection is closed: a request failed: no such thing']);
+    expect(warnings()).toEqual(['closing connection: a request failed: no such thing']);
   });
 
   test('that fail repeatedly from a reconnecting client are logged once per minute', async () => {
@@ -170,7 +170,7 @@ describe('requests', () => {
       await client.closed;
     };
     for (let attempt = 0; attempt < 3; attempt++) await request();
-    expect(warnings()).toEqual(['connection is closed: a request failed: no login']);
+    expect(warnings()).toEqual(['closing connection: a request failed: no login']);
     await clock.advance(60_000);
     await request();
     expect(warnings()).toHaveLength(2);
@@ -184,7 +184,7 @@ describe('requests', () => {
     client.send(framed('a'));
     await client.closed;
     expect(warnings()).toEqual([
-      'connection is closed: a request failed: RangeError: the response has 2147483648 bytes, which exceeds the limit of 2147483647',
+      'closing connection: a request failed: RangeError: the response has 2147483648 bytes, which exceeds the limit of 2147483647',
     ]);
   });
 

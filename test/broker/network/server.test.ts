@@ -195,7 +195,7 @@ describe('closing a connection', () => {
     await expect(client.frame()).rejects.toThrow('closed');
   });
 
-  test('with responses pending does not affect other connections', async () => {
+  test('with pending responses does not affect other connections', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler);
     const leaving = await TestClient.connect(port);

@@ -40,8 +40,8 @@ const networkWithoutHandles: Network = {
 
 /** The real network, with and without the undocumented Node internals that `node-internals.ts` uses. */
 export const networks = [
-  { node: 'with its undocumented parts', network: nodeNetwork, hasInternals: true },
-  { node: 'without its undocumented parts', network: networkWithoutHandles, hasInternals: false },
+  { node: 'with undocumented internals', network: nodeNetwork, hasInternals: true },
+  { node: 'with public APIs only', network: networkWithoutHandles, hasInternals: false },
 ];
 
 export interface Line {

@@ -122,7 +122,7 @@ describe('a TLS protocol violation closes only the offending connection', () => 
     await client.closed;
   }
 
-  test('random garbage', async () => {
+  test('when the client sends random bytes', async () => {
     const random = seededRandom(7);
     const server = await withWitness(async (port) => {
       for (let i = 0; i < 200; i++) await say(port, random.bytes(1 + Math.floor(random.float() * 600)));
@@ -130,7 +130,7 @@ describe('a TLS protocol violation closes only the offending connection', () => 
     expect(server.connections[0]?.failedHandshakes).toBe(200);
   });
 
-  test('a ClientHello truncated at any byte', async () => {
+  test('when the ClientHello is truncated at any byte', async () => {
     const hello = await clientHello();
     const server = await withWitness(async (port) => {
       for (let length = 1; length < hello.length; length++) await say(port, hello.subarray(0, length));
@@ -138,7 +138,7 @@ describe('a TLS protocol violation closes only the offending connection', () => 
     expect(server.connections[0]?.failedHandshakes).toBe(hello.length - 1);
   });
 
-  test('a ClientHello with any byte corrupted', { tags: 'long' }, async () => {
+  test('when any byte of the ClientHello is corrupted', { tags: 'long' }, async () => {
     const hello = await clientHello();
     await withWitness(async (port) => {
       for (let at = 0; at < hello.length; at++) {
@@ -150,7 +150,7 @@ describe('a TLS protocol violation closes only the offending connection', () => 
   });
 
   test.each(['TLSv1.2', 'TLSv1.3'] as const)(
-    'bytes that are not a TLS record, after a %s handshake',
+    'when the client sends non-TLS bytes after a %s handshake',
     async (version) => {
       await withWitness(async (port) => {
         for (const bytes of [Buffer.from('00000004beef', 'hex'), Buffer.from('1703030010'.padEnd(42, 'ab'), 'hex')]) {
@@ -167,7 +167,7 @@ describe('a TLS protocol violation closes only the offending connection', () => 
     },
   );
 
-  test('a renegotiation attempt', async () => {
+  test('when the client attempts a renegotiation', async () => {
     await withWitness(async (port) => {
       const socket = await tlsClient(port, { maxVersion: 'TLSv1.2' });
       const closed = new Promise((resolve) => socket.once('close', resolve));

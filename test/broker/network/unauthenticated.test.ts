@@ -56,7 +56,7 @@ describe('unauthenticated clients', () => {
     await until(() => server.connectionCount < 50);
     expect(server.queuedRequestBytes).toBeLessThan(16 * MIB + 32 * 64 * 1024);
     expect(new Set(warnings())).toEqual(
-      new Set(['connection is closed: 16777216 bytes of requests from unauthenticated clients are already queued']),
+      new Set(['closing connection: 16777216 bytes of requests from unauthenticated clients are already queued']),
     );
     for (const other of others) other.socket.destroy();
     newcomer.socket.destroy();
@@ -65,7 +65,7 @@ describe('unauthenticated clients', () => {
   });
 
   test.each(['login', 'login, answered later', 'later'])(
-    'can pipeline requests after the authentication request (%s)',
+    'can pipeline requests after the authentication request %j',
     async (login) => {
       const { server, port } = await startServer(loginHandler, { listeners: [saslListener] });
       const client = await TestClient.connect(port);
@@ -91,7 +91,7 @@ describe('unauthenticated clients', () => {
     await echoes(client, 'still here');
     await clock.advance(1);
     await client.closed;
-    expect(warnings()).toEqual(['connection is closed: the client has not authenticated within 60000 ms']);
+    expect(warnings()).toEqual(['closing connection: the client has not authenticated within 60000 ms']);
     await echoes(known, 'still here');
   });
 });

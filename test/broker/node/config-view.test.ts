@@ -36,7 +36,7 @@ function isTaken(name: string, value: string): boolean {
   }
 }
 
-describe('a running broker', () => {
+describe('a broker', () => {
   it('can run with every value that AlterConfigs accepts', { tags: 'long' }, () => {
     let count = 0;
     for (const name of altered) {

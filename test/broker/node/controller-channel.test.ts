@@ -85,7 +85,7 @@ describe("a broker's request to the controller", () => {
   });
 
   it.each([[[]], [[1]]])(
-    'fails over from an unresponsive controller as soon as another becomes active (%j)',
+    'fails over from an unresponsive controller as soon as another becomes active (unreachable nodes: %j)',
     async (unconnected) => {
       const controllers = new Controllers({ 1: () => NEVER, 2: () => block });
       for (const id of unconnected) controllers.silent.add(id);
@@ -118,7 +118,7 @@ describe("a broker's request to the controller", () => {
     expect(await controllers.allocate()).toEqual({ first: 5000, count: 1000 });
   });
 
-  it("rejects with the controller's error", async () => {
+  it('fails with the error that the controller returns', async () => {
     const controllers = new Controllers({ 1: () => ({ ...block, errorCode: ErrorCode.STALE_BROKER_EPOCH }) });
     await expect(controllers.allocate()).rejects.toMatchObject({ error: 'STALE_BROKER_EPOCH' });
   });

@@ -78,15 +78,15 @@ describe('a failed log directory', () => {
   });
 });
 
-describe('log directories at startup', () => {
+describe('broker startup', () => {
   const failure = Object.assign(new Error('EROFS: read-only file system'), { code: 'EROFS' });
 
-  it('failed directories are skipped', () => {
+  it('skips failed log directories', () => {
     const failed = new Map([['/b', failure]]);
     expect(usableLogDirs({ logDirs: ['/a', '/b'], metadataLogDir: '/a' }, failed, silentLogger)).toEqual(['/a']);
   });
 
-  it('startup fails if the metadata log directory or all directories have failed', () => {
+  it('fails if the metadata log directory or all log directories have failed', () => {
     const start = (logDirs: string[], metadataLogDir: string, ...failed: string[]): string[] =>
       usableLogDirs({ logDirs, metadataLogDir }, new Map(failed.map((path) => [path, failure])), silentLogger);
     expect(() => start(['/a', '/b'], '/a', '/a')).toThrow(LogDirsFailedError);

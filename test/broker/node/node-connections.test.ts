@@ -107,7 +107,7 @@ test('connections to controllers use their own SASL mechanism', async () => {
   expect((await connections.configOf('PLAINTEXT', CLIENT)).sasl).toBeUndefined();
 });
 
-test('an authentication failure is logged once, with the fix', async () => {
+test('an authentication failure is logged once, with advice on how to fix it', async () => {
   const lines: string[] = [];
   const address = await startNode(sasl('right'));
   const connect = connectionsWith(sasl('wrong'), lines).connections.to('NODES', CLIENT);
@@ -141,7 +141,7 @@ test('a peer certificate that this node does not trust fails the connection', as
   const connect = connectionsWith(ssl(two, ca.cert), lines).connections.to('NODES', CLIENT);
   await expect(connect(address)).rejects.toThrow(ConnectionError);
   expect(lines).toEqual([
-    `connecting to localhost:${address.port} (SSL) failed: This machine does not know the CA: set ` +
+    `connecting to localhost:${address.port} (SSL) failed: This machine does not trust the CA: set ` +
       "ssl.truststore.location to the CA's certificate.",
   ]);
 });

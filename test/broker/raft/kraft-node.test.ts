@@ -10,7 +10,7 @@ const SNAPSHOT = { endOffset: 5, epoch: 1 };
 
 const start: ScriptedNode['start'] = (options) => new ScriptedNode().start(options);
 
-describe('at startup, a replica', () => {
+describe('a newly started replica', () => {
   it('does not read the records that its snapshot covers', async () => {
     const node = new ScriptedNode();
     const read = vi.spyOn(node.log, 'read');
@@ -24,7 +24,7 @@ describe('at startup, a replica', () => {
     expect([node.raft.state, node.sent]).toEqual(['unattached', []]);
   });
 
-  it('describes the initial voters with unknown progress before the first election', async () => {
+  it('reports the initial voters’ progress as unknown before the first election', async () => {
     const { raft } = await start();
     const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
     expect(raft.describeQuorum()).toMatchObject({
@@ -81,15 +81,18 @@ describe('a follower', () => {
     [[2, 1, 3], 25],
     [[2, 3, 1], 50],
     [[2, 3], 100],
-  ])('whose leader resigns with the successors %j starts an election after %i ms', async (successors, backoffMs) => {
-    const node = await start({ voters: [1, 2, 3, 4], snapshotId: SNAPSHOT });
-    await node.follow(4, 2);
-    void node.raft.endQuorumEpoch({ ...view(4, 2), clusterId: null, preferredCandidates: successors.map(keyOf) });
-    await node.advance(backoffMs - 1);
-    expect(node.raft.state).toBe('follower');
-    await node.advance(2);
-    expect(node.raft.state).toBe('prospective');
-  });
+  ])(
+    'waits for its turn among the preferred successors %j (%i ms) before starting an election',
+    async (successors, backoffMs) => {
+      const node = await start({ voters: [1, 2, 3, 4], snapshotId: SNAPSHOT });
+      await node.follow(4, 2);
+      void node.raft.endQuorumEpoch({ ...view(4, 2), clusterId: null, preferredCandidates: successors.map(keyOf) });
+      await node.advance(backoffMs - 1);
+      expect(node.raft.state).toBe('follower');
+      await node.advance(2);
+      expect(node.raft.state).toBe('prospective');
+    },
+  );
 
   it.each([{ host: 'other' }, { port: 9 }])('sends its changed endpoint %j to the leader', async (change) => {
     const changed = [{ ...endpoints(1)[0]!, ...change }];
@@ -104,7 +107,7 @@ describe('a follower', () => {
   });
 });
 
-describe('a follower that is behind the log start offset of the leader', () => {
+describe('a follower that is behind the leader’s log start offset', () => {
   const snapshotId = { endOffset: 20, epoch: 2 };
   const bytes = checkpoint([1, 2, 3].map(voter), 1, []);
   const chunk = (position: number, end: number) => ({

@@ -92,7 +92,7 @@ describe('a leader', () => {
     expect(needingBeginEpoch(3110)).toEqual([2, 3]);
   });
 
-  it('describes a voter by its directory, ignoring fetches from another directory of the same node', () => {
+  it('identifies a voter by its directory ID, ignoring fetches from another directory of the same node', () => {
     const progress = leader();
     const replaced = { id: 3, directoryId: directory(9) };
     progress.fetched(key(3), 12, 15, 1100, voters(1, 2, 3));

@@ -5,8 +5,8 @@ import { formatQuorumState, parseQuorumState } from '../../../src/broker/raft/qu
 
 const kafkas = readFileSync(join(import.meta.dirname, '../../golden/cluster-metadata/quorum-state'), 'utf8');
 
-describe('quorum-state', () => {
-  it('round-trips a file written by Kafka', () => {
+describe('the quorum-state file', () => {
+  it('written by Kafka is parsed and written back unchanged', () => {
     const state = parseQuorumState(kafkas);
     expect(state).toEqual({
       leaderEpoch: 1,
@@ -26,7 +26,10 @@ describe('quorum-state', () => {
     expect(parseQuorumState(text)).toEqual(state);
   });
 
-  it.each(['', '[]', '{}', '{"data_version":2}', '{"data_version":1,"leaderId":"x"}'])('rejects %j', (text) => {
-    expect(() => parseQuorumState(text)).toThrow();
-  });
+  it.each(['', '[]', '{}', '{"data_version":2}', '{"data_version":1,"leaderId":"x"}'])(
+    'is rejected if it contains %j',
+    (text) => {
+      expect(() => parseQuorumState(text)).toThrow();
+    },
+  );
 });

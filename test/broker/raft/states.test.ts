@@ -15,7 +15,7 @@ const voters = (...ids: number[]): Voters =>
     kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
   }));
 
-describe('a transition', () => {
+describe('a quorum state transition', () => {
   it('must be listed in the transition table', () => {
     expect(() => assertTransition('candidate', 'leader')).not.toThrow();
     const forbidden: [QuorumStateName, QuorumStateName][] = [
@@ -29,7 +29,7 @@ describe('a transition', () => {
       ['candidate', 'candidate'],
     ];
     for (const [from, to] of forbidden) {
-      expect(() => assertTransition(from, to)).toThrow(`a replica that is ${from} cannot become ${to}`);
+      expect(() => assertTransition(from, to)).toThrow(`invalid quorum state transition from ${from} to ${to}`);
     }
   });
 
@@ -58,17 +58,17 @@ describe('a vote (KIP-595, KIP-996)', () => {
   const resigned: EpochState = { name: 'resigned', epoch: 5, successors: [], acknowledged: new Set(), deadlineMs: 0 };
   // Each case lists the response to a vote and to a pre-vote from node 2, whose log is up to date.
   it.each<[string, EpochState, boolean, boolean]>([
-    ['unattached', unattached, true, true],
-    ['unattached, voted for the candidate', { ...unattached, votedKey: key(2) }, true, true],
-    ['unattached, voted for another candidate', { ...unattached, votedKey: key(3) }, false, true],
-    ['unattached that knows a leader', { ...unattached, leaderId: 3 }, false, true],
-    ['prospective', prospective, true, true],
-    ['prospective that knew a leader', { ...prospective, leader }, false, true],
-    ['candidate', { name: 'candidate', epoch: 5, votes, deadlineMs: 0 }, false, true],
-    ['follower that has not fetched', follower, false, true],
-    ['follower that has fetched', { ...follower, hasFetched: true }, false, false],
-    ['resigned', resigned, false, true],
-  ])('is granted or denied in the state: %s', (_, state, vote, preVote) => {
+    ['an unattached replica', unattached, true, true],
+    ['an unattached replica that voted for the candidate', { ...unattached, votedKey: key(2) }, true, true],
+    ['an unattached replica that voted for another candidate', { ...unattached, votedKey: key(3) }, false, true],
+    ['an unattached replica that knows a leader', { ...unattached, leaderId: 3 }, false, true],
+    ['a prospective candidate', prospective, true, true],
+    ['a prospective candidate that knew a leader', { ...prospective, leader }, false, true],
+    ['a candidate', { name: 'candidate', epoch: 5, votes, deadlineMs: 0 }, false, true],
+    ['a follower that has not fetched', follower, false, true],
+    ['a follower that has fetched', { ...follower, hasFetched: true }, false, false],
+    ['a resigned leader', resigned, false, true],
+  ])('is correctly granted or denied by %s', (_, state, vote, preVote) => {
     expect(grantsVote(state, key(2), { isLogUpToDate: true, preVote: false })).toBe(vote);
     expect(grantsVote(state, key(2), { isLogUpToDate: true, preVote: true })).toBe(preVote);
     for (const isPreVote of [false, true]) {
@@ -107,7 +107,7 @@ it('the first election of a cluster needs all votes', () => {
   expect(refused.isRejected).toBe(true);
 });
 
-describe('the voters in the log', () => {
+describe('voter sets in the log', () => {
   it('take effect when written, and are reverted by a truncation', () => {
     const history = new VoterHistory(voters(1));
     history.add(

@@ -96,7 +96,7 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('with a single partition update its fetch offset and accept a second partition', () => {
+  it('that have a single partition can update its fetch offset and add a second partition', () => {
     const { context, open } = cache();
     const id = open(1);
     const moved = context(id, 1, [partition(0, 7)]);
@@ -167,7 +167,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(cache(10, random).open(1)).toBeGreaterThan(0);
   });
 
-  it('of a follower evict the smallest consumer session from a full cache', () => {
+  it('opened by a follower evict the smallest consumer session from a full cache', () => {
     const { context, open } = cache(3);
     const ids = [open(2), open(1), open(3)];
     expect(context(0, 0, [partition(0)], [], true).settle([QUIET]).sessionId).toBeGreaterThan(0);
@@ -189,7 +189,7 @@ describe('fetch sessions (KIP-227)', () => {
   });
 });
 
-describe('one client', () => {
+describe('a single client', () => {
   function openAs({ context }: ReturnType<typeof cache>, client: string, partitions = [partition(0)]): number {
     return context(0, 0, partitions, [], false, client).settle(partitions.map(() => QUIET)).sessionId;
   }

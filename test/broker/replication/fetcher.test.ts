@@ -189,7 +189,7 @@ describe('a fetcher', () => {
     expect(bench.follower.log.logEndOffset).toBe(1);
   });
 
-  it('queries the log offsets of the leader when its fetch offset is out of range', async () => {
+  it('queries the leader’s log offsets when its fetch offset is out of range', async () => {
     const bench = await following();
     bench.leaderLog = async () => ({ logStartOffset: 5, logEndOffset: 9 });
     await bench.response({ errorCode: ErrorCode.OFFSET_OUT_OF_RANGE });
@@ -251,7 +251,7 @@ describe('a fetcher whose next records are only in remote storage (KIP-405)', ()
     return { bench, finishLookup };
   }
 
-  it('continues at the local log start offset of the leader', async () => {
+  it('resumes at the leader’s local log start offset', async () => {
     const { bench, finishLookup } = await movedToTier();
     await finishLookup();
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 0 }] }] }]);

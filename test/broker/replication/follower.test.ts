@@ -143,7 +143,7 @@ describe('a follower', () => {
   it.each([
     ['refetches lost records from its leader if it is outside the ISR', false, 1],
     ['keeps its records if it is electable', true, 3],
-  ])('with a corrupt log, %s', async (_, mayBeElected, fetchOffset) => {
+  ])('with a corrupt log %s', async (_, mayBeElected, fetchOffset) => {
     const stored = values('v', 3).map((value) => batch([value], { partitionLeaderEpoch: 1 }));
     const { log: before, fs, reopen } = await openLog();
     for (const [offset, value] of values('v', 3).entries()) {
@@ -185,14 +185,14 @@ describe('a follower', () => {
 
   it.each([
     // Cases FollowerFetchOutOfRangeHigh and FollowerFetchOutOfRangeLow from AbstractFetcherThreadTest.
-    ['truncates to the end of a shorter leader log', { logStartOffset: 0, logEndOffset: 2 }, [0, 2]],
+    ['truncates to the leader’s log end offset if that is lower', { logStartOffset: 0, logEndOffset: 2 }, [0, 2]],
     [
-      'restarts at the log start offset of a leader that is entirely ahead',
+      'restarts at the leader’s log start offset if that is past its own log end',
       { logStartOffset: 7, logEndOffset: 9 },
       [7, 7],
     ],
-    ['is unchanged otherwise', { logStartOffset: 1, logEndOffset: 9 }, [0, 3]],
-  ] as const)('whose fetch is out of range %s', async (_what, leader, expected) => {
+    ['keeps its log if it ends within the leader’s range', { logStartOffset: 1, logEndOffset: 9 }, [0, 3]],
+  ] as const)('whose fetch offset is out of range %s', async (_what, leader, expected) => {
     const replicas = await Replicas.open(2);
     for (const value of ['a', 'b', 'c']) await replicas.append(value);
     await replicas.follow(2);

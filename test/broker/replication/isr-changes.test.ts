@@ -69,7 +69,7 @@ describe('ISR changes', () => {
     ['INVALID_UPDATE_VERSION', true],
     ['NOT_CONTROLLER', false],
     ['UNKNOWN_SERVER_ERROR', false],
-  ] as const)('handle the error %s (non-retriable: %s)', async (error, isFinal) => {
+  ] as const)('that fail with %s are retried only if the error is retriable (fatal: %s)', async (error, isFinal) => {
     const { clock, changes, change, requests, sent } = bench();
     const altered = changes.alter(change(0));
     requests[0]!.response(responseTo(requests[0]!.request, error));

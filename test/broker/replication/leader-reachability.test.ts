@@ -17,21 +17,24 @@ function waiting(probe: () => Promise<void>) {
   return { leader, checkAfter };
 }
 
-it('a slow leader that responds to probes is not reported', async () => {
+it('a slow leader that responds to probes is not reported as unreachable', async () => {
   const { checkAfter } = waiting(async () => {});
   for (let checks = 0; checks < 10; checks++) expect(await checkAfter(2000)).toEqual([]);
 });
 
-it('a follower that was paused reports a leader only after probing it', async () => {
+it('a follower that was paused reports a leader as unreachable only after probing it', async () => {
   const { checkAfter } = waiting(never);
   expect(await checkAfter(60_000)).toEqual([]);
   expect(await checkAfter(4500)).toEqual([1]);
 });
 
-it.each([{ epoch: 8 }, { fenced: true }])('a report ends when the registration changes to %o', async (change) => {
-  const { leader, checkAfter } = waiting(never);
-  await checkAfter(3000);
-  expect(await checkAfter(4500)).toEqual([1]);
-  Object.assign(leader, change);
-  expect(await checkAfter(2000)).toEqual([]);
-});
+it.each([{ epoch: 8 }, { fenced: true }])(
+  'a leader is no longer reported once its registration changes to %o',
+  async (change) => {
+    const { leader, checkAfter } = waiting(never);
+    await checkAfter(3000);
+    expect(await checkAfter(4500)).toEqual([1]);
+    Object.assign(leader, change);
+    expect(await checkAfter(2000)).toEqual([]);
+  },
+);

@@ -50,7 +50,7 @@ describe('the high watermark', () => {
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('ignores a follower’s fetch offset if another broker has led since that fetch', async () => {
+  it('ignores a follower’s fetch offset if another broker has been leader since that fetch', async () => {
     const replicas = await withTen(3);
     for (let rounds = 0; rounds < 2; rounds++) await replicas.follow(2);
     replicas.elect(3, {}, [2, 3]);
@@ -67,7 +67,7 @@ describe('the high watermark', () => {
     [{ fenced: true }, 20],
     [{ inControlledShutdown: true }, 20],
   ])(
-    'waits for a follower that left the ISR unless it cannot rejoin: %o (HighWatermarkIncreasesWithFencedOrShutdownFollower)',
+    'waits for a follower that left the ISR only if it can rejoin (broker state %o, HighWatermarkIncreasesWithFencedOrShutdownFollower)',
     async (change, expected) => {
       const replicas = await withTen(2);
       await replicas.fetch(2, { fetchOffset: 10 });
@@ -135,7 +135,7 @@ describe('ISR expansion', () => {
   });
 
   it.each([{ fenced: true }, { inControlledShutdown: true }, { epoch: 200 }])(
-    'skips a follower whose broker is %o (IsrNotExpandedIfReplicaIsFencedOrShutdown, IsrCanExpandedIfBrokerEpochsMatch…)',
+    'skips a follower whose broker registration has %o (IsrNotExpandedIfReplicaIsFencedOrShutdown, IsrCanExpandedIfBrokerEpochsMatch…)',
     async (change) => {
       const replicas = await withTen(2, { isr: [1] });
       replicas.broker(2, { ...change, fenced: change.fenced === true || change.epoch !== undefined });
@@ -385,7 +385,7 @@ describe('a consumer with a parked fetch', () => {
     return responses;
   }
 
-  it('for one partition receives new records before their producer is acknowledged', async () => {
+  it('for one partition receives new records before the producer gets its acknowledgement', async () => {
     const replicas = await Replicas.open(1);
     const responses = wait(replicas, 1);
     const responsesAtAck = await new Promise((resolve, refused) => {

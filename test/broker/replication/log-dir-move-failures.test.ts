@@ -3,7 +3,7 @@ import { isLong, isTried } from '../../support/long.ts';
 import { TOPIC_ID } from '../log/fixture.ts';
 import { IDS, Lives, ORDERS, turn, valuesOf, write } from './lives.ts';
 
-describe('a move to another log directory, when a disk or the broker fails', () => {
+describe('a move to another log directory', () => {
   it.each([
     ['/b', '/a', { operation: 'rename', path: /^\/b\/orders-0/, code: 'EIO' }],
     ['/a', '/b', { operation: 'read', path: /^\/a\/orders-1.*-future/, code: 'EIO' }],
@@ -87,7 +87,7 @@ describe('a move to another log directory, when a disk or the broker fails', () 
 
   it.each([
     ['kill -9', false],
-    ['a power cut', true],
+    ['a power failure', true],
   ])('survives %s at every step', { tags: 'both' }, async (_, tracksDurability) => {
     let wasCutShort = true;
     let steps = 0;

@@ -181,26 +181,29 @@ describe('a move to another log directory', () => {
   });
 
   it.each([
-    ['continues', 10, 5, 10],
-    ['begins again', 10, 15, 0],
-    ['begins again', 4, 8, 0],
-  ])('%s if the copy matches up to %i and the log is compacted up to %i', async (_, matches, compactedTo, copyEnd) => {
-    const lives = new Lives(false, 1);
-    await lives.begin();
-    const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
-    await write(log, [], 10);
-    lives.bytesPerSecond = 1;
-    await lives.moves.begin(ORDERS, '/b');
-    while (lives.logs.futures.get(ORDERS)!.log.logEndOffset < 10) await turn();
-    await lives.moves.stop();
-    await log.truncateTo(matches);
-    for (let i = 0; i < 10; i++) await append(log, batch(['new']), 'client', 1);
-    await lives.logs.close();
-    await lives.fs.writeFile('/a/cleaner-offset-checkpoint', `0\n1\norders 0 ${compactedTo}\n`);
-    await lives.begin();
-    expect(lives.logs.futures.get(ORDERS)!.log.logEndOffset).toBe(copyEnd);
-    await lives.logs.close();
-  });
+    ['resumes', 10, 5, 10],
+    ['starts over', 10, 15, 0],
+    ['starts over', 4, 8, 0],
+  ])(
+    '%s if the copy matches up to offset %i and the log is compacted up to offset %i',
+    async (_, matches, compactedTo, copyEnd) => {
+      const lives = new Lives(false, 1);
+      await lives.begin();
+      const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
+      await write(log, [], 10);
+      lives.bytesPerSecond = 1;
+      await lives.moves.begin(ORDERS, '/b');
+      while (lives.logs.futures.get(ORDERS)!.log.logEndOffset < 10) await turn();
+      await lives.moves.stop();
+      await log.truncateTo(matches);
+      for (let i = 0; i < 10; i++) await append(log, batch(['new']), 'client', 1);
+      await lives.logs.close();
+      await lives.fs.writeFile('/a/cleaner-offset-checkpoint', `0\n1\norders 0 ${compactedTo}\n`);
+      await lives.begin();
+      expect(lives.logs.futures.get(ORDERS)!.log.logEndOffset).toBe(copyEnd);
+      await lives.logs.close();
+    },
+  );
 
   it('keeps track of records lost to corruption, so that they can still be repaired', async () => {
     const lives = new Lives(false, 1);
@@ -262,7 +265,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('continues within a second when its throttle is raised', async () => {
+  it('speeds up within a second when its throttle rate is raised', async () => {
     const lives = new Lives(false, 1);
     const { acknowledged } = await beginSlowly(lives);
     expect(lives.log.directory).toBe('/a/orders-0');

@@ -61,12 +61,12 @@ async function start(image: MetadataImage, followedImage = emptyImage('cluster')
 
 const namesOf = (replicas: ReplicaManager) => [...replicas.all()].map(({ name }) => name).sort();
 
-it('creates the replicas that are assigned to this broker', async () => {
+it('the replica manager creates the replicas that are assigned to this broker', async () => {
   const { replicas } = await start(imageWith([1, 2]));
   expect(namesOf(replicas)).toEqual(['orders-0']);
 });
 
-it('removes a replica and its log after a reassignment to another broker', async () => {
+it('the replica manager removes a replica and its log after a reassignment to another broker', async () => {
   const { replicas, logs } = await start(imageWith([1, 1]));
   const deleted = vi.spyOn(logs, 'delete');
   await replicas.apply(imageWith([2, 1], 2), CHANGED);
@@ -75,7 +75,7 @@ it('removes a replica and its log after a reassignment to another broker', async
   expect([...logs.all()].map(({ directory }) => directory)).toEqual(['/b/orders-1']);
 });
 
-it('removes the replicas and logs of a deleted topic', async () => {
+it('the replica manager removes the replicas and logs of a deleted topic', async () => {
   const { replicas, logs } = await start(imageWith([1, 1]));
   const deleted = vi.spyOn(logs, 'delete');
   await replicas.apply(emptyImage('cluster'), { changed: [], deleted: ['orders'] });
@@ -83,7 +83,7 @@ it('removes the replicas and logs of a deleted topic', async () => {
   expect([namesOf(replicas), [...logs.all()]]).toEqual([[], []]);
 });
 
-it('notifies waiting requests only for the partitions in a failed log directory', async () => {
+it('a log directory failure notifies only the requests waiting on its partitions', async () => {
   const { replicas, fs } = await start(imageWith([1, 1]));
   fs.inject({ operation: 'write', path: /^\/a\//, code: 'EIO' });
   await expect(replicas.get(ORDERS).append(batch(['a']), 'client')).rejects.toMatchObject({
@@ -95,7 +95,7 @@ it('notifies waiting requests only for the partitions in a failed log directory'
   expect(notified).toEqual(['orders-0']);
 });
 
-it('keeps the only replica offline if its log is missing at startup, and logs how to recover', async () => {
+it('a sole replica whose log is missing at startup stays offline, and recovery steps are logged', async () => {
   const image = imageWith([1]);
   const { replicas, lines } = await start(image, image);
   expect(() => replicas.get(ORDERS)).toThrow(expect.objectContaining({ error: 'KAFKA_STORAGE_ERROR' }));

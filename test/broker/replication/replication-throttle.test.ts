@@ -6,7 +6,7 @@ import { Replicas, throttle } from './replicas.ts';
 
 const ONLY_LEADER = { throttledReplicas: { leader: ['0:1'], follower: [] } };
 
-it('the rate is averaged over the last eleven seconds', async () => {
+it('the replication rate is averaged over the last eleven seconds', async () => {
   const clock = new SimulatedClock();
   const limit = throttle({ clock }, 'leader', 1, () => 1000);
   expect([limit.bytesPerSecond, limit.isExceeded]).toEqual([0, false]);
@@ -42,7 +42,7 @@ it.each([
   [['0:1'], true],
   [['0:2', '1:1'], false],
   [[], false],
-])('the throttled replica list %o includes partition 0 on broker 1: %s', async (leader, expected) => {
+])('matching partition 0 on broker 1 against the throttled replica list %o returns %s', async (leader, expected) => {
   const replicas = await Replicas.open(2, { config: { throttledReplicas: { leader, follower: [] } } });
   expect(throttle(replicas, 'leader', 1, () => 1).concerns(replicas.leader)).toBe(expected);
   expect(throttle(replicas, 'follower', 1, () => 1).concerns(replicas.leader)).toBe(false);

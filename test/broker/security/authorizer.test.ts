@@ -82,7 +82,7 @@ describe('an authorizer', () => {
     expect(asked.isAllowed(user('alice', '11.0.0.1'), READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('allows super users everything, and allows access to resources without ACLs if allow.everyone.if.no.acl.found is set', () => {
+  it('gives super users full access, and allows access to resources without ACLs if allow.everyone.if.no.acl.found is set', () => {
     const asked = authorizer([{ permissionType: DENY, operation: ALL }], {
       superUsers: ['User:admin'],
       allowIfNoAcl: true,

@@ -85,7 +85,7 @@ describe('a client quota', () => {
     expect([begin(), quotas.usage()]).toEqual([null, []]);
   });
 
-  it('uses bounded memory, whatever IDs clients choose', () => {
+  it('uses bounded memory regardless of the client IDs in use', () => {
     const { produce, quotas } = withQuotas([{ 'client-id': null }, { producer_byte_rate: 100 }]);
     for (let i = 0; i < 12_000; i++) produce(1, 'alice', `${i}`.padEnd(300, 'x'));
     expect(quotas.usage().length).toBeLessThanOrEqual(10_000);

@@ -39,7 +39,7 @@ it('records that are rejected or exceed the delivery limit are dead-lettered wit
     expect(await scene.completed()).toBe(5);
   }));
 
-it("keys and values are copied if they fit, in batches within the topic's size limit, even after the member has left", () =>
+it('dead letters include the key and value if they fit max.message.bytes, even after the member has left', () =>
   Scene.of({ group: COPYING, topic: { 'compression.type': 'gzip' } }, async (scene) => {
     await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '1000' });
     const values = Array.from({ length: 20 }, (_, i) => (i === 7 ? 'x'.repeat(2000) : `value ${i}`));
@@ -89,7 +89,7 @@ it('a new leader finishes the dead-lettering that the previous leader started', 
 it.each([
   { failsMs: 5000, value: 'job' },
   { failsMs: 40_000, value: 'null' },
-])('dead-lettering retries an unreadable record for a limited time: %o', ({ failsMs, value }) =>
+])('a record that is unreadable for $failsMs ms is dead-lettered with the value $value', ({ failsMs, value }) =>
   Scene.of({ group: COPYING }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(1);
@@ -120,8 +120,8 @@ it('the broker creates the dead-letter topic if auto-creation is enabled', () =>
   }));
 
 it.each([
-  ['does not allow it', DLQ, {}],
-  ['lacks the prefix', 'letters', ENABLED],
+  ['is not enabled for dead letters', DLQ, {}],
+  ['lacks the required name prefix', 'letters', ENABLED],
 ])('records are archived without being dead-lettered if the dead-letter topic %s', (_, topic, configs) =>
   Scene.of({ group: { 'errors.deadletterqueue.topic.name': topic } }, async (scene) => {
     await scene.createTopic(topic, configs);

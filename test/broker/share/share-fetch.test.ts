@@ -16,7 +16,7 @@ const LONG = { maxWaitMs: 300_000 };
 /** The duration of a few round trips over the simulated network. */
 const AT_ONCE_MS = 15;
 
-describe('acquiring', () => {
+describe('record acquisition', () => {
   it('delivers each record to one member, in whole batches except in record_limit mode', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(4, 4, 4, 4, 4);
@@ -178,7 +178,7 @@ describe('a waiting member is woken immediately', () => {
     }));
 });
 
-describe('acknowledging', () => {
+describe('acknowledgement', () => {
   it('persists the outcome, including the delivery counts of released records, before responding', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(6);
@@ -296,7 +296,7 @@ describe('the redelivery delay', () => {
         [2400, 3000],
       ],
     ],
-  ])('is %s, and does not block later records', (mode, expected) =>
+  ])('follows the %s backoff mode and does not block later records', (mode, expected) =>
     Scene.of({ group: { ...backoff, 'share.release.backoff.mode': mode } }, async (scene) => {
       await scene.produce(1);
       const a = await scene.member();

@@ -10,7 +10,7 @@ import { Scene, TOPIC } from './scene.ts';
 
 const LONG = { maxWaitMs: 300_000 };
 
-describe('sessions', () => {
+describe('share sessions', () => {
   it('validate their epochs, and release their records when they are closed', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
@@ -82,7 +82,7 @@ describe('sessions', () => {
       expect((await b.fetch()).errorCode).toBe(ErrorCode.NONE);
     }));
 
-  it('from one connection cannot exhaust the session limit', () =>
+  it('opened by one connection cannot exhaust the session limit', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '10' } }, async (scene) => {
       const member = await scene.member();
       const errors = [];
@@ -91,7 +91,7 @@ describe('sessions', () => {
       expect(errors.indexOf(ErrorCode.SHARE_SESSION_LIMIT_REACHED)).toBe(8);
     }));
 
-  it('from one client cannot exhaust the session and partition limits', () => {
+  it('opened by one client cannot exhaust the session and partition limits', () => {
     const sessions = new ShareSessions({ maxSessions: 100, onOpen: () => {}, onEnd: () => {} });
     const partitions = Array.from({ length: 20_000 }, (_, partition) => ({ topicId: 't', partition }));
     const open = (client: string, memberId: string, added = partitions): void =>

@@ -11,7 +11,7 @@ import { RemoteMetadata } from '../../../src/broker/tier/metadata/remote-metadat
 import { remoteMetadataText } from '../../../src/cli/dump-log/decoders.ts';
 import { golden, PARTITION, SEGMENT } from './golden.ts';
 
-describe("records, compared with Apache Kafka's", () => {
+describe('remote log metadata records', () => {
   const event = { ...PARTITION, brokerId: 4, eventTimestampMs: 1_700_000_000_600 };
   const update = { ...event, id: SEGMENT.id, customMetadata: null };
   const records: RemoteRecord[] = [
@@ -25,7 +25,7 @@ describe("records, compared with Apache Kafka's", () => {
     { type: 'partitionDeletion', value: { ...event, state: 'finished' } },
   ];
 
-  test('encode to the same bytes', () => {
+  test('encode to the same bytes as in Apache Kafka', () => {
     expect(records.map((each) => encodeRemoteRecord(each).toString('hex'))).toEqual(
       golden.records.map(({ hex }) => hex),
     );
@@ -42,7 +42,7 @@ describe("records, compared with Apache Kafka's", () => {
     expect(records.map(remoteMetadataText)).toEqual(golden.records.map(({ text }) => text));
   });
 
-  test('map to the same partitions', () => {
+  test('map to the same metadata partitions as in Apache Kafka', () => {
     const found = golden.partitions.map((each) => metadataPartition(each, each.count));
     expect(found).toEqual(golden.partitions.map(({ result }) => result));
   });

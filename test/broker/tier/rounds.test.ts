@@ -4,7 +4,7 @@ import { Rounds } from '../../../src/broker/tier/rounds.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
-test('a round that finds more work is followed by another immediately, unless it failed, in which case it backs off', async () => {
+test('the next round starts immediately if there is more work, but backs off after a failure', async () => {
   const clock = new VirtualTime();
   const { config } = loadBrokerConfig({ set: ['remote.log.manager.task.retry.jitter=0'] });
   const startsMs: number[] = [];

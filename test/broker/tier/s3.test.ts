@@ -23,7 +23,7 @@ async function storeOn(handler: Serve, settings: Partial<StoreSettings> = {}, po
   return store;
 }
 
-describe('failures', () => {
+describe('S3 error handling', () => {
   test.each([
     [404, 'NoSuchBucket', 'invalid', 'Create the bucket'],
     [403, 'SignatureDoesNotMatch', 'denied', 'Check samsa.remote.storage.s3.access.key.id'],
@@ -51,9 +51,9 @@ describe('failures', () => {
   );
 
   test.each([
-    ['a web page', '<html>Please log in</html>'],
-    ['a flipped bit', 'pay 900'],
-  ])('an upload fails if the endpoint responds 200, but then returns %s', async (_, stored) => {
+    ['an HTML page', '<html>Please log in</html>'],
+    ['corrupted data', 'pay 900'],
+  ])('an upload fails if the endpoint responds with 200 but reading it back returns %s', async (_, stored) => {
     const store = await storeOn(async (request, response) => {
       await text(request);
       response.end(stored);
@@ -96,7 +96,7 @@ describe('failures', () => {
     [{ samsaRemoteStorageS3Endpoint: 'https://key:very-secret@host' }, 'must have the form https://host:port'],
     [{ samsaRemoteStorageS3Endpoint: 'host:9000' }, 'must have the form https://host:port'],
     [{ samsaRemoteStorageS3AccessKeyId: null }, 'set both'],
-  ])('%j is rejected', async (settings, reason) => {
+  ])('rejects the settings %j', async (settings, reason) => {
     const { message } = await open(settings).catch((error) => error);
     expect(message).toContain(reason);
     expect(message).not.toContain('very-secret');
@@ -131,12 +131,12 @@ describe('credentials', () => {
     Expiration: '2023-11-14T23:13:20Z',
   };
 
-  test('come from environment variables', async () => {
+  test('are loaded from environment variables', async () => {
     const { signed } = await signer({ AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 's', AWS_REGION: 'eu-west-1' });
     expect(await signed()).toEqual(['key', 'eu-west-1', undefined]);
   });
 
-  test('come from a service account role', async () => {
+  test('are obtained from a service account role', async () => {
     const AWS_ENDPOINT_URL_STS = await serve(async (request, response) => {
       const form = new URLSearchParams(await text(request));
       if (form.get('WebIdentityToken') !== 'identity' || form.get('RoleArn') !== 'arn:r') response.writeHead(403);
@@ -153,7 +153,7 @@ describe('credentials', () => {
     expect(await signed()).toEqual(['role', 'us-east-1', 'session']);
   });
 
-  test('come from an EC2 instance role', async () => {
+  test('are obtained from an EC2 instance role', async () => {
     const responses: Record<string, string> = {
       'PUT /latest/api/token undefined': 'imds',
       'GET /latest/meta-data/iam/security-credentials/ imds': 'broker\n',
@@ -183,7 +183,7 @@ describe('credentials', () => {
     expect(await signed()).toContain('role');
     await clock.advance(30 * 60_000);
     await expect(signed()).rejects.toThrow(
-      '(the role of the container: the response is not JSON). Set samsa.remote.storage.s3',
+      '(failed to get them from the container role: the response is not JSON). Set samsa.remote.storage.s3',
     );
     expect(await signed()).toContain('new');
   });

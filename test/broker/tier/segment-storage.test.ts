@@ -45,7 +45,7 @@ async function setUp({ blockBytes = 1000, cacheBytes = 64_000 } = {}) {
   return { time, bucket, fs, lines, storage, run, upload, readAll };
 }
 
-describe("compared with Aiven's plugin", () => {
+describe("compatibility with Aiven's plugin", () => {
   const uploadOf = (name: string) => golden.uploads.find((each) => each.name === name)!;
 
   async function withObjectsOf(name: string, blockBytes = 1000) {
@@ -56,7 +56,7 @@ describe("compared with Aiven's plugin", () => {
   }
 
   test.each(['plain', 'two whole chunks', 'one byte more than a chunk'])(
-    'uploads identical objects: %s',
+    'uploads the same objects as the plugin for the "%s" fixture',
     async (name) => {
       const { sizeBytes, objects } = uploadOf(name);
       const { storage, bucket, run } = await setUp();
@@ -75,7 +75,7 @@ describe("compared with Aiven's plugin", () => {
     ['compressed', 1000, 'aborted'],
     ['compressed', 4096, 'aborted'],
     ['compressed in one chunk', 4096, ''],
-  ])('reads the plugin’s objects: %s, in blocks of %i', async (name, blockBytes, aborted) => {
+  ])('reads the plugin’s "%s" fixture in %i-byte blocks', async (name, blockBytes, aborted) => {
     const { storage, segment, run, readAll } = await withObjectsOf(name, blockBytes);
     expect(await run(readAll(segment, 777))).toEqual(logOf(segment.sizeBytes));
     const indexes = await run(Promise.all(INDEX_TYPES.map((type) => storage.index(segment, type))));
@@ -93,14 +93,14 @@ describe("compared with Aiven's plugin", () => {
   test.each([
     ['plain', 'log', 'is shorter than its metadata indicates'],
     ['plain', 'rsm-manifest', 'is not a valid segment manifest'],
-  ])('a damaged object is reported: %s .%s', async (name, suffix, reason) => {
+  ])('reports a %s segment with a truncated .%s object', async (name, suffix, reason) => {
     const { storage, segment, run, bucket } = await withObjectsOf(name);
     for (const [key, bytes] of bucket.objects) if (key.endsWith(suffix)) bucket.objects.set(key, bytes.subarray(0, -1));
     await expect(run(storage.read(segment, 0, 10))).rejects.toThrow(reason);
   });
 });
 
-describe('reads', () => {
+describe('remote segment reads', () => {
   test('of the same block share one download, and reading one record downloads one block', async () => {
     const { storage, run, upload, time } = await setUp();
     const { segment, log } = await upload(1, 10_000);
@@ -118,7 +118,7 @@ describe('reads', () => {
     expect(Buffer.concat(parts).equals(log.subarray(0, 80_000))).toBe(true);
   });
 
-  test('rarely wait for a download and download nothing twice if they are sequential, even across segments', async () => {
+  test('in sequential order rarely wait and never download a block twice, even across segments', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
     const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];
     const startMs = time.monotonic();
@@ -143,7 +143,7 @@ describe('reads', () => {
     },
   );
 
-  test.each(['open', 'write', 'read'] as const)('succeed even if %s fails on the cache file', async (operation) => {
+  test.each(['open', 'write', 'read'] as const)('succeed even if %s() fails on the cache file', async (operation) => {
     const { run, upload, readAll, fs, lines } = await setUp();
     const { segment, log } = await upload(1, 5000);
     fs.inject({ operation, code: 'EIO' });
@@ -161,7 +161,7 @@ describe('reads', () => {
   });
 });
 
-test('a segment with only some of its objects is listed and deleted', async () => {
+test('a segment with missing objects can still be listed and deleted', async () => {
   const { storage, run, upload, bucket } = await setUp();
   const kept = await upload(1, 500);
   bucket.faults.capacityBytes = [...bucket.objects.values()].reduce((sum, { length }) => sum + length, 500);

@@ -147,7 +147,7 @@ test.each([
   [{ unreachable: true }, 'unreachable', 10_000, false],
   [{ lostBefore: 1 }, 'unreachable', 5, false],
   [{ lostAfter: 1 }, 'unreachable', 10, true],
-])('a put in the simulated store with %j is %s after %i ms', async (faults, outcome, afterMs, hasEffect) => {
+])('a simulated put with %j has the outcome "%s" after %i ms', async (faults, outcome, afterMs, hasEffect) => {
   const time = new VirtualTime();
   const bucket = new SimulatedStore(seededRandom(1));
   Object.assign(bucket.faults, faults);

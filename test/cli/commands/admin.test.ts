@@ -39,7 +39,7 @@ test.each([
   ['*', '_schemas', false],
   ['__*', '__consumer_offsets', true],
   [`${'*a'.repeat(100)}*b`, 'a'.repeat(249), false],
-])('glob patterns match names: case %#', (pattern, name, isMatch) => {
+])('matching the glob %j against %j returns %s', (pattern, name, isMatch) => {
   expect(globMatcher(pattern)(name)).toBe(isMatch);
 });
 
@@ -84,7 +84,7 @@ test('topic alter changes either all topics that match a pattern or none', async
   expect((await topic('orders')).configs).toEqual({ 'min.insync.replicas': '1' });
 });
 
-test('reassignments start from arguments or a file, and elect restores the preferred leaders', async () => {
+test('reassignments can be given as arguments or in a file, and elect restores the preferred leaders', async () => {
   const { cluster, samsa, json, until, becomes, fails } = await started(3);
   await samsa('topic create my-orders -p 1 -r 1');
   await cluster.produce('my-orders', { value: 'tea' });

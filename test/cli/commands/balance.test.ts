@@ -40,7 +40,7 @@ async function lopsided(replicas: number[], configs = {}) {
   return { cluster, client, samsa, partitions, moving, until, throttles, values, indexes };
 }
 
-test('balance prints its plan and evens out replicas and leaders; a second run is a no-op', async () => {
+test('cluster balance prints its plan and evens out replicas and leaders; a second run is a no-op', async () => {
   const { cluster, samsa, partitions, until, throttles, values, indexes } = await lopsided([1, 2]);
   await cluster.produce(
     'orders',
@@ -100,7 +100,7 @@ test('throttled reassignments are cancelled by a signal or by --stop', { tags: [
   }
 });
 
-test('remove drains a broker, can be resumed, and rejects impossible removals', async () => {
+test('cluster remove drains a broker, can be resumed, and rejects impossible removals', async () => {
   const { cluster, samsa, partitions, values, indexes } = await lopsided([4, 1]);
   await cluster.produce(
     'orders',
@@ -136,7 +136,7 @@ test('remove drains a broker, can be resumed, and rejects impossible removals', 
   expect(await samsa('cluster remove 4')).toMatchObject({ code: 0, stdout: '✓ the cluster has no node 4\n' });
 });
 
-test('remove takes a voter out of the quorum while the cluster is under load, and waits for the node to shut down', {
+test('cluster remove removes a voter from the quorum under load and waits for the node to shut down', {
   tags: ['long'],
 }, async () => {
   const { cluster, client, samsa, until, values } = await lopsided([3, 1]);

@@ -71,10 +71,14 @@ test('reports a leaderless partition and advises restarting the last in-sync bro
 });
 
 test.each([
-  { live: [1], offlineReplicas: [2], advice: /^Start broker 2, or repair its disk\. Only if/ },
-  { live: [1, 2], offlineReplicas: [2], advice: /^Repair the offline log directory of broker 2\. Only if/ },
+  { live: [1], offlineReplicas: [2], advice: /^Start broker 2, or repair its disk\. If the data is unrecoverable/ },
+  {
+    live: [1, 2],
+    offlineReplicas: [2],
+    advice: /^Repair the offline log directory of broker 2\. If the data is unrecoverable/,
+  },
   { live: [1, 2], offlineReplicas: [], advice: /^Their brokers are running, .* samsa cluster elect --unclean\.$/ },
-])('does not advise starting a running broker: $live run, $offlineReplicas offline', ({ live, advice, ...offline }) => {
+])('never advises starting a live broker (live: $live, offline: $offlineReplicas)', ({ live, advice, ...offline }) => {
   const topics = [topic('orders', { ...partition(-1, [1, 2], []), ...offline })];
   expect(partitionFindings(topics, NONE, brokers(live))[0]!.advice).toMatch(advice);
 });

@@ -32,7 +32,7 @@ describe('samsa topic', () => {
     expect(JSON.parse((await cli(port, ['topic', 'list', '--json'])).stdout)).toEqual([]);
   });
 
-  test('prints the Kafka error name and message, and exits with a failure', async () => {
+  test('prints the Kafka error name and message, and exits with a non-zero code', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 'a']);
     const again = await cli(port, ['topic', 'create', 'a']);
@@ -78,7 +78,7 @@ describe('samsa produce and consume', () => {
     expect((await cli(port, ['consume', 't', '-p', '1', '-o', '-2', '-e'])).stdout).toBe('v7\nv10\n');
     expect((await cli(port, ['consume', 't', '-p', '1', '-o', '3', '-c', '1'])).stdout).toBe('v7\n');
     expect((await cli(port, ['consume', 't', '-p', '3', '-e'])).stderr).toBe(
-      'samsa: t has no partition 3: it has 0 to 2\n',
+      'samsa: t has no partition 3: valid partitions are 0 to 2\n',
     );
   });
 
@@ -132,7 +132,7 @@ describe('samsa produce and consume', () => {
     for (const flag of ['-D', '-K']) {
       expect(await cli(port, ['produce', 't', flag, ''], { stdin: 'a\n' })).toMatchObject({
         code: 2,
-        stderr: expect.stringContaining('may not be empty'),
+        stderr: expect.stringContaining('must not be empty'),
       });
     }
   });
@@ -244,7 +244,7 @@ describe('samsa group', () => {
     expect(group).toMatchObject({ members: [], offsets: [{ offset: 2 }] });
   });
 
-  test('does not reset the offsets of a group with active members', async () => {
+  test('refuses to reset the offsets of a group with active members', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\n' });
     const stop = new AbortController();
@@ -276,9 +276,9 @@ describe('samsa config', () => {
     expect((await cli(port, ['config', 'get', 'broker', '1'])).stdout).toContain('log.cleaner.threads=2  (broker)');
   });
 
-  test('reports an invalid type, name or value', async () => {
+  test('reports an invalid resource type, resource name or config value', async () => {
     const { port } = await startTestBroker();
-    expect((await cli(port, ['config', 'get', 'table', 't'])).stderr).toContain("'table' has no configuration");
+    expect((await cli(port, ['config', 'get', 'table', 't'])).stderr).toContain("invalid config resource type 'table'");
     expect((await cli(port, ['config', 'get', 'broker', 'first'])).stderr).toContain("'first' is not a broker ID");
     await cli(port, ['topic', 'create', 't']);
     const refused = await cli(port, ['config', 'set', 'topic', 't', 'retention.ms=soon']);

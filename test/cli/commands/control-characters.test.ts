@@ -21,7 +21,7 @@ function stream(isTTY: boolean) {
   return Object.assign(writable, { isTTY, hasColors: () => isTTY, text: () => Buffer.concat(chunks).toString() });
 }
 
-test('group IDs are escaped in tables, lines, JSON and errors', async () => {
+test('control characters in group IDs are escaped in tables, text output, JSON and errors', async () => {
   const broker = await startBroker({ topics: { t: 1 } });
   onTestFinished(() => broker.close());
   await broker.produce('t', { value: 'v' });
@@ -53,7 +53,7 @@ test("only Samsa's own colour codes reach a terminal unescaped", () => {
 test.each([
   ['a terminal', true, ESCAPED],
   ['a pipe', false, HOSTILE],
-])('escapes records and dump-log output only for a terminal: %s', async (_name, isTTY, shown) => {
+])('records and dump-log output are escaped only on a TTY (writing to %s)', async (_name, isTTY, shown) => {
   const out = stream(isTTY);
   await new Output(out, false).raw(Buffer.from(`${HOSTILE}\t\r\n`));
   const lines = new LineWriter(out);

@@ -230,7 +230,7 @@ describe('samsa doctor', () => {
     expect((await problem(confused.port)).text).toContain('which belongs to another cluster');
   });
 
-  test('reports an advertised localhost that remote clients cannot use', async () => {
+  test('reports that remote clients cannot use an advertised localhost address', async () => {
     const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://localhost:9092' });
     // 0.0.0.0 reaches this machine but does not count as a local address.
     const findings = await diagnosed({ host: '0.0.0.0', port }, async () => ['127.0.0.1']);

@@ -21,7 +21,7 @@ describe('message format strings', () => {
     ['%t [%p] at %o: key %k: %s\\n', 't [3] at 42: key k: val\n'],
     ['%K,%S,%T,%h', '1,3,1700000000000,a=1,b=NULL'],
     ['100%%\\t\\x41\\\\', '100%\tA\\'],
-  ])('%s', (format, expected) => expect(messageFormat(format)(message).toString()).toBe(expected));
+  ])('%j expands to %j', (format, expected) => expect(messageFormat(format)(message).toString()).toBe(expected));
 
   test('%R prints the length as four bytes', () => {
     expect(messageFormat('%R%s')(message)).toEqual(Buffer.from('\0\0\0\u0003val', 'latin1'));
@@ -52,7 +52,7 @@ describe('start offsets', () => {
     ['1960-01-01', { kind: 'time', timestamp: 0 }],
     ['999999999d', { kind: 'time', timestamp: 0 }],
     ['2026-01-31T12:00:00Z', { kind: 'time', timestamp: 1_769_860_800_000 }],
-  ])('%s', (text, expected) => expect(parseOffset(text, nowMs)).toEqual(expected));
+  ])('%j is parsed as %j', (text, expected) => expect(parseOffset(text, nowMs)).toEqual(expected));
 
   test.each(['', 'now', '5 m', '1.5', '2026-99-99', '--1'])("'%s' is rejected", (text) => {
     expect(() => parseOffset(text, nowMs)).toThrow('is not a valid offset');

@@ -56,23 +56,23 @@ test('the configured listeners, including controller listeners, apply to all nod
 
 test.each([
   [
-    'HTTP ten ports below the client port',
+    'an HTTP port ten below the client port',
     'listeners=PLAINTEXT://localhost:9092',
     'http.listeners=http://localhost:9082',
   ],
   [
-    'HTTP on the default controller port',
+    'an HTTP listener on the default controller port',
     'listeners=PLAINTEXT://localhost:9092',
     'http.listeners=http://localhost:9093',
   ],
   [
-    'several listeners ten and eleven ports apart',
+    'listeners that are ten and eleven ports apart',
     'listeners=A://localhost:9092,B://localhost:9102,C://localhost:9113',
     'listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT,CONTROLLER:PLAINTEXT',
     'inter.broker.listener.name=A',
     'http.listeners=http://localhost:9193',
   ],
-])('no port is used twice with %s', (_, ...set) => {
+])('node ports do not collide with %s', (_, ...set) => {
   const ports = nodesOf(99, ...set).flatMap(({ listeners, httpListeners }) =>
     [...listeners, ...httpListeners].map(({ port }) => port),
   );
@@ -81,7 +81,9 @@ test.each([
 });
 
 test('rejects ports that would exceed the valid range', () => {
-  expect(() => nodesOf(3, 'listeners=PLAINTEXT://localhost:65530')).toThrow(/would go up to 65551, and 65535/);
+  expect(() => nodesOf(3, 'listeners=PLAINTEXT://localhost:65530')).toThrow(
+    /would go up to 65551, above the maximum of 65535/,
+  );
   expect(nodesOf(3, 'listeners=PLAINTEXT://localhost:0')[2]!.listeners[0]!.port).toBe(0);
 });
 

@@ -39,7 +39,7 @@ async function project() {
   return { cwd, samsa };
 }
 
-test.each(['start', 'format'])('%s --brokers refuses to bootstrap a SCRAM cluster without users', async (command) => {
+test.each(['start', 'format'])('%s --brokers refuses to create a SCRAM cluster without users', async (command) => {
   const { cwd, samsa } = await project();
   const { code, output } = await samsa(`${command} --brokers 3`);
   expect(output).toContain('samsa format --brokers 3 --add-scram');

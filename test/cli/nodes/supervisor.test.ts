@@ -44,7 +44,7 @@ function supervised(...nodeIds: readonly number[]) {
 const KILLED: End = { code: null, signal: 'SIGKILL' };
 const STOPPED: End = { code: 0, signal: null };
 
-test('a node that keeps dying is restarted with increasing backoff', async () => {
+test('a node that crashes repeatedly is restarted with increasing backoff', async () => {
   const { clock, lines, started, ready } = supervised(1, 2);
   for (const { nodeId, process } of started) process.becomeReady(`localhost:${nodeId}`);
   await nextTurn();
@@ -80,7 +80,7 @@ test('stop() shuts down all nodes, including one that is waiting to restart', as
   expect(started).toHaveLength(3);
 });
 
-test('one node failing to start, for example without its disk, does not prevent the other two from starting', async () => {
+test('two nodes still start if the third cannot, for example because its disk is missing', async () => {
   const { lines, started, ready, supervisor, exitCode } = supervised(1, 2, 3);
   started[0]!.process.becomeReady('localhost:1');
   started[1]!.process.becomeReady('localhost:2');

@@ -82,7 +82,7 @@ test('a wrong password or an untrusted CA is fatal to the worker', async () => {
   await expect(failureOf('jobs', { ssl: true, sasl: login('admin') })).rejects.toThrow('Set ssl: { ca }');
 });
 
-test('a missing option or an unreachable broker triggers an immediate warning', async () => {
+test('a missing ssl or sasl option, or an unreachable broker, triggers an immediate warning', async () => {
   const warningOf = async (options: ConnectionOptions) =>
     (
       await once(
@@ -115,6 +115,6 @@ test.each<[object, string]>([
   [{ sasl: { mechanism: 'gssapi' } }, 'sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer'],
   [{ sasl: { mechanism: 'plain', username: 'alice', password: undefined } }, 'sasl needs a username and a password'],
   [{ broker: 'localhost:9092' }, 'Did you mean brokers?'],
-])('rejects %j', (options, sentence) => {
+])('rejects the connection options %j', (options, sentence) => {
   expect(() => queue('jobs', options)).toThrow(sentence);
 });

@@ -120,7 +120,7 @@ test.each([
   { api: 'ShareFetch', disconnect: true },
   { api: 'ShareGroupHeartbeat', error: 'NOT_COORDINATOR' },
   { api: 'ShareGroupHeartbeat', disconnect: true, after: true },
-] as const)('a worker recovers from %o', async (fault) => {
+] as const)('a worker recovers from the injected fault %j', async (fault) => {
   const injected = broker.faults.inject({ ...fault, count: 2 });
   const jobs = broker.queue('jobs');
   await Promise.all([
@@ -186,7 +186,7 @@ test('handler failures produce a single warning if there is no listener for the 
   expect(warnings).toEqual([expect.stringMatching(/^a handler failed; worker.on\('failed', …\).*no Error/)]);
 });
 
-test('docs/queues.md lists each setting with its config, and the defaults of a new queue', async () => {
+test('docs/queues.md lists the config key and the actual default of each queue setting', async () => {
   const text = readFileSync(new URL('../../../docs/queues.md', import.meta.url), 'utf8');
   const rows = [...text.matchAll(/^\| `(\w+)` \| `?(\w+)`? \| `([\w.]+)` \|/gm)];
   expect(Object.fromEntries(rows.map(([, setting, , config]) => [setting, config]))).toEqual(CONFIG_OF);

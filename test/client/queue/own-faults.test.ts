@@ -23,7 +23,7 @@ test.each([
   ['snappy', 'snappy'],
   ['zstd', '@bokuweb/zstd-wasm'],
 ] as const)(
-  'a worker that cannot load %s stops with an error without using up a delivery attempt',
+  'a worker that cannot load the %s codec stops with an error without using up a delivery attempt',
   async (compression, name) => {
     await broker.produce('jobs', { value: 'x'.repeat(100) }, { compression });
     const program = `
@@ -47,15 +47,15 @@ test.each([
 );
 
 test.each<[string, unknown]>([
-  ['a partition of NaN', { key: 'k', partition: Number.NaN }],
+  ['a NaN partition', { key: 'k', partition: Number.NaN }],
   ['a fractional partition', { key: 'k', partition: 0.5 }],
-  ['a partition as text', { key: 'k', partition: '0' }],
-  ['a partition beyond 32 bits', { key: 'k', partition: 2 ** 40 }],
-  ['a timestamp beyond 64 bits', { key: 'k', timestamp: 1e300 }],
+  ['a string as the partition', { key: 'k', partition: '0' }],
+  ['a partition outside the int32 range', { key: 'k', partition: 2 ** 40 }],
+  ['a timestamp outside the int64 range', { key: 'k', timestamp: 1e300 }],
   ['a timestamp that the broker rejects', { key: 'k', timestamp: Date.UTC(2200, 0) }],
   ['a header without a key', { key: 'k', headers: [{ value: 'v' }] }],
   ['no key for a compacted topic', { value: 'v' }],
-  ['null for a message', null],
+  ['a null message', null],
 ])('a send with %s fails without affecting other sends', async (_, invalid) => {
   await broker.createTopic('jobs', COMPACTED);
   const jobs = broker.queue('jobs');

@@ -41,8 +41,8 @@ test.each([
 });
 
 test.each([
-  { until: 'the work succeeds', failures: 4, abortMs: 999, attempts: [0, 10, 30, 60, 90], end: [90, 'done'] },
-  { until: 'the policy throws', failures: 9, abortMs: 999, attempts: [0, 10, 30, 60, 90], end: [90, 'broken'] },
+  { until: 'the operation succeeds', failures: 4, abortMs: 999, attempts: [0, 10, 30, 60, 90], end: [90, 'done'] },
+  { until: 'the retry policy throws', failures: 9, abortMs: 999, attempts: [0, 10, 30, 60, 90], end: [90, 'broken'] },
   { until: 'the signal is aborted', failures: 9, abortMs: 15, attempts: [0, 10], end: [15, 'stopped'] },
 ])('retry backs off until $until', async ({ failures, abortMs, attempts, end }) => {
   const clock = new SimulatedClock();

@@ -13,7 +13,7 @@ function callsOf(promise: PromiseLike<string>): string[] {
 }
 
 describe('a synchronous promise', () => {
-  test('calls back synchronously from resolve or reject', () => {
+  test('invokes callbacks synchronously from resolve() or reject()', () => {
     const resolved = new SyncPromise<string>();
     const rejected = new SyncPromise<string>();
     const calls = [callsOf(resolved), callsOf(rejected)];
@@ -23,7 +23,7 @@ describe('a synchronous promise', () => {
     expect(calls).toEqual([['value a'], ['error x']]);
   });
 
-  test('calls back immediately if it is already settled', () => {
+  test('invokes callbacks immediately if it is already settled', () => {
     const resolved = new SyncPromise<string>();
     resolved.resolve('a');
     expect(callsOf(resolved)).toEqual(['value a']);

@@ -63,7 +63,7 @@ test('poolClient() shortens principals that V8 would hash by their length alone'
   expect(a).not.toBe(b);
 });
 
-test('poolClient() is the principal, or the address of an anonymous client', () => {
+test('poolClient() returns the principal, or the address of an anonymous client', () => {
   expect(poolClient('User:alice', '192.0.2.1')).toBe('User:alice');
   expect(poolClient('User:ANONYMOUS', '192.0.2.1')).toBe('192.0.2.1');
   expect(poolClient(undefined, '192.0.2.1')).toBe('192.0.2.1');

@@ -28,13 +28,13 @@ test('an ACL key is short enough to be hashed by content', () => {
 });
 
 test.for([`"${LONG}`, `"${LONG}\\`, `["${LONG}\\":", 1]`, `{"a":"${LONG}"}`])(
-  '%#: accepts a long string that is not a property name',
+  'accepts a long JSON string that is not a property name (case %#)',
   (text) => {
     expect(checkPropertyNames(text)).toBe(true);
   },
 );
 
-test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('%#: rejects a long property name', (text) => {
+test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('rejects a long JSON property name (case %#)', (text) => {
   expect(() => checkPropertyNames(text)).toThrow('a property name has 16400 characters');
 });
 

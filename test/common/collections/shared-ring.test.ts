@@ -51,7 +51,7 @@ describe('a shared ring', () => {
     expect(() => ring(64).writer.reserve(25)).toThrow('message size 25 exceeds the ring');
   });
 
-  it('rejects a message that does not fit until space is released', () => {
+  it('rejects a message while the ring is full, and accepts it once space is released', () => {
     const { writer, reader } = ring(128);
     const message = Buffer.alloc(24);
     expect(writer.offer(message, message, message, message, message)).toBe(4);

@@ -29,7 +29,7 @@ class CountedClock extends SimulatedClock {
 }
 
 describe('timers in a heap', () => {
-  it('fire by due time, then in creation order', async () => {
+  it('fire in deadline order, with ties broken by creation order', async () => {
     const clock = new SimulatedClock();
     const timers = new TimerHeap(clock);
     const fired: string[] = [];

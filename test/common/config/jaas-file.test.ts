@@ -14,7 +14,7 @@ const golden: readonly Golden[] = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../golden/jaas-files.json'), 'utf8'),
 );
 
-test.each(golden.map((each) => [each.text, each] as const))('%j', (text, { modules, error }) => {
+test.each(golden.map((each) => [each.text, each] as const))('parses %j like Java', (text, { modules, error }) => {
   if (error !== undefined) {
     expect(() => parseJaasFile(text)).toThrow(JaasError);
     return;

@@ -36,7 +36,7 @@ const golden: Case[] = gunzipSync(readFileSync(new URL('../../golden/config-valu
 
 const facts = JSON.parse(readFileSync(new URL('../../golden/facts.json', import.meta.url), 'utf8'));
 
-describe('catalogue', () => {
+describe('the config catalogue', () => {
   test.each([...catalogues.keys()])('%s keys, types, defaults, importance and limits match Kafka 4.4.0', (area) => {
     const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
       name,

@@ -90,11 +90,11 @@ it('the wait queue is bounded, and stop() closes each queued connection once', a
 it.each([
   ['max.connections', { maxConnections: 100 }, undefined],
   [
-    'a listener limit',
+    'a per-listener connection limit',
     { ofListeners: new Map([['CLIENTS', { maxConnections: 100, maxCreationRate: undefined }]]) },
     undefined,
   ],
-  ['the file descriptors', {}, 100],
+  ['the file descriptor limit', {}, 100],
 ])('a single address cannot exhaust %s', (_, limits, maxDescriptors) => {
   const { connect, admitted, refused } = withLimits(limits, undefined, maxDescriptors);
   connect(100);

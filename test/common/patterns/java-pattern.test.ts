@@ -21,7 +21,7 @@ test.each([
   ['[\\s-_]', '-', true],
   ['(?!b)[\\s-_]', 'A', false],
   ['(?!b)[\\s-_]', '-', true],
-])('%s matches %s: %s', (pattern, text, isMatch) => {
+])('matching the pattern %s against %j returns %s', (pattern, text, isMatch) => {
   expect(new JavaPattern(pattern).matches(text)).toBe(isMatch);
 });
 
@@ -30,7 +30,7 @@ test.each(['a{', 'a{,3}', 'a{1,2', 'a{1, 2}', '{a', '(?!b)a{,3}', '[]'])('reject
 });
 
 test.each(['a(?i)+', 'a(?-i)+', 'a(?-i){2}', '(a)[\\1]'])(
-  'rejects %s, which the engines interpret differently from Java',
+  'rejects %s, which the regex engines would interpret differently from Java',
   (pattern) => {
     expect(() => new JavaPattern(pattern)).toThrow(SyntaxError);
   },

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { isInRange, parseAddressRange } from '../../../src/common/platform/network/address-range.ts';
 
 /** Expected results come from `CidrUtils` in Apache Kafka 4.4.0. */
-describe('an address range', () => {
+describe('CIDR address ranges', () => {
   test.each([
     ['10.0.0.0/8', ['10.0.0.0', '10.1.2.3', '10.255.255.255'], ['9.255.255.255', '11.0.0.0', '0:0:0:0:0:0:0:1']],
     ['192.168.1.77/26', ['192.168.1.64', '192.168.1.127'], ['192.168.1.63', '192.168.1.128']],
@@ -16,7 +16,7 @@ describe('an address range', () => {
     ['fe80::1%1/64', ['fe80:0:0:0:0:0:0:2'], ['fe80:0:0:1:0:0:0:2']],
     ['64:ff9b::192.0.2.033/128', ['64:ff9b:0:0:0:0:c000:221'], ['64:ff9b:0:0:0:0:c000:222']],
     ['::/0', ['2001:db8:0:0:0:0:0:0'], ['10.0.0.0']],
-  ])('%s contains %s, but not %s', (text, inside, outside) => {
+  ])('%s contains %j but not %j', (text, inside, outside) => {
     const range = parseAddressRange(text);
     if (typeof range === 'string') throw new Error(range);
     for (const address of inside) expect(isInRange(address, range), address).toBe(true);
@@ -41,5 +41,5 @@ describe('an address range', () => {
     ['[::/8', 'Could not parse [[::]'],
     ['::99999/8', 'Could not parse [::99999]'],
     ['host:/8', 'Could not parse [host:]'],
-  ])('rejects %s: %s', (text, reason) => expect(parseAddressRange(text)).toBe(reason));
+  ])('%s is rejected with "%s"', (text, reason) => expect(parseAddressRange(text)).toBe(reason));
 });

@@ -3,8 +3,8 @@ import { DescriptorWait, lastDescriptors } from '../../../src/common/platform/fi
 
 const emfile = Object.assign(new Error('too many open files'), { code: 'EMFILE' });
 
-describe('a file operation when descriptors run out', () => {
-  test('waits, and closes idle files first', async () => {
+describe('when file descriptors run out, a file operation', () => {
+  test('closes idle files and waits for a free descriptor', async () => {
     const wait = new DescriptorWait();
     let free = -3;
     const idle = ['a', 'b'];

@@ -10,10 +10,10 @@ const facts: DiskFacts = {
 const ofRoot = { nearest: { path: '/data', ownerId: 0, isDirectory: true, isOpen: true } };
 
 it.each<[code: string, what: string, command: string, more: Partial<DiskFacts>]>([
-  ['EACCES', "another user's volume", 'run chown -R 1000 /data as root', ofRoot],
-  ['EPERM', 'the same, by the other code', 'run chown -R 1000 /data as root', ofRoot],
-  ['EACCES', 'the same in Docker', 'busybox chown -R 1000 /data', { ...ofRoot, container: 'docker' }],
-  ['EACCES', 'the same in Kubernetes', 'fsGroup: 1000', { ...ofRoot, container: 'kubernetes' }],
+  ['EACCES', 'a volume owned by another user', 'run chown -R 1000 /data as root', ofRoot],
+  ['EPERM', 'a volume owned by another user', 'run chown -R 1000 /data as root', ofRoot],
+  ['EACCES', 'a root-owned volume in Docker', 'busybox chown -R 1000 /data', { ...ofRoot, container: 'docker' }],
+  ['EACCES', 'a root-owned volume in Kubernetes', 'fsGroup: 1000', { ...ofRoot, container: 'kubernetes' }],
   [
     'EACCES',
     'a missing directory',
@@ -22,31 +22,31 @@ it.each<[code: string, what: string, command: string, more: Partial<DiskFacts>]>
   ],
   [
     'EACCES',
-    'a missing one in Docker',
+    'a missing directory in Docker',
     'mount a volume at /data',
     { nearest: { ...ofRoot.nearest, path: '/' }, container: 'docker' },
   ],
   [
     'EACCES',
-    'a directory above it that is closed',
+    'an inaccessible parent directory',
     'run chmod o+x / as root',
     { nearest: { ...ofRoot.nearest, path: '/', isOpen: false } },
   ],
-  ['EACCES', 'own files without permission', 'run chmod -R u+rwX /data', {}],
-  ['EACCES', 'root, who is refused by more than permissions', 'root_squash', { userId: 0 }],
-  ['EROFS', 'read-only', 'mount -o remount,rw', {}],
-  ['EROFS', 'read-only in Docker', 'without :ro', { container: 'docker' }],
-  ['ENOSPC', 'full', 'df -h /data', {}],
-  ['ENOSPC', 'without inodes', 'df -i /data', { hasFreeInodes: false }],
-  ['EDQUOT', 'above a quota', 'quota -u 1000', {}],
+  ['EACCES', "missing permissions on the user's own files", 'run chmod -R u+rwX /data', {}],
+  ['EACCES', 'access denied even to root', 'root_squash', { userId: 0 }],
+  ['EROFS', 'a read-only file system', 'mount -o remount,rw', {}],
+  ['EROFS', 'a read-only Docker volume', 'without :ro', { container: 'docker' }],
+  ['ENOSPC', 'a full disk', 'df -h /data', {}],
+  ['ENOSPC', 'inode exhaustion', 'df -i /data', { hasFreeInodes: false }],
+  ['EDQUOT', 'an exceeded disk quota', 'quota -u 1000', {}],
   ['EMFILE', 'too many open files', 'ulimit -n', {}],
   ['EMFILE', 'too many open files in a container', '--ulimit nofile', { container: 'docker' }],
-  ['ENFILE', 'too many open files of all', 'fs.file-max', {}],
-  ['EFBIG', 'a limit to files', 'ulimit -f', {}],
-  ['EIO', 'broken', 'fsck', {}],
-  ['ENOTDIR', 'a file', 'move it, or change log.dirs', {}],
-  ['ENOENT', 'gone', 'mount its disk', {}],
-])('%s: %s', (code, _, command, more) => {
+  ['ENFILE', 'the system-wide open file limit', 'fs.file-max', {}],
+  ['EFBIG', 'the file size limit', 'ulimit -f', {}],
+  ['EIO', 'a failing disk', 'fsck', {}],
+  ['ENOTDIR', 'a file in place of the directory', 'move it, or change log.dirs', {}],
+  ['ENOENT', 'a directory that has disappeared', 'mount its disk', {}],
+])('%s: suggests a fix for %s', (code, _, command, more) => {
   expect(adviceFor(code, '/data', { ...facts, ...more })).toContain(command);
 });
 

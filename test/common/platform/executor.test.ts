@@ -168,7 +168,7 @@ describe('a worker thread executor', () => {
   });
 
   it.each([
-    ['ends', die],
+    ['exits', die],
     ['runs out of memory', eat],
   ])('fails only the job whose worker %s', async (_, job) => {
     const executor = workers({ threads: 1, maxHeapMb: 32 });

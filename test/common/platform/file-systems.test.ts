@@ -11,8 +11,8 @@ const directory = mkdtempSync(join(tmpdir(), 'samsa-'));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 describe.each<[string, FileSystem]>([
-  ['Node’s', new NodeFileSystem()],
-  ['in memory', new MemoryFileSystem()],
+  ['Node.js', new NodeFileSystem()],
+  ['in-memory', new MemoryFileSystem()],
 ])('file system (%s)', (_, fs) => {
   const root = `${directory}/root`;
 
@@ -124,8 +124,8 @@ describe.each<[string, FileSystem]>([
   });
 });
 
-describe('a crash of the in-memory file system', () => {
-  it('keeps flushed data, and a seed-determined part of the unflushed data', async () => {
+describe('the in-memory file system', () => {
+  it('keeps flushed data and a seed-determined part of the unflushed data after a crash', async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const run = async (): Promise<string> => {
@@ -150,7 +150,7 @@ describe('a crash of the in-memory file system', () => {
     expect(outcomes.size).toBeGreaterThan(4);
   });
 
-  it('loses data written while a flush was in progress', async () => {
+  it('loses data in a crash if it was written while a flush was in progress', async () => {
     let flushed = () => {};
     const fs = new MemoryFileSystem({
       tracksDurability: true,
@@ -173,7 +173,7 @@ describe('a crash of the in-memory file system', () => {
     expect(String(await fs.readFile('/f'))).toBe('early');
   });
 
-  it('fails with injected faults', async () => {
+  it('throws injected faults', async () => {
     const fs = new MemoryFileSystem();
     await fs.writeFile('/f', 'x');
     const stop = fs.inject({ operation: 'write', path: /^\/f$/, code: 'ENOSPC', times: 1 });

@@ -25,10 +25,10 @@ function workers(options: Partial<WorkerSandboxOptions> = {}): WorkerSandbox {
 }
 
 describe.each([
-  ['threads', () => workers()],
+  ['worker threads', () => workers()],
   ['the event loop', () => new InlineSandbox()],
-])('on %s', (_, create) => {
-  test('values are cloned, errors keep their class, and the cache outlives a task', async () => {
+])('a sandbox on %s', (_, create) => {
+  test('clones values, preserves error classes, and keeps its cache between tasks', async () => {
     const sandbox = create();
     expect(await sandbox.run(echo, new Map([[1n, Buffer.of(7)]]), alice)).toEqual(new Map([[1n, Uint8Array.of(7)]]));
     expect(await sandbox.run(cached, 'first', alice)).toBe('first');
@@ -50,7 +50,7 @@ describe.each([
 test.each([
   ['TIMEOUT', spin, 100],
   ['OUT_OF_MEMORY', allocate, NEVER_MS],
-])('after %s, the thread is replaced and the next task runs', async (code, task, timeoutMs) => {
+])('after a task fails with %s, the thread is replaced and the next task runs', async (code, task, timeoutMs) => {
   const sandbox = workers({ maxMemoryMb: 64 });
   const before = await sandbox.run(thread, null, alice);
   const failed = sandbox.run(task, null, { ...alice, timeoutMs });

@@ -28,11 +28,11 @@ test('a connection that reuses the ports of a closing connection gets its own ha
   begin(accepted({ remotePort: 5000 }), 'second');
   first.destroy();
   await new Promise(setImmediate);
-  expect(told).toEqual(['first: the client hung up']);
+  expect(told).toEqual(['first: the client closed the connection']);
   await clock.advance(9_999);
   expect(told).toHaveLength(1);
   await clock.advance(1);
-  expect(told).toEqual(['first: the client hung up', 'second: timed out after 10000 ms']);
+  expect(told).toEqual(['first: the client closed the connection', 'second: timed out after 10000 ms']);
 });
 
 test('stalled handshakes do not prevent connections from other addresses', async () => {

@@ -18,6 +18,6 @@ test.each([
     'CN=\\#lead,CN=y+OU=x,DC=example,DC=com',
     '305431133011060a0992268993f22c6401191603636f6d31173015060a0992268993f22c64011916076578616d706c653114300806035504031301793008060355040b130178310e300c06035504030c05236c656164',
   ],
-])('%s', (name, der) => {
+])('formats a DER-encoded name as %s', (name, der) => {
   expect(distinguishedName(Buffer.from(der, 'hex'))).toBe(name);
 });

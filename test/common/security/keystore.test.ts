@@ -14,7 +14,7 @@ const keystore = (file: string, more: Record<string, string> = {}) =>
 /** What Java 17's `X500Principal.getName()` prints for the subject. */
 const JAVA_NAME = 'CN=broker\\, one,OU=a\\+b,O=\\ sp\\ ,C=DE,1.2.840.113549.1.9.1=#16057840792e7a,UID=u1';
 
-describe('a keystore created by keytool', () => {
+describe('keystores created by keytool', () => {
   test.each([
     ['rsa.p12', 'PKCS12', {}, 'rsa', JAVA_NAME],
     ['ec.p12', 'PKCS12', {}, 'ec', JAVA_NAME],
@@ -22,7 +22,7 @@ describe('a keystore created by keytool', () => {
     ['rsa.p12', 'JKS', {}, 'rsa', JAVA_NAME],
     ['rsa.jks', 'JKS', { 'ssl.key.password': 'keypass' }, 'rsa', 'CN=broker'],
     ['ec.jks', 'JKS', { 'ssl.key.password': 'keypass' }, 'ec', 'CN=broker'],
-  ])('loads %s as %s', async (file, type, more, algorithm, name) => {
+  ])('%s loads with ssl.keystore.type=%s', async (file, type, more, algorithm, name) => {
     const { cert, key } = await keystore(file, { 'ssl.keystore.type': type, ...more });
     expect(createPrivateKey(key).asymmetricKeyType).toBe(algorithm);
     expect(new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))).toBe(true);
@@ -35,28 +35,28 @@ describe('a keystore created by keytool', () => {
     ['rsa.jks', { 'ssl.key.password': 'wrong' }],
     ['README.md', {}],
     ['absent.p12', {}],
-  ])('rejects %s with %o', async (file, more) => {
+  ])('%s is rejected with %j', async (file, more) => {
     await expect(keystore(file, more)).rejects.toThrow(/^ssl\.keystore\.location=.* cannot be (used|read)/);
   });
 });
 
-describe('a keystore created by OpenSSL 3', () => {
+describe('keystores created by OpenSSL 3', () => {
   test.each([
     ['openssl-modern.p12', 'rsa', 'CN=broker,O=Example,C=DE'],
     ['openssl-legacy.p12', 'rsa', 'CN=broker,O=Example,C=DE'],
     ['openssl-ec.p12', 'ec', 'CN=broker'],
-  ])('%s', async (file, algorithm, name) => {
+  ])('%s loads with its %s key and certificate', async (file, algorithm, name) => {
     const { cert, key } = await keystore(file, { 'ssl.keystore.type': 'PKCS12' });
     expect(createPrivateKey(key).asymmetricKeyType).toBe(algorithm);
     expect(new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))).toBe(true);
     expect(subjectName(new X509Certificate(cert).raw)).toBe(name);
   });
 
-  test.each(['openssl-modern.p12', 'openssl-legacy.p12'])('rejects %s with a wrong password', async (file) => {
+  test.each(['openssl-modern.p12', 'openssl-legacy.p12'])('%s is rejected with a wrong password', async (file) => {
     await expect(keystore(file, { 'ssl.keystore.password': 'wrong' })).rejects.toThrow('cannot be used');
   });
 
-  test('works as a truststore if it contains only certificates', async () => {
+  test('a store that contains only certificates works as a truststore', async () => {
     const trusted = await trustedCertificates(
       ssl({ 'ssl.truststore.location': golden('openssl-trust.p12'), 'ssl.truststore.password': 'changeit' }),
     );

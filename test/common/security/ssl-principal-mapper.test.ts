@@ -39,7 +39,7 @@ function ours(rules: string): Mapping {
 const JAVA_ALONE = ['\\Z', '&&', 'a++', '[[:', '(?x)', '\\p{IsAlphabetic}', '\\h', '(?>'];
 const isJavas = ({ rules }: Mapping): boolean => JAVA_ALONE.some((each) => rules.includes(each));
 
-test('rules map names as in Kafka', () => {
+test('mapping rules produce the same principals as in Kafka', () => {
   const differing = golden.flatMap((kafkas) => {
     const own = ours(kafkas.rules);
     return isJavas(kafkas) || JSON.stringify(own) === JSON.stringify(kafkas) ? [] : [{ own, kafkas }];

@@ -208,12 +208,12 @@ describe('malformed batches', () => {
   it.each([
     ['a negative length', 8, 'ffffffff'],
     ['a length of −2^31', 8, '80000000'],
-    ['a length below any message', 8, '0000000d'],
-    ['a length below the header', 8, '00000030'],
+    ['a length below the minimum message size', 8, '0000000d'],
+    ['a length below the header size', 8, '00000030'],
     ['magic 3', 16, '03'],
     ['magic −1', 16, 'ff'],
     ['a base offset of 2^53', 0, '0020000000000000'],
-    ['the lowest base offset', 0, '8000000000000000'],
+    ['a base offset of −2^63', 0, '8000000000000000'],
   ])('%s causes CORRUPT_MESSAGE', (_, at, hex) => {
     expect(() => [...batches(patched(at, hex))]).toThrowError(corrupt);
   });
@@ -228,14 +228,14 @@ describe('malformed batches', () => {
 
   it.each([
     ['a record count that is too high', 57, '00000003'],
-    ['2^31 − 1 records', 57, '7fffffff'],
+    ['a record count of 2^31 − 1', 57, '7fffffff'],
     ['a record count that is too low', 57, '00000001'],
     ['a negative record count', 57, 'ffffffff'],
     ['a record longer than the batch', 61, '7e'],
     ['a record of 2 GiB', 61, 'feffffff0f'],
     ['a record of negative length', 61, '01'],
     ['a record shorter than its fields', 61, '04'],
-    ['an unterminated length', 61, 'ffffffffff'],
+    ['an unterminated length varint', 61, 'ffffffffff'],
     ['an unterminated timestamp delta', 63, 'ffffffffffffffffffffff'],
     ['a key longer than the record', 65, '7e'],
     ['a key of 2 GiB', 65, 'feffffff0f'],
@@ -252,7 +252,7 @@ describe('malformed batches', () => {
       Buffer.from('14000000 01 01 feffffff0f 00'.replaceAll(' ', ''), 'hex'),
     ]);
     hostile.writeInt32BE(hostile.length - 12, 8);
-    expect(() => [...records(one(hostile))]).toThrowError(/2147483647 headers/);
+    expect(() => [...records(one(hostile))]).toThrowError(/invalid header count 2147483647/);
   });
 
   it('an unknown codec causes UNSUPPORTED_COMPRESSION_TYPE', () => {

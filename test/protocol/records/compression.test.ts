@@ -53,7 +53,7 @@ describe('compression types', () => {
   });
 });
 
-describe.each(ALL)('%s', (type) => {
+describe.each(ALL)('compression type %s', (type) => {
   it('round-trips arbitrary data', () => {
     fc.assert(
       fc.property(data, (bytes) => {
@@ -64,7 +64,7 @@ describe.each(ALL)('%s', (type) => {
   });
 });
 
-describe.each(CODECS)('%s', (type) => {
+describe.each(CODECS)('%s decompression', (type) => {
   const plain = text.subarray(0, 2000);
   const compressed = compress(type, plain);
 
@@ -127,7 +127,7 @@ describe('gzip', () => {
 });
 
 describe('snappy', () => {
-  it('reads raw snappy', () => {
+  it('reads raw, unframed data', () => {
     expectSame(decompress('snappy', snappy.compressSync(text)), text);
   });
 
@@ -141,8 +141,8 @@ describe('snappy', () => {
     ['a negative block size', '82534e41505059000000000100000001 ffffffff 00'],
     ['a block that claims 4 GiB', '82534e41505059000000000100000001 00000006 ffffffff0f00'],
     ['raw bytes that claim 200 MiB', '80 80 80 64 00'],
-    ['an unterminated size', 'ffffffffffffffff'],
-    ['nothing', ''],
+    ['an unterminated size varint', 'ffffffffffffffff'],
+    ['empty input', ''],
   ])('rejects %s', (_, hex) => {
     const bytes = Buffer.from(hex.replaceAll(' ', ''), 'hex');
     expect(() => decompress('snappy', bytes, { maxBytes: 2 ** 40 })).toThrowError(invalid);
@@ -253,19 +253,19 @@ describe('zstd', () => {
     expect(node !== undefined).toBe('zstdCompressSync' in zlib);
   });
 
-  it.each(implementations)('reads concatenated frames and frames without a content size', (zstd) => {
+  it.each(implementations)('reads concatenated and unsized frames (implementation %#)', (zstd) => {
     expectSame(zstd.decompress(zstdStream, text.length), text);
     expectSame(zstd.decompress(zstdSeveral, 1 << 20), text);
     expect(() => zstd.decompress(zstdStream, text.length - 1)).toThrowError(tooLarge);
   });
 
-  it.each(implementations)('reads the output of every implementation at every level', (zstd) => {
+  it.each(implementations)('reads any implementation’s output at any level (implementation %#)', (zstd) => {
     for (const writer of implementations) {
       for (const level of [-5, 1, 3, 19]) expectSame(zstd.decompress(writer.compress(text, level), 1 << 20), text);
     }
   });
 
-  it.each(implementations)('remains usable after decompression failures', (zstd) => {
+  it.each(implementations)('remains usable after decompression failures (implementation %#)', (zstd) => {
     const broken = Buffer.from(zstdStream);
     broken[40] = broken[40]! ^ 0xff;
     for (let i = 0; i < 100; i++) expect(() => zstd.decompress(broken, 1 << 20)).toThrowError(invalid);

@@ -94,11 +94,11 @@ describe('a transaction marker', () => {
 
   it.each([
     ['no key', null, '000000000005'],
-    ['a short key', '000000', '000000000005'],
+    ['a truncated key', '000000', '000000000005'],
     ['a negative key version', 'ffff0001', '000000000005'],
-    ['another type', '00000002', '000000000005'],
+    ['a non-transactional control type', '00000002', '000000000005'],
     ['no value', '00000001', null],
-    ['a short value', '00000001', '0000000000'],
+    ['a truncated value', '00000001', '0000000000'],
     ['a negative value version', '00000001', 'ffff00000005'],
   ])('with %s is rejected', (_, key, value) => {
     const record = control(key, value);

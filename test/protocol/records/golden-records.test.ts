@@ -28,7 +28,7 @@ describe('Kafka’s golden record sets', () => {
     expect(vectors).toHaveLength(45);
   });
 
-  it.each(vectors)('$name decodes', ({ hex, batches: expected }) => {
+  it.each(vectors)('$name can be decoded', ({ hex, batches: expected }) => {
     const bytes = Buffer.from(hex, 'hex');
     const views = [...batches(bytes)];
     expect(views.map(toJson)).toEqual(expected);

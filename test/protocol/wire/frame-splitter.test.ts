@@ -175,7 +175,7 @@ describe('frame splitter', () => {
   });
 
   test.each([-1, -(2 ** 31), 2 ** 31 - 1])(
-    'rejects a size of %d, whether pushed in one chunk or byte by byte',
+    'rejects a frame size of %d, whether pushed in one chunk or byte by byte',
     (size) => {
       const splitter = new FrameSplitter(100 * MAX);
       splitter.push(sizeOnly(size));

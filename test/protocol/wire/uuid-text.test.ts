@@ -15,13 +15,13 @@ describe('writeUuid', () => {
   });
 
   test.each([
-    ['too short', 'A'.repeat(21)],
-    ['too long', 'A'.repeat(23)],
-    ['padded', `${'A'.repeat(21)}=`],
-    ['with a character of plain base64', `${'A'.repeat(21)}+`],
-    ['with a non-ASCII character', `${'A'.repeat(21)}é`],
-    ['with a space', `${'A'.repeat(10)} ${'A'.repeat(11)}`],
-  ])('rejects invalid text: %s', (_, text) => {
+    ['text that is too short', 'A'.repeat(21)],
+    ['text that is too long', 'A'.repeat(23)],
+    ['base64 padding', `${'A'.repeat(21)}=`],
+    ['a character that is not URL-safe', `${'A'.repeat(21)}+`],
+    ['a non-ASCII character', `${'A'.repeat(21)}é`],
+    ['a space', `${'A'.repeat(10)} ${'A'.repeat(11)}`],
+  ])('rejects %s', (_, text) => {
     expect(writeUuid(Buffer.alloc(16), text, 0)).toBe(false);
   });
 });

@@ -116,7 +116,7 @@ test.each<[string, string, object | undefined, number, RegExp]>([
   ['PATCH', '/topics', { topics: ['t', 'x*'], partitions: 3 }, 404, /no topic matches x\*/],
   ['PATCH', '/topics', { topics: ['t*'], partitions: 3, configs: { 'retention.ms': 'soon' } }, 400, /soon/],
   ['DELETE', '/users/nobody', undefined, 404, /no user nobody/],
-  ['DELETE', '/acls?principal=User:alice', undefined, 400, /lacks/],
+  ['DELETE', '/acls?principal=User:alice', undefined, 400, /missing the required parameter operation/],
   ['PATCH', '/quotas', { values: { producer_byte_rate: 1 } }, 400, /specify the quota entity/],
   ['PATCH', '/quotas', { user: 'a', values: { producer_byte_rate: 'fast' } }, 400, /not a number/],
 ])('%s %s with %j is rejected and changes nothing', async (method, path, body, status, detail) => {
@@ -190,7 +190,7 @@ describe('with authentication and ACLs', () => {
     expect((await alice('DELETE', '/cluster/operation')).status).toBe(403);
   });
 
-  test('an operation stops when the login that started it becomes invalid', async () => {
+  test('an operation stops when the credentials that started it become invalid', async () => {
     const http = await startSasl();
     const [admin, carol] = [as(BOB, http), as(basic('carol', 'secret'), http)];
     const last = async () => (await admin('GET', '/cluster/operation')).body.operation;
@@ -249,7 +249,7 @@ describe('with authentication and ACLs', () => {
   });
 });
 
-test('a broker returns its history only when DescribeConfigs requests it by name', async () => {
+test('a broker returns its metrics history only when DescribeConfigs requests it by name', async () => {
   const client = await (await startHttp()).connect();
   const describe = async (configurationKeys: string[] | null) => {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys }];

@@ -43,19 +43,19 @@ describe('HTTP authentication', () => {
   test.each([
     ['a wrong password', basic('alice', 'x')],
     ['another user’s password', basic('alice', "bob's: ä")],
-    ['nobody', basic('carol', "alice's")],
-    ['a name without a password', basic('alice', '')],
-    ['no colon', `Basic ${Buffer.from('alice').toString('base64')}`],
-    ['another scheme', `Bearer ${Buffer.from("alice:alice's").toString('base64')}`],
-    ['a password with a NUL before it', basic('alice', "\0alice's")],
-    ['a name with a NUL in it', basic("alice\0alice's", 'x')],
-    ['no base64', 'Basic ???'],
-  ])('is rejected with %s', async (_, authorization) => {
+    ['an unknown user', basic('carol', "alice's")],
+    ['an empty password', basic('alice', '')],
+    ['credentials without a colon', `Basic ${Buffer.from('alice').toString('base64')}`],
+    ['a scheme other than Basic', `Bearer ${Buffer.from("alice:alice's").toString('base64')}`],
+    ['a password with a leading NUL', basic('alice', "\0alice's")],
+    ['a username that contains a NUL', basic("alice\0alice's", 'x')],
+    ['invalid base64', 'Basic ???'],
+  ])('rejects %s', async (_, authorization) => {
     const { status, headers } = await ask(await startSasl(), '/topics', authorization);
     expect([status, headers.get('www-authenticate')?.startsWith('Basic ')]).toEqual([401, true]);
   });
 
-  test('accepts a SCRAM password from user creation until the user is altered or deleted', async () => {
+  test('accepts a SCRAM password until it is changed or the user is deleted', async () => {
     const http = await startSasl();
     const statusOf = async (password: string) => (await ask(http, '/topics', basic('carol', password))).status;
     expect(await statusOf('one')).toBe(401);
@@ -90,7 +90,7 @@ describe('HTTP authentication', () => {
     expect(performance.now() - askedMs).toBeGreaterThanOrEqual(19);
     expect(lines).toContainEqual([
       { requestId: expect.any(String), address: '127.0.0.1' },
-      'a login over HTTP failed: wrong name or password',
+      'HTTP authentication failed: invalid username or password',
     ]);
     expect(JSON.stringify(lines)).not.toMatch(/alice|hunter2/);
   });
@@ -280,7 +280,7 @@ describe('a web page with cached browser credentials', () => {
   test.each([
     ['https://broker.example', 'open'],
     ['https://evil.example', 'error'],
-  ])('from origin %s tries to open a WebSocket to http://broker.example: %s', async (origin, outcome) => {
+  ])('on %s gets a WebSocket "%s" event from http://broker.example', async (origin, outcome) => {
     const http = await startSasl();
     const headers = { host: 'broker.example', authorization: ALICE };
     const socket = new WebSocket(`ws://127.0.0.1:${http.httpPort}/topics/t/produce/ws`, { origin, headers });
@@ -320,7 +320,7 @@ describe('long-lived connections', () => {
     expect((await EventReader.open(`http://${hers}/stream`)).response.statusCode).toBe(401);
   });
 
-  test.each(['produce', 'consume'])('a %s WebSocket is closed when its user is altered', async (what) => {
+  test.each(['produce', 'consume'])('a %s WebSocket is closed when its user’s password changes', async (what) => {
     const { http, hers } = await startWithCarol();
     const socket = new WebSocket(`ws://${hers}/${what}/ws`);
     onTestFinished(() => socket.terminate());

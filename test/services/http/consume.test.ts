@@ -86,7 +86,7 @@ describe('order=newest', () => {
 });
 
 describe('since', () => {
-  test('starts at the first message at or after that time', async () => {
+  test('starts at the first message at or after the given time', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const records = [1000, 2000, 3000, 4000].map((timestamp) => ({ partition: 0, timestamp, value: `${timestamp}` }));
@@ -191,7 +191,7 @@ test.each([
   'order=best',
   'search=',
   'group=g&offset=0:1',
-])('%s is rejected', async (query) => {
+])('the query %s is rejected', async (query) => {
   const { call } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 1 });
   const { body } = await call('GET', `/consume?topic=t&${query}`);

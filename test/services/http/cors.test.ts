@@ -40,9 +40,9 @@ test('an allowed origin can send JSON, even when authentication is required', as
 
 test.each([
   ['a normal response', '/topics', 200],
-  ['a mistake', '/consume?topic=none', 404],
-  ['an unknown path', '/nowhere', 404],
-  ['the REST Proxy', '/v3/clusters', 200],
+  ['an error response', '/consume?topic=none', 404],
+  ['the 404 response for an unknown path', '/nowhere', 404],
+  ['a REST Proxy response', '/v3/clusters', 200],
   ['server-sent events', '/topics/there/stream', 200],
 ])('an allowed origin can read %s', async (_, path, status) => {
   const http = await startHttp(ALLOWED);

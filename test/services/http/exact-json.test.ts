@@ -133,7 +133,7 @@ describe('invalid input is rejected and not stored', () => {
     ['not NaN in price', () => broker.queue('t').add({ price: Number.NaN })],
     ['not Invalid Date in at', () => broker.queue('t').add({ at: new Date(Number.NaN) })],
     ['not a Map', () => broker.queue('t').add(new Map([['a', 1]]))],
-  ])('%#: %s', async (message, produce) => {
+  ])('case %#: the error contains "%s"', async (message, produce) => {
     await createTopic();
     await ask('POST /subjects/s/versions', avro(['city']));
     expect(await produce().then(JSON.stringify, String)).toContain(message);

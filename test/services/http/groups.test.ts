@@ -36,7 +36,7 @@ async function join({ url }: TestHttp, group: string): Promise<string> {
 }
 
 describe('GET /groups', () => {
-  test('with a topic, lists the groups that consume it and their lag on it', async () => {
+  test('with a topic filter, lists the groups that consume the topic and their lag on it', async () => {
     const http = await withMessages(await startHttp());
     await http.call('POST', '/produce', { topic: 'other', records: [{ value: 'x' }, { value: 'y' }] });
     await commit(http, 'both', 1, 0);

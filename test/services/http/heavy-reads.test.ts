@@ -39,7 +39,7 @@ async function holding(all: NewRecord[], partitions = 1, compression: Compressio
 }
 
 test.for(['none', 'gzip'] as const)(
-  'a record with more than 10,000 headers is rejected, compression %s',
+  'a record with more than 10,000 headers is rejected (compression: %s)',
   async (compression) => {
     const http = await holding([record('most', 10_000), record('more', 10_001), record('after')], 1, compression);
     const read = (offset: number) => http.call('GET', `/consume?topic=t&offset=${offset}`);

@@ -20,7 +20,7 @@ test.each([
   [
     '/produce',
     { value: 'v' },
-    'the body lacks the property topic; for example {"topic":"greetings","key":"en","value":"Hello"}',
+    'the body is missing the required property topic; for example {"topic":"greetings","key":"en","value":"Hello"}',
   ],
   [
     '/produce',
@@ -31,10 +31,10 @@ test.each([
   ['/topics', { name: 't', partition: 3 }, 'the body has no property "partition"; did you mean partitions?'],
   ['/produce', { topic: 't', records: [] }, 'records must NOT have fewer than 1 items'],
   ['/topics', { name: 't', partitions: 0 }, 'partitions must be >= 1, not 0'],
-  ['/consume?topics=t', undefined, 'the query lacks the parameter topic'],
+  ['/consume?topics=t', undefined, 'the query is missing the required parameter topic'],
   ['/consume?topic=t&ofset=1', undefined, 'the query has no parameter "ofset"; did you mean offset?'],
-  ['/consume?topic=t&format=xml', undefined, 'format is one of text, json, base64, not "xml"'],
-])('%s %j: %s', async (path, body, detail) => {
+  ['/consume?topic=t&format=xml', undefined, 'format must be one of text, json, base64, not "xml"'],
+])('%s with body %j fails with: %s', async (path, body, detail) => {
   const { call } = await startHttp();
   const response = await call(body === undefined ? 'GET' : 'POST', path, body);
   expect(response.body).toMatchObject({ status: 400, error: 'INVALID_REQUEST', detail });
@@ -46,9 +46,9 @@ test.each([
   [
     '/consume?topic=there&offset=0:9',
     416,
-    'Fetch of there-0: the partition has no such offset; start from earliest or latest',
+    'Fetch for there-0: the partition has no such offset; start from earliest or latest',
   ],
-])('%s: errors without a broker message get an explanation', async (path, status, detail) => {
+])('the error for %s is explained even without a broker message', async (path, status, detail) => {
   const { call } = await startHttp();
   await call('POST', '/produce', { topic: 'there', value: 'v' });
   expect((await call('GET', path)).body).toMatchObject({ status, detail });
@@ -70,10 +70,10 @@ test('an invalid WebSocket producer frame gets the same error as an invalid body
 });
 
 test.each([
-  [{ type: 'permit', cuont: 1 }, 'the frame lacks the property count'],
+  [{ type: 'permit', cuont: 1 }, 'the frame is missing the required property count'],
   [{ type: 'permit', count: 1, more: 1 }, 'the frame has no property "more"; it may have type, count'],
-  [{ type: 'pause' }, 'type is one of permit, ack, nack, not "pause"'],
-  [{ count: 1 }, 'the frame lacks the property type'],
+  [{ type: 'pause' }, 'type must be one of permit, ack, nack, not "pause"'],
+  [{ count: 1 }, 'the frame is missing the required property type'],
 ])('the invalid WebSocket consumer frame %j is rejected: %s', async (frame, detail) => {
   const { url, call } = await startHttp();
   await call('POST', '/topics', { name: 't' });
@@ -116,12 +116,12 @@ test('a request that needs no body may send an empty one with a JSON content typ
 test.each([
   [FORM, 'topic=t&value=v', 400, 'the body is not JSON'],
   ['application/json', '{"topic":', 400, 'the body is not JSON'],
-  ['text/plain', '{"topic":"t"}', 415, 'the body is not sent as JSON'],
-])('the error for %s %s suggests a working curl command', async (type, body, status, why) => {
+  ['text/plain', '{"topic":"t"}', 415, 'the Content-Type must be application/json'],
+])('the error for the %s body %s suggests a working curl command', async (type, body, status, why) => {
   const http = await startHttp();
   const response = await post(http, '/produce', type, body);
   const line = `curl 127.0.0.1:${http.httpPort}/produce --json '{"topic":"greetings","key":"en","value":"Hello"}'`;
-  expect(response.body).toMatchObject({ status, detail: `${why}; write: ${line}` });
+  expect(response.body).toMatchObject({ status, detail: `${why}; try: ${line}` });
 });
 
 test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-site': 'cross-site' }])(

@@ -109,7 +109,7 @@ describe('connections', () => {
     expect(await metric(http, 'samsa_http_connections_refused_total')).toBeGreaterThanOrEqual(2);
   });
 
-  test('a connection above max.connection.creation.rate is delayed and then served', async () => {
+  test('a connection that exceeds max.connection.creation.rate is delayed and then served', async () => {
     const clock = new StoppedClock();
     const http = await startHttp({ 'max.connection.creation.rate': '1' }, { clock });
     // The rate is measured over at least 10 one-second windows.
@@ -227,7 +227,7 @@ describe('while an address has 64 failed logins pending', () => {
     await clock.advance(20);
     await eventually(async () => {
       await clock.advance(20);
-      expect(lines.filter((line) => line.startsWith('a login over HTTP failed'))).toHaveLength(64);
+      expect(lines.filter((line) => line.startsWith('HTTP authentication failed'))).toHaveLength(64);
     });
     expect(lines.filter((line) => line.includes('rejected without a credential check'))).toHaveLength(1);
     const metrics = await (await fetch(`${http.url}/metrics`, { headers: { authorization: ALICE } })).text();

@@ -287,11 +287,14 @@ describe('limits', () => {
 
 describe('hostile input', () => {
   test.each([
-    ['no HTTP', '\u0000\u0001\u0002\r\n\r\n'],
+    ['non-HTTP data', '\u0000\u0001\u0002\r\n\r\n'],
     ['an unterminated header', `GET / HTTP/1.1\r\nx: ${'y'.repeat(100_000)}`],
-    ['two lengths', 'POST /produce HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nContent-Length: 4\r\n\r\nabcd'],
     [
-      'both Content-Length and chunked encoding',
+      'a request with conflicting Content-Length headers',
+      'POST /produce HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nContent-Length: 4\r\n\r\nabcd',
+    ],
+    [
+      'a request with both Content-Length and chunked encoding',
       'POST /produce HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n',
     ],
   ])('%s is rejected, and the server keeps running', async (_name, bytes) => {

@@ -132,7 +132,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(1);
   });
 
-  test('a failed request can be retried', async () => {
+  test('a failed request can be retried with the same key', async () => {
     const http = await startHttp({ 'auto.create.topics.enable': 'false' });
     expect((await produceWith(http.url, 'k', { topic: 't', value: 'a' })).status).toBe(404);
     await http.call('POST', '/topics', { name: 't', partitions: 1 });

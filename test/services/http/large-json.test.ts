@@ -74,7 +74,7 @@ test.each(SHAPES)('record data with %s is kept as text without being parsed', (s
   expect(stringify(body) === `{"records":[{"value":{"json":${data.replaceAll(' ', '')}}}]}`).toBe(true);
 });
 
-test.each(SHAPES)('%s outside of record data is rejected', (shape) => {
+test.each(SHAPES)('JSON with %s outside record data is rejected', (shape) => {
   expect(() => parseRequestJson(JSON_SHAPES[shape](1_000_000), isJsonValue)).toThrow(/the JSON has more than \d+ /);
 });
 

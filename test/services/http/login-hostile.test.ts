@@ -85,7 +85,7 @@ test('health checks pipelined after a failed login do not use up http.max.in.fli
 test.each([
   ['with invalid encoding', '/%zz'],
   ['that is too long', `/topics/${'x'.repeat(600)}/consume/ws`],
-])('a WebSocket to a path %s leaves no connection open', async (_, path) => {
+])('a WebSocket upgrade for a path %s leaves no connection open', async (_, path) => {
   const socket = open(await startSasl());
   const key = Buffer.alloc(16).toString('base64');
   const upgrade = `connection: upgrade\r\nupgrade: websocket\r\nsec-websocket-version: 13\r\nsec-websocket-key: ${key}`;
@@ -94,17 +94,17 @@ test.each([
 });
 
 test.each([
-  ['without an origin, as browsers send a GET', { 'sec-fetch-site': 'cross-site' }, 403],
-  ['from another port of this machine', { 'sec-fetch-site': 'same-site' }, 403],
-  ['with its origin', { origin: 'http://evil.example' }, 403],
+  ['rejects a cross-site read without an Origin header', { 'sec-fetch-site': 'cross-site' }, 403],
+  ['rejects a read from a page on another port of the same host', { 'sec-fetch-site': 'same-site' }, 403],
+  ['rejects a cross-origin read', { origin: 'http://evil.example' }, 403],
   [
-    'that a proxy lets send JSON',
+    'allows a cross-origin read if a proxy permits a JSON content type',
     { origin: 'http://evil.example', 'content-type': 'application/vnd.kafka.v2+json' },
     409,
   ],
-  ['of the broker’s own address', { 'sec-fetch-site': 'same-origin' }, 409],
-  ['that is none, but the address bar', { 'sec-fetch-site': 'none' }, 409],
-])('a consumer instance checks whether to allow reads by a web page %s: %o', async (_, headers, status) => {
+  ['allows a same-origin read', { 'sec-fetch-site': 'same-origin' }, 409],
+  ['allows a read from the browser’s address bar', { 'sec-fetch-site': 'none' }, 409],
+])('a consumer instance %s: %o', async (_, headers, status) => {
   const http = await startSasl();
   await ask(http, '/consumers/g', ALICE, { name: 'c' });
   const path = '/consumers/g/instances/c/records';

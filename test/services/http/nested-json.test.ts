@@ -74,8 +74,8 @@ describe('a value in JSON format', () => {
   test.each([
     ['brackets in strings', JSON.stringify(['['.repeat(3000), `"${'{'.repeat(3000)}\\`])],
     ['sibling brackets', `[${'[],'.repeat(3000)}{}]`],
-    ['keys', `{${Array.from({ length: 3000 }, (_, i) => `"[{${i}\\"":{}`).join()}}`],
-  ])('does not count %s as nesting', (_what, text) => {
+    ['brackets in keys', `{${Array.from({ length: 3000 }, (_, i) => `"[{${i}\\"":{}`).join()}}`],
+  ])('is not considered deeply nested because of %s', (_what, text) => {
     expect(stringify(fromBytes(Buffer.from(text), 'json'))).toBe(`{"json":${text}}`);
   });
 });

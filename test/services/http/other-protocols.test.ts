@@ -31,7 +31,7 @@ test('a Kafka client on the HTTP port is logged and disconnected without an HTTP
     await new Promise((resolve) => socket.once('close', resolve));
     expect(received).toEqual([]);
   }
-  expect(lines).toEqual([`a Kafka client connected to the HTTP port. Kafka is on ${advertised}.`]);
+  expect(lines).toEqual([`a Kafka client connected to the HTTP port. Kafka clients must use ${advertised}.`]);
 });
 
 test('a TLS handshake on an http:// address is logged', async () => {

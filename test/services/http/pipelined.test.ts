@@ -74,7 +74,7 @@ test('invalid HTTP does not affect the response to the preceding request', async
   expect(text.match(/HTTP\/1.1 \d+/g)).toEqual(['HTTP/1.1 200']);
 });
 
-test('no further requests are served on a connection that was closed for pipelining too many', async () => {
+test('no further requests are served on a connection that was closed for excessive pipelining', async () => {
   let served = 0;
   const server = createServer(() => void served++);
   watchPipelined(server, new Scheduler(new SystemClock()));

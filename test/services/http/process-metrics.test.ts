@@ -11,7 +11,7 @@ import { startHttp } from './support.ts';
 /** Metrics that rely on deprecated Node APIs. */
 const LEFT_OUT = /^nodejs_active_(handles|requests)/;
 
-test('process metrics have the names and types of prom-client', async () => {
+test('process metrics have the same names and types as in prom-client', async () => {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry });
   const theirs = await registry.getMetricsAsJSON();

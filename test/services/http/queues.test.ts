@@ -161,7 +161,7 @@ describe('queue state', () => {
     expect((await cli(broker.port, ['group', 'describe', 'jobs'])).stdout.split('\n').slice(1, 4)).toEqual([
       'TOPIC  PARTITION  OFFSET  WAITING  IN-FLIGHT  RETRYING',
       expect.stringMatching(/^jobs +0 +[01] +3 +1 +1$/),
-      'offset 1 of jobs-0 is not done after 1 attempt',
+      'offset 1 of jobs-0 is still unacknowledged after 1 attempt',
     ]);
     await settle(running);
     await broker.clock.advance(70_000);
@@ -224,7 +224,7 @@ describe('a WebSocket worker', () => {
     await client.next();
     client.send({ type: 'acknowledge', receipt: 'r', outcome: 'done' });
     const [[code], [frame]] = await Promise.all([once(client.socket, 'close'), client.next()]);
-    expect([code, frame.problem.detail]).toEqual([1008, 'outcome is one of accept, release, reject, not "done"']);
+    expect([code, frame.problem.detail]).toEqual([1008, 'outcome must be one of accept, release, reject, not "done"']);
     expect(await (await connect('?topic=none')).next()).toMatchObject([{ type: 'problem', problem: { status: 404 } }]);
   });
 });
@@ -248,7 +248,7 @@ test('authentication and ACLs apply, and a receipt is valid only for its user', 
   expect((await as(BOB, 'acknowledge', { receipts: [ofBob.receipt] })).status).toBe(200);
 });
 
-test('running out of memory does not use up delivery attempts', async () => {
+test('reaching http.max.in.flight.bytes does not use up delivery attempts', async () => {
   const http = await startHttp({
     'http.max.in.flight.bytes': '20000',
     'share.coordinator.state.topic.num.partitions': '1',

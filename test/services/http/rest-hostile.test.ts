@@ -64,7 +64,7 @@ describe('REST Proxy: hostile requests', () => {
     expect(response.status).toBe(status);
   });
 
-  test.each(['text/plain', ''])('a cross-origin page cannot stream records: type %j', async (type) => {
+  test.each(['text/plain', ''])('a cross-origin page cannot stream records with content type %j', async (type) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const cluster = (await http.call('GET', '/v3/clusters')).body.data[0].cluster_id;

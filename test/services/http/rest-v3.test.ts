@@ -272,7 +272,7 @@ describe('REST Proxy v3: producing', () => {
     ['Empty batch.', []],
     ['Too many entries in batch.', Array.from({ length: 11 }, (_, id) => ({ id: `${id}` }))],
     ['Batch entry IDs are not distinct.', [{ id: 'a' }, { id: 'a' }]],
-  ])('a batch is rejected: %s', async (message, entries) => {
+  ])('an invalid batch is rejected with "%s"', async (message, entries) => {
     const http = await startHttp();
     const response = await http.call('POST', `${await clusterOf(http)}/topics/t/records:batch`, { entries });
     expect(response).toMatchObject({ status: 422, body: { error_code: 42_208, message } });

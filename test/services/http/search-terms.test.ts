@@ -63,7 +63,7 @@ test.each<[string, string]>([
   ['key:/^customer-7$/', 'paid'],
   ['-/[a-z]{5}/', 'tombstone'],
   ['"/a"', 'text'],
-])('%s finds: %s', (search, names) => expect(found(search).join(' ')).toBe(names));
+])('the search %s matches [%s]', (search, names) => expect(found(search).join(' ')).toBe(names));
 
 test('an invalid search is rejected with the reason', () => {
   expect(() => filterOf(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);

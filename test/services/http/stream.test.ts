@@ -157,7 +157,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('a stalled client applies backpressure and later receives everything', {
+  test('a stalled client causes backpressure and later receives all messages', {
     tags: 'long',
   }, async () => {
     let readBytes = 0;

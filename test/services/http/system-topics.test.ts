@@ -47,7 +47,7 @@ test.each([
     ['DELETE', `${v3}/configs/cleanup.policy`],
   ];
   // The controller itself rejects adding partitions to the tiered storage index topic.
-  const refusal = expect.stringMatching(`${topic} is a system topic|With more partitions of __remote_log_metadata`);
+  const refusal = expect.stringMatching(`${topic} is a system topic|Cannot add partitions to __remote_log_metadata`);
   for (const request of requests)
     expect(await call(...request), request.join()).toEqual({ status: 400, text: refusal });
   for (const line of [

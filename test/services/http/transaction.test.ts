@@ -112,8 +112,10 @@ describe('POST /transaction', () => {
     await call('POST', '/topics', { name: 'orders', partitions: 1 });
     const commit = (more: object) =>
       call('POST', '/transaction', { records: [], consumed: [{ group: 'billing', topic: 'orders', ...more }] });
-    expect((await commit({ offset: 7 })).body.detail).toContain('needs either partition');
-    expect((await commit({ offset: '0:4', partition: 0 })).body.detail).toContain('needs either partition');
+    expect((await commit({ offset: 7 })).body.detail).toContain('needs a partition and a numeric offset');
+    expect((await commit({ offset: '0:4', partition: 0 })).body.detail).toContain(
+      'needs a partition and a numeric offset',
+    );
     expect((await commit({ offset: 'latest' })).body.detail).toContain('partition:offset');
     const consumed = await call('GET', '/consume?topic=orders&group=billing&offset=0:4');
     expect(consumed.body.detail).toContain('determines the offset');

@@ -85,15 +85,15 @@ describe('samsa.binary.v1', () => {
   });
 
   test.each([
-    ['of an unknown type', hex('55')],
-    ['empty', Buffer.alloc(0)],
-    ['too short', hex('10 0000')],
-    ['too long', hex('10 00000001 00')],
-    ['a permit of zero', hex('10 00000000')],
-    ['a permit for more than a million', hex('10 000f4241')],
-    ['text', '{"type":"permit","count":1}'],
+    ['a frame of an unknown type', hex('55')],
+    ['an empty frame', Buffer.alloc(0)],
+    ['a truncated frame', hex('10 0000')],
+    ['a frame with trailing bytes', hex('10 00000001 00')],
+    ['a permit count of zero', hex('10 00000000')],
+    ['a permit count above one million', hex('10 000f4241')],
+    ['a text frame', '{"type":"permit","count":1}'],
     ['an offset above 2^53', hex('11 00000000 7fffffffffffffff')],
-  ])('an invalid frame (%s) gets an error and closes the socket', async (_name, frame) => {
+  ])('%s causes an error and closes the socket', async (_name, frame) => {
     const { url } = await withTopic();
     const client = await Client.consume(`${url}/topics/t/consume/ws?ack=true`, BINARY);
     client.socket.send(frame);
@@ -106,7 +106,7 @@ describe('samsa.binary.v1', () => {
   test.each([
     ['whose length exceeds the frame', hex('01 00000001 ffffffff ffffffffffffffff 7fffffff')],
     [
-      'with a header without a key',
+      'with a null header key',
       hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 00000001 ffffffff ffffffff'),
     ],
     ['with an excessive header count', hex('01 00000001 ffffffff ffffffffffffffff ffffffff ffffffff 7fffffff')],

@@ -105,7 +105,7 @@ const isMessage = ({ type }: { type: string }): boolean => type === 'message';
 
 describe('a group consumer', { tags: 'long' }, () => {
   test.each(PROTOCOLS)(
-    '%s: is assigned all partitions as the only member, and receives its position after the commit',
+    'using the %s protocol is assigned all partitions as the only member, and receives its position after a commit',
     async (protocol) => {
       const http = await withMessages(2, 4, { protocol });
       const client = await member(http);
@@ -186,7 +186,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     ]);
   });
 
-  test('classic: shares partitions with another member; both are notified of rebalances, and acknowledged messages are not redelivered', async () => {
+  test('using the classic protocol shares partitions with another member; both are notified of rebalances, and acknowledged messages are not redelivered', async () => {
     const http = await withMessages(4, 40, { protocol: 'classic' });
     const first = await member(http);
     first.send({ type: 'permit', count: 1000 });
@@ -306,7 +306,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     ['partition=0', 'partition'],
     ['ack=false', 'ack=false'],
     ['offset=0:3', 'offset'],
-  ])('%s cannot be used with a group', async (parameter, named) => {
+  ])('cannot use the parameter %s', async (parameter, named) => {
     const http = await withMessages(1, 0);
     const client = new Client(`${http.url}/topics/t/consume/ws?group=readers&${parameter}`);
     const [told] = await client.next();

@@ -73,7 +73,7 @@ describe('a client that disappears without closing its connection', { tags: 'lon
     expect(await metric(http, 'samsa_http_websockets')).toBe(0);
   });
 
-  test('is disconnected if it is a producer', async () => {
+  test('is also disconnected if it is a producer', async () => {
     const http = await startBeating();
     await http.call('POST', '/topics', { name: 't' });
     const socket = await silent(`${http.url}/topics/t/produce/ws`);
@@ -132,7 +132,7 @@ test('shutdown does not wait for a client that never completes the close handsha
 describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () => {
   const settings = { 'http.max.in.flight.bytes': '200000', 'http.request.max.bytes': '150000' };
 
-  test('incomplete frames: a client that exceeds the limit is disconnected, and its memory is released', {
+  test('a client whose incomplete frame exceeds the limit is disconnected, and its memory is released', {
     tags: 'long',
   }, async () => {
     const http = await startHttp(settings);

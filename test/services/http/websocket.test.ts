@@ -9,7 +9,7 @@ import { Client } from './websocket-client.ts';
 
 const startHttp = sharedHttp();
 
-test.each(['produce', 'consume'])('a cross-origin page is rejected: %s', async (side) => {
+test.each(['produce', 'consume'])('a cross-origin page cannot open a %s WebSocket', async (side) => {
   const { call, url } = await startHttp();
   await call('POST', '/topics', { name: 't' });
   const address = `${url.replace('http:', 'ws:')}/topics/t/${side}/ws`;
@@ -105,11 +105,11 @@ describe('a consumer', () => {
   });
 
   test.each([
-    ['no JSON', '{'],
+    ['invalid JSON', '{'],
     ['a frame of an unknown type', '{"type":"pause"}'],
     ['an acknowledgement of an undelivered record', '{"type":"ack","id":"0:7"}'],
-    ['an acknowledgement of several', '{"type":"ack","id":"0:0,0:1"}'],
-    ['no permits', '{"type":"permit","count":0}'],
+    ['an acknowledgement with several offsets', '{"type":"ack","id":"0:0,0:1"}'],
+    ['a permit count of zero', '{"type":"permit","count":0}'],
   ])('that sends %s gets an error and is disconnected', async (_name, frame) => {
     const { url } = await withMessages(1);
     const client = await Client.consume(`${url}/topics/t/consume/ws`);
@@ -218,7 +218,7 @@ describe('a consumer', () => {
     expect((await call('GET', '/health')).status).toBe(200);
   });
 
-  test('that stalls applies backpressure and later receives everything', { tags: 'long' }, async () => {
+  test('that stalls causes backpressure and later receives all messages', { tags: 'long' }, async () => {
     let readBytes = 0;
     const { call, url } = await startHttp({}, { onFetched: (bytes) => (readBytes += bytes) });
     await call('POST', '/topics', { name: 't', partitions: 1 });

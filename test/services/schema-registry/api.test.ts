@@ -124,7 +124,7 @@ describe('references', () => {
       inner: proto('message Item {}'),
       outer: proto('import "item.proto"; message Order { Item i = 1; }'),
     },
-  ])('$name must exist, and cannot be deleted while it is referenced', async ({ name, inner, outer }) => {
+  ])('the referenced schema $name must exist and cannot be deleted', async ({ name, inner, outer }) => {
     const references = [{ name, subject: 'item', version: 1 }];
     expect(await code('POST /subjects/order/versions', outer)).toBe(42_201);
     expect(await code('POST /subjects/order/versions', { ...outer, references })).toBe(42_201);
@@ -168,7 +168,7 @@ describe('compatibility levels', () => {
     ['FORWARD_TRANSITIVE', false],
     ['FULL', true],
     ['FULL_TRANSITIVE', false],
-  ])('%s', async (compatibility, isAccepted) => {
+  ])('%s reports is_compatible=%s for the third schema', async (compatibility, isAccepted) => {
     for (const each of versions) await register('a', each);
     expect(await response('PUT /config', { compatibility })).toEqual({ compatibility });
     expect(await response('POST /compatibility/subjects/a/versions', avro(['b']))).toEqual({

@@ -121,12 +121,12 @@ describe.each([
     ],
   },
 ])('$name', ({ parse, changes, invalid }) => {
-  test.each<unknown[]>(changes)('from %j to %j: %s', (before, after, problem) => {
+  test.each<unknown[]>(changes)('the first incompatibility when changing %j to %j is %s', (before, after, problem) => {
     const problems = parse(after).problemsReading(parse(before));
     expect(problems[0]?.type ?? null).toBe(problem);
   });
 
-  test.each(invalid.map((each) => [each]))('%j is not valid', (schema) => {
+  test.each(invalid.map((each) => [each]))('the invalid schema %j is rejected', (schema) => {
     expect(() => parse(schema)).toThrow(/^Invalid schema: /);
   });
 });
@@ -159,10 +159,10 @@ describe('Avro values', () => {
   });
 
   test.each([
-    [{ items: [{ n: 1.5 }] }, 'items[0].n must be an integer of 32 bits'],
+    [{ items: [{ n: 1.5 }] }, 'items[0].n must be a 32-bit integer'],
     [{ items: [{}] }, 'items[0].n is missing'],
     [{ item: [] }, 'item is not a field of R'],
-  ])('%j does not match the schema', (value, message) => {
+  ])('%j is rejected with "%s"', (value, message) => {
     const schema = avro(record({ items: ['null', { type: 'array', items: record({ n: 'int' }, 'Item') }] }));
     expect(() => schema.encode(JSON.stringify(value))).toThrow(message);
   });
@@ -191,7 +191,7 @@ describe('Protobuf', () => {
     ['shop.Order', { dueAt: '1970-01-01T00:00:05Z' }, '020222020805'],
     ['Order', { lines: { k: { kind: 'USED' } } }, '020212070a016b12021001'],
     ['Order.Line', { counts: ['1', '2'] }, '0402000a020102'],
-  ])('%s: %j round-trips as %s', (message, value, hex) => {
+  ])('with message type %s, %j round-trips as %s', (message, value, hex) => {
     expect(proto(text).encode(JSON.stringify(value), message).toString('hex')).toBe(hex);
     expect(JSON.parse(proto(text).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });

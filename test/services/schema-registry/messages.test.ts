@@ -77,7 +77,7 @@ describe('HTTP', () => {
     [{ id: 1 }, '{"city":"Graz"}', 'records[1].value does not fit version 1 of orders-value: count is missing'],
     [{ id: 1 }, 'Graz', 'records[1].value is not JSON'],
     [{ subject: 'other' }, '{}', "Subject 'other' not found"],
-  ])('writes nothing if %j does not match %s', async (schema, value, detail) => {
+  ])('writes nothing if schema %j cannot encode the value %s', async (schema, value, detail) => {
     const { status, body } = await ask('POST /produce', {
       topic: 'orders',
       records: [{}, { value }],

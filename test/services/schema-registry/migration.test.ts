@@ -32,7 +32,7 @@ describe('GUIDs', () => {
     ['2844865b-0ea5-cab5-a5a1-790c40a624ed', { ...avro([], 'In'), metadata: OWNER }],
     ['d1db814e-591e-ba61-f8af-1350eae40971', { ...STRING, metadata, ruleSet }],
     ['cecc02e2-232b-87f1-1b0c-aa0e70dbb74d', { ...STRING, ruleSet: { domainRules: [] } }],
-  ])('the GUID %s includes metadata and rules', async (guid, body) => {
+  ])('are derived from the schema with its metadata and rules: %s', async (guid, body) => {
     expect(await register('a', body)).toMatchObject({ guid });
     expect(await send(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: body.schema });
   });
@@ -73,21 +73,21 @@ describe('a lookup or a repeated registration', () => {
   const withProperties = (properties: object) => avro([{ name: 'id', type: 'string', ...properties }]);
 
   test.each([
-    ['without the metadata', { ...V1, metadata: OWNER }, V1],
-    ['without the empty rule set', { ...V1, ruleSet: {} }, V1],
-    ['with empty members', { ...V1, metadata: OWNER }, { ...V1, metadata: { ...OWNER, tags: {}, sensitive: null } }],
+    ['omits the metadata', { ...V1, metadata: OWNER }, V1],
+    ['omits the empty rule set', { ...V1, ruleSet: {} }, V1],
+    ['adds empty fields', { ...V1, metadata: OWNER }, { ...V1, metadata: { ...OWNER, tags: {}, sensitive: null } }],
     [
-      'with the defaults of a rule',
+      'spells out rule defaults',
       { ...V1, ruleSet: { domainRules: [rule('a')] } },
       { ...V1, ruleSet: { domainRules: [rule('a', { kind: 'TRANSFORM', mode: 'WRITEREAD', disabled: false })] } },
     ],
-    ['without confluent:version', { ...V1, metadata: OWNER, version: 1 }, V1],
+    ['omits confluent:version', { ...V1, metadata: OWNER, version: 1 }, V1],
     [
-      'with keys in another order',
+      'orders the keys differently',
       withProperties({ a: 1, b: { c: 1, d: 2 } }),
       withProperties({ b: { d: 2, c: 1 }, a: 1 }),
     ],
-  ])('finds a schema %s', async (_, registered, wanted) => {
+  ])('finds the schema even if the request %s', async (_, registered, wanted) => {
     await register('a', registered);
     expect(await send('POST /subjects/a', wanted)).toMatchObject({ id: 1 });
     expect(await register('a', wanted)).toMatchObject({ id: 1, version: 1 });
@@ -221,7 +221,7 @@ describe('JSON Schema', () => {
     'http://json-schema.org/draft-07/schema#',
     'https://json-schema.org/draft/2019-09/schema',
     'https://json-schema.org/draft/2020-12/schema',
-  ])('%s needs no reference', async ($ref) => {
+  ])('the meta-schema %s needs no reference', async ($ref) => {
     expect(await register('a', jsonSchema({ properties: { rule: { $ref } } }))).toMatchObject({ id: 1 });
     expect([await accepts({ rule: { type: 'string' } }), await accepts({ rule: { type: 5 } })]).toEqual([true, false]);
   });

@@ -35,7 +35,7 @@ test('patterns with lookarounds do not backtrack', () => {
   expect(patternOf('^(?=a)(a+)+$')?.(`${'a'.repeat(100)}!`)).toBe(false);
 });
 
-test.each(['(a)\\1', '(?=', '[b-a]'])('%s is unsupported', (source) => {
+test.each(['(a)\\1', '(?=', '[b-a]'])('the pattern %s is unsupported', (source) => {
   expect(patternOf(source)).toBeUndefined();
 });
 

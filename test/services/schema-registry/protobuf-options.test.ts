@@ -76,7 +76,7 @@ test("Confluent's tags need no import", async () => {
 test.each([
   ['(confluent.field_meta) = { tags: ["A", "B"] }', '(confluent.field_meta) = { tags: ["C", "B"] }'],
   ['(undeclared).tags = "A", (undeclared).tags = "B"', '(undeclared).tags = "C", (undeclared).tags = "B"'],
-])('[%s] and [%s] are different versions', async (...options) => {
+])('the options [%s] and [%s] produce different versions', async (...options) => {
   for (const each of options) await register('a', proto(`message M { string a = 1 [${each}]; }`));
   expect((await ask('GET /subjects/a/versions')).body).toEqual([1, 2]);
 });
@@ -87,7 +87,7 @@ test('an import that only declares options needs no reference, and is not in the
   await register('b', proto('message M { string a = 1; }'));
   expect(await serialized(1)).toBe(await serialized(2));
   expect((await register('c', proto('import "item.proto"; message M { Item a = 1; }'))).message).toMatch(
-    /Item is not declared or imported; the references lack item.proto/,
+    /Item is not declared or imported; missing references: item.proto/,
   );
 });
 
@@ -150,7 +150,7 @@ test.each([
     'message M { oneof p { bool b = 2; } oneof o { bool a = 1; } }',
     'message M { oneof o { bool a = 1; } oneof p { bool b = 2; } }',
   ],
-])('a lookup%s finds %s as %s', async (query, registered, wanted) => {
+])('a lookup with query %j treats %s and %s as the same schema', async (query, registered, wanted) => {
   await register('a', proto(registered));
   expect((await ask(`POST /subjects/a${query}`, proto(wanted))).body).toMatchObject({ id: 1 });
 });

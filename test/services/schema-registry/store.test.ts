@@ -154,7 +154,7 @@ describe('the _schemas topic', () => {
 
 describe('several brokers', () => {
   test.for([1, 2, 3, 4, 5])(
-    'a registration succeeds even if another registration happens during its sandbox task number %i',
+    'a registration succeeds even if another registration happens during its sandbox task #%i',
     async (nth) => {
       await ask('POST /subjects/a/versions', V1);
       const clock = new SystemClock();

@@ -73,7 +73,7 @@ class Payments extends BrokerCluster {
 }
 
 describe('after all brokers are killed', () => {
-  it('the intact replicas lead without waiting for a machine that lost its page cache', async () => {
+  it('an intact replica is elected without waiting for a machine that lost its page cache', async () => {
     const world = await Payments.start(2);
     world.killAll();
     await world.losePageCache(3, 0);
@@ -120,14 +120,14 @@ describe('when no replica is known to be complete', () => {
     [RECORDS, 5, 0],
     [0, RECORDS, 5],
     [5, 0, RECORDS],
-  ])('the longest of the logs with %i, %i and %i records is elected', async (...counts) => {
+  ])('the replica with the longest log is elected (%i, %i and %i records)', async (...counts) => {
     const world = await afterPowerFailure(...counts);
     await world.bringBack(1, 2);
     await world.bringBack(3);
     await world.expectAllRecords();
   });
 
-  it('the election waits for a replica that had left the ISR, and may have the only copy', async () => {
+  it('the election waits for a replica that had left the ISR and may have the only copy', async () => {
     const world = await Payments.start(2);
     world.machine(3).kill();
     await world.until('it has left the ISR', () => world.partition?.isr.length === 2, SOON_MS);
@@ -143,7 +143,7 @@ describe('when no replica is known to be complete', () => {
   it.each([
     [1, [RECORDS, 5, 0]],
     [2, [5, RECORDS, 0]],
-  ])('a forced election chooses broker %i, which has the longest log that is online', async (leader, counts) => {
+  ])('a forced election chooses broker %i, which has the longest available log', async (leader, counts) => {
     const world = await afterPowerFailure(...counts);
     await world.bringBack(1, 2);
     await world.run(5000);

@@ -46,12 +46,12 @@ async function findings(world: TieredCluster): Promise<string[]> {
 
 describe('before an upload', () => {
   it.each<[string, Rot]>([
-    ['a value', inValue(1)],
-    ['a raised base offset', (bytes, batchBytes) => bytes.writeBigInt64BE(2n, batchBytes)],
-    ['a lowered base offset', (bytes, batchBytes) => bytes.writeBigInt64BE(0n, 2 * batchBytes)],
-    ['the last base offset', (bytes, batchBytes) => bytes.writeBigInt64BE(67n, 3 * batchBytes)],
-    ['a batch length', (bytes, batchBytes) => bytes.writeInt32BE(1 << 20, batchBytes + 8)],
-    ['zeros across batches', (bytes) => bytes.fill(0, 200, 700)],
+    ['a corrupt record value', inValue(1)],
+    ['a base offset that is too high', (bytes, batchBytes) => bytes.writeBigInt64BE(2n, batchBytes)],
+    ['a base offset that is too low', (bytes, batchBytes) => bytes.writeBigInt64BE(0n, 2 * batchBytes)],
+    ['a corrupt base offset in the last batch', (bytes, batchBytes) => bytes.writeBigInt64BE(67n, 3 * batchBytes)],
+    ['a corrupt batch length', (bytes, batchBytes) => bytes.writeInt32BE(1 << 20, batchBytes + 8)],
+    ['a zeroed range that spans batches', (bytes) => bytes.fill(0, 200, 700)],
   ])('%s is repaired from a follower', async (_, change) => {
     const world = await TieredCluster.start({ brokers: 3 });
     await world.write(4);
@@ -63,7 +63,7 @@ describe('before an upload', () => {
     expect(await world.readAll()).toEqual(world.written[0]);
   });
 
-  it('rot during an outage of the store is repaired', async () => {
+  it('bit rot during a store outage is repaired', async () => {
     const world = await TieredCluster.start({ brokers: 3 });
     world.store.faults.unreachable = true;
     await world.write(5);
@@ -75,7 +75,7 @@ describe('before an upload', () => {
     expect(uploaded(world)).toEqual([original]);
   });
 
-  it('a corrupt segment waits for the replica that has an intact copy', async () => {
+  it('the upload of a corrupt segment waits for the replica that has an intact copy', async () => {
     const settings = { 'rlmm.config.remote.log.metadata.topic.min.isr': '1' };
     const world = await TieredCluster.start({ brokers: 3, configs: { 'min.insync.replicas': '1' }, settings });
     await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [2, 3] }]));
@@ -102,7 +102,7 @@ describe('before an upload', () => {
 });
 
 describe('the scrub', () => {
-  it('repairs all replicas although none of them is intact', async () => {
+  it('repairs all replicas even if none of them is fully intact', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
     await world.write(6);
     await emptyCaches(world);
@@ -114,7 +114,7 @@ describe('the scrub', () => {
     expect(await findings(world)).toContain('warning: broker 2 has repaired corrupt records in orders-0');
   });
 
-  it('restores the lost end of a file', async () => {
+  it('restores the missing tail of a truncated file', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
     await world.write(10);
     await world.run(MINUTE_MS);
@@ -126,7 +126,7 @@ describe('the scrub', () => {
     expect(bytesOn(world.node(2))).toEqual(original);
   });
 
-  it('repairs a lone replica from remote storage', async () => {
+  it('repairs the only replica from remote storage', async () => {
     const world = await TieredCluster.start({ configs: KEEP_LOCAL, settings: SCRUB_OFTEN });
     await world.write(5);
     await world.run(10_000);
@@ -170,7 +170,7 @@ describe('the scrub', () => {
     expect((await findings(world)).join()).not.toContain('corrupt');
   });
 
-  it('waits ten minutes after a start, keeps to its rate, and then rests', async () => {
+  it('starts ten minutes after startup, respects its rate limit, and pauses between passes', async () => {
     const settings = { 'samsa.log.scrub.bytes.per.second': '20' };
     const world = await TieredCluster.start({ configs: NOT_TIERED, settings });
     await world.write(17);

@@ -44,15 +44,15 @@ async function tieredWorld(): Promise<TieredCluster> {
 }
 
 it.each([
-  ['a value', 5, 100, 1],
-  ['a base offset that grows within the segment', 5, 7, 8],
-  ['a base offset that shrinks', 5, 7, 4],
+  ['a record value', 5, 100, 1],
+  ['a base offset (raising it within the segment’s range)', 5, 7, 8],
+  ['a base offset (lowering it)', 5, 7, 4],
   ['the base offset of an indexed batch', 6, 7, 4],
   ['the base offset of the first batch', 0, 7, 2],
   ['the base offset of the last batch', 15, 6, 1],
-  ['a length', 5, 9, 1],
+  ['a batch length', 5, 9, 1],
   ['a last offset delta', 5, 26, 1],
-])('a flipped bit in %s stops consumers there until the object is restored', async (_, batch, at, mask) => {
+])('a flipped bit in %s blocks consumers at that batch until the object is restored', async (_, batch, at, mask) => {
   const world = await tieredWorld();
   const restore = corrupt(world, 'log', flip(batch * BATCH_BYTES + at, mask));
   expect((await world.fetch([0]))[0]!.values).toEqual([...world.written[0]!].slice(0, batch));
@@ -82,7 +82,7 @@ describe.each(['with', 'without'])('%s index checksums', (kind) => {
     ['zeroed', zero],
     ['shifted to a later batch', (bytes: Buffer) => bytes.writeInt32BE(9 * BATCH_BYTES, 12)],
     ['shifted into a batch', flip(15, 1)],
-  ])('an offset index that is %s skips no record', async (_, change) => {
+  ])('an offset index that is %s does not cause skipped records', async (_, change) => {
     if (kind === 'without') withoutChecksums();
     const world = await tieredWorld();
     corrupt(world, 'offset', change);
@@ -99,9 +99,9 @@ describe.each(['with', 'without'])('%s index checksums', (kind) => {
     expect(await world.offset(first + 3)).toBe(3);
   });
 
-  const changes = { zeroed: zero, 'changed in a producer ID': flip(9, 1) };
+  const changes = { 'zeroed entries': zero, 'a corrupt producer ID': flip(9, 1) };
   it.each(Object.entries(changes).slice(0, kind === 'with' ? 2 : 1))(
-    'a transaction index that is %s exposes no aborted record',
+    'a transaction index with %s does not expose aborted records',
     async (_, change) => {
       if (kind === 'without') withoutChecksums();
       const world = await TieredCluster.start();

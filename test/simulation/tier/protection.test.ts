@@ -79,7 +79,7 @@ it('resetting a broker deletes all of its objects from the store', async () => {
   expect(world.store.objects.size).toBe(0);
 });
 
-it('a corrupt time index does not make a remote segment expire', async () => {
+it('a corrupt time index does not cause a remote segment to expire early', async () => {
   const world = await TieredCluster.start();
   world.store.faults.unreachable = true;
   await world.write(5);

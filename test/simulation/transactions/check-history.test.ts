@@ -144,7 +144,7 @@ describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
     { partition: 'p-0', offset: 2, value: undefined },
   ];
 
-  it('accepts that both records are missing and that their offsets are reused', () => {
+  it('accepts a history in which both records are missing and their offsets are reused', () => {
     const later = transaction('L', [write('l1', 1, 60), write('l2', 2, 62)]);
     const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 3 })];
     const finalReads = [read({ 0: 'a1', 1: 'l1', 2: 'l2' })];
@@ -159,7 +159,7 @@ describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
   it.each([
     ['an earlier record', write('x', 0, 1), 'p-0:0'],
     ['a later record', write('x', 3, 60), 'p-0:3'],
-    ['a record that got the same offset afterwards', write('x', 1, 60), 'p-0:1'],
+    ['a later record that reused the offset', write('x', 1, 60), 'p-0:1'],
     ['a record at the same offset of another partition', write('x', 1, 3, { partition: 'p-1' }), 'p-1:1'],
   ])('detects the loss of %s', (_, other, place) => {
     const transactions = [transaction('A', [write('a2', 1, 3)]), transaction('X', [other])];
@@ -178,7 +178,7 @@ it.each([
   ['a later producer of the same transactional ID', 'copier.3#0', 60, true],
   ['the same producer', 'copier.1#1', 60, false],
   ['another transactional ID', 'writer.3#0', 60, false],
-  ['a producer without transactions', 'plain#3', 60, false],
+  ['a non-transactional producer', 'plain#3', 60, false],
   ['an earlier producer, whose record was replaced', 'copier.0#0', 1, false],
 ])(
   'excuses a write acknowledged at an occupied offset only if the producer epoch was reused: %s',

@@ -13,7 +13,7 @@ afterAll(async () => {
   await broker.close();
 });
 
-test.each(Array.from({ length: 100 }, (_, i) => i))('order %i is announced, and alone', async (i) => {
+test.each(Array.from({ length: 100 }, (_, i) => i))('order %i is the only record in its topic', async (i) => {
   await producer.send({ topic: 'orders', messages: [{ value: `${i}` }] });
   expect((await broker.records('orders')).map(({ value }) => String(value))).toEqual([`${i}`]);
 });

@@ -25,7 +25,7 @@ export function authorizerConfig(settings: Settings): AuthorizerConfig | null {
   const users = (settings.originals.get('super.users') ?? '').split(';').map((user) => user.trim());
   const wrong = users.find((user) => user !== '' && !/^[^:]+:.+$/.test(user));
   if (wrong !== undefined) {
-    throw new ConfigError(`super.users: ${wrong} is not allowed. Use User:name;User:name …`);
+    throw new ConfigError(`super.users: ${wrong} is not a valid principal. Use User:name;User:name …`);
   }
   const open = settings.originals.get('allow.everyone.if.no.acl.found')?.trim().toLowerCase() ?? 'false';
   return { superUsers: new Set(users.filter((user) => user !== '')), allowIfNoAcl: open === 'true' };

@@ -59,7 +59,9 @@ export class WriteTimeouts {
     for (let next = this.#deadlines[this.#first]; next !== undefined; next = this.#deadlines[this.#first]) {
       if (next.deadlineMs > nowMs && !next.completion.isDone) break;
       this.#first += 1;
-      next.completion.complete(new KafkaError('REQUEST_TIMED_OUT', `not committed within ${this.#timeoutMs} ms`));
+      next.completion.complete(
+        new KafkaError('REQUEST_TIMED_OUT', `the write was not committed within ${this.#timeoutMs} ms`),
+      );
     }
     this.#skipDone();
     this.#arm();

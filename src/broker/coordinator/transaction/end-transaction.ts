@@ -102,5 +102,8 @@ function resultState(committed: boolean): Transaction['state'] {
 
 function invalidState({ transactionalId, committed }: EndTransactionRequest, { state }: Transaction): KafkaError {
   const outcome = committed ? 'committed' : 'aborted';
-  return new KafkaError('INVALID_TXN_STATE', `${transactionalId} is in state ${state} and cannot be ${outcome}`);
+  return new KafkaError(
+    'INVALID_TXN_STATE',
+    `transaction ${transactionalId} is in state ${state} and cannot be ${outcome}`,
+  );
 }

@@ -24,7 +24,10 @@ export function checkInitRequest(
   { maxTimeoutMs, isTwoPhaseCommitEnabled }: TransactionCoordinatorConfig,
 ): void {
   if (enableTwoPhaseCommit && !isTwoPhaseCommitEnabled) {
-    throw new KafkaError('TRANSACTIONAL_ID_AUTHORIZATION_FAILED', 'transaction.two.phase.commit.enable is false');
+    throw new KafkaError(
+      'TRANSACTIONAL_ID_AUTHORIZATION_FAILED',
+      'two-phase commit is disabled (transaction.two.phase.commit.enable=false)',
+    );
   }
   if (keepPreparedTransaction)
     throw new KafkaError('UNSUPPORTED_VERSION', 'keeping prepared transactions is not supported');

@@ -18,7 +18,7 @@ export function checkStreamsProtocol(broker: Switches): void {
 function checkProtocol({ config, image }: Switches, type: string, feature: string): void {
   const isOn = config.groupCoordinatorRebalanceProtocols.some((name) => name.toLowerCase() === type);
   if (isOn && (image().features.get(feature) ?? 0) > 0) return;
-  const message = `${type} groups need ${feature} 1, and ${type} in group.coordinator.rebalance.protocols`;
+  const message = `${type} groups require ${feature}=1 and '${type}' in group.coordinator.rebalance.protocols`;
   throw new KafkaError('UNSUPPORTED_VERSION', message);
 }
 

@@ -216,7 +216,7 @@ export class Appender {
     if (first.baseOffset < this.#log.nextOffset && !(isEmpty && first.lastOffset >= this.#log.nextOffset)) {
       throw new KafkaError(
         'OFFSET_OUT_OF_RANGE',
-        `offset ${first.baseOffset} was appended to ${this.#log.name} as a follower, whose next offset is ${this.#log.nextOffset}`,
+        `cannot append offset ${first.baseOffset} to follower ${this.#log.name}: its next offset is ${this.#log.nextOffset}`,
       );
     }
     const end = last.start + last.sizeInBytes;

@@ -18,10 +18,10 @@ export function batchFault(
 ): string | undefined {
   if (!isValid) return 'an invalid checksum';
   const { baseOffset, lastOffset } = batch;
-  if (baseOffset < nextOffset) return `base offset ${baseOffset}, below ${nextOffset}`;
+  if (baseOffset < nextOffset) return `base offset ${baseOffset}, below the next offset ${nextOffset}`;
   if (lastOffset < baseOffset) return `last offset ${lastOffset}, below its base offset ${baseOffset}`;
   if (lastOffset - segmentBaseOffset > MAX_RELATIVE_OFFSET) {
-    return `last offset ${lastOffset}, too far from the segment's ${segmentBaseOffset}`;
+    return `last offset ${lastOffset}, too far from the segment's base offset ${segmentBaseOffset}`;
   }
   return undefined;
 }

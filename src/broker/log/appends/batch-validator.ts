@@ -43,7 +43,7 @@ export function validateForLeader(
   if (buffer.length > config.segmentBytes) {
     throw new KafkaError(
       'RECORD_LIST_TOO_LARGE',
-      `${buffer.length} bytes in one append to ${name} exceed segment.bytes, ${config.segmentBytes}`,
+      `${buffer.length} bytes in one append to ${name} exceed segment.bytes (${config.segmentBytes})`,
     );
   }
   for (const batch of found) {
@@ -94,7 +94,7 @@ function corrupt(batch: BatchView, name: string): KafkaError {
 
 function checkClientBatch(batch: BatchView, name: string): void {
   if (batch.baseOffset !== 0)
-    throw invalid(`a client batch must have base offset 0, not ${batch.baseOffset}, for ${name}`);
+    throw invalid(`a client batch for ${name} must have base offset 0, not ${batch.baseOffset}`);
   const { count, lastOffsetDelta } = batch;
   if (count <= 0) throw invalid(`Invalid reported count for record batch: ${count} in topic partition ${name}`);
   if (count !== lastOffsetDelta + 1) {

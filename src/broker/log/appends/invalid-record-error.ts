@@ -19,5 +19,5 @@ export class InvalidRecordError extends KafkaError {
 function summary(error: ErrorName, recordErrors: readonly RecordError[]): string {
   if (error === 'INVALID_TIMESTAMP') return 'One or more records have been rejected due to invalid timestamp';
   const shown = recordErrors.slice(0, 3).map(({ batchIndex, message }) => `record ${batchIndex}: ${message}`);
-  return `${recordErrors.length} records have been rejected; the first: ${shown.join('; ')}`;
+  return `${recordErrors.length} record(s) rejected, starting with ${shown.join('; ')}`;
 }

@@ -60,7 +60,7 @@ export class OffsetMap {
   }
 
   put(key: Buffer, offset: number): void {
-    if (this.#size >= this.slots) throw new RangeError(`an offset map of ${this.slots} slots is full`);
+    if (this.#size >= this.slots) throw new RangeError(`the offset map is full (${this.slots} slots)`);
     const words = this.#hash.of(key);
     const { hashes, offsets } = this.#table;
     const slot = find(this.#table, words);

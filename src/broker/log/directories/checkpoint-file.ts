@@ -71,7 +71,7 @@ function format(lines: readonly string[]): string {
 function parse<T>(text: string, path: string, pattern: RegExp, entry: (fields: string[]) => T): T[] {
   if (text === '') return [];
   const lines = text.trimEnd().split('\n');
-  if (lines[0]?.trim() !== VERSION) throw new CheckpointError(`${path}: version "${lines[0]}" in line 1; it must be 0`);
+  if (lines[0]?.trim() !== VERSION) throw new CheckpointError(`${path}: unsupported version "${lines[0]}"; expected 0`);
   const count = Number(lines[1]);
   const rest = lines.slice(2);
   if (count !== rest.length) {

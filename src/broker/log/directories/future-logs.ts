@@ -91,7 +91,7 @@ export class FutureLogs {
     const name = partitionName(topicPartition);
     const home = this.#homeAt(topicPartition, path);
     const current = find(topicPartition);
-    if (current === undefined) throw new KafkaError('REPLICA_NOT_AVAILABLE', `this broker has no log of ${name}`);
+    if (current === undefined) throw new KafkaError('REPLICA_NOT_AVAILABLE', `this broker has no replica of ${name}`);
     const known = this.#held.get(name);
     if (known?.home === home) return known.log;
     await this.end(topicPartition);

@@ -82,7 +82,7 @@ export class LogDiscovery {
     if (log === undefined) return;
     const held = { log, home };
     if (this.#isStray(topicId)) {
-      await this.#setAside(held, 'the topic ID of a log is not in the metadata');
+      await this.#setAside(held, 'the topic ID is not in the cluster metadata');
       return;
     }
     const other = logs.get(name);
@@ -146,7 +146,7 @@ export class LogDiscovery {
     const { remover, logger } = this.#options;
     const log = partitionName(held.log.topicPartition);
     const directory = await remover.setAside(held);
-    logger.warn({ log, directory }, `${why}: it is set aside with all its records`);
+    logger.warn({ log, directory }, `${why}; setting the log aside with all its records`);
   }
 
   /**

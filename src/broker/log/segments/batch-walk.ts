@@ -91,6 +91,6 @@ export function checkedSizeAt(buffer: Buffer, at: number): number {
   if (size >= MIN_BATCH_BYTES) return size;
   throw new KafkaError(
     'CORRUPT_MESSAGE',
-    `a batch in the log has a size of ${size} bytes; check its segment with samsa dump-log`,
+    `a batch in the log has an invalid size of ${size} bytes; check its segment with samsa dump-log`,
   );
 }

@@ -153,7 +153,7 @@ function checkMayChange(token: DelegationToken, principal: string): void {
   if (token.owner === principal || token.renewers.includes(principal)) return;
   throw new KafkaError(
     'DELEGATION_TOKEN_OWNER_MISMATCH',
-    `${principal} is neither owner nor renewer of token ${token.tokenId}`,
+    `${principal} is neither the owner nor a renewer of token ${token.tokenId}`,
   );
 }
 

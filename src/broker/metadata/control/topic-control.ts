@@ -359,7 +359,7 @@ function morePartitions(
     // Apache Kafka accepts this request, and its tiered storage then fails to start.
     throw new KafkaError(
       'INVALID_REQUEST',
-      `With more partitions of ${name}, all tiered records would become unreachable.`,
+      `Cannot add partitions to ${name}: all tiered records would become unreachable.`,
     );
   }
   const additional = count - present;

@@ -159,7 +159,7 @@ export function agreedClusterId(
     }
     if (clusterId !== undefined && !sameClusterId(clusterId, properties.clusterId)) {
       throw new DirectoryError(
-        `${path} belongs to cluster ${properties.clusterId}, and ${given} says ${clusterId}: use another directory ` +
+        `${path} belongs to cluster ${properties.clusterId}, but ${given} specifies ${clusterId}: use another directory ` +
           'or that cluster ID',
       );
     }

@@ -109,8 +109,8 @@ function severalMetadataLogs(fs: FileSystem, logDirs: readonly string[], holders
   const topicIds = new Set(logDirs.flatMap((path) => findLogs(fs, path).flatMap(({ topicId }) => topicId ?? [])));
   const known = holders.map((path) => `${path} (${countMentioned(fs, path, topicIds)})`);
   return new DirectoryError(
-    `${known.join(' and ')} each hold a metadata log; how many of this node's ${topicIds.size} topics each contains is ` +
-      `in brackets. Only one can be right: move the ${METADATA_DIRECTORY} directory with fewer topics out of log.dirs, and ` +
+    `${known.join(' and ')} each hold a metadata log; the number of this node's ${topicIds.size} topics found in each is ` +
+      `in parentheses. Only one can be used: move the ${METADATA_DIRECTORY} directory with fewer topics out of log.dirs, and ` +
       'keep it until all topics are back',
   );
 }

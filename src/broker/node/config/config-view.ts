@@ -360,7 +360,10 @@ export class ConfigView {
   #checkRunnable(name: string, configs: ReadonlyMap<string, string>): void {
     const fixed = RESTART_REQUIRED.find((key) => configs.has(key) && configs.get(key) !== this.#config.original(key));
     if (fixed !== undefined) {
-      throw new KafkaError('INVALID_REQUEST', `Samsa cannot update ${fixed} dynamically; set it and restart`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `Samsa cannot update ${fixed} dynamically; set it in the broker configuration and restart`,
+      );
     }
     const { broker, clusterDefault } = this.#dynamic();
     try {

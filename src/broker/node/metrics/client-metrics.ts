@@ -223,7 +223,7 @@ export class ClientMetrics {
         this.#reported.add(subscription);
         this.#options.logger.error(
           { err },
-          `a pattern of the client metrics subscription ${name} failed, so it does not match`,
+          `failed to evaluate a pattern of the client metrics subscription ${name}; treating it as not matching`,
         );
       }
     }

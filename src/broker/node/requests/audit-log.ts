@@ -87,7 +87,7 @@ export class AuditLog {
       this.#logger[this.#changesLevel](fields, outcome === '' ? message : `${message}: ${outcome}`);
       return;
     }
-    const refusal = `${message} is refused: ${described(refusals.at(-1)!)}`;
+    const refusal = `${message} was denied: ${described(refusals.at(-1)!)}`;
     // Rate-limit the log entries for fully denied requests, which change nothing and which clients retry many times per
     // second.
     if (isChange && allowed !== undefined) this.#logger.warn(fields, refusal);
@@ -101,7 +101,7 @@ export class AuditLog {
   refusedRoute(route: string, { principal, host: address }: Requester, decision: AccessDecision): void {
     const user = principalName(principal);
     const fields = { api: route, user, address, decisions: [described(decision)] };
-    const refusal = `${route} of ${user} at ${address} is refused: ${described(decision)}`;
+    const refusal = `${route} of ${user} at ${address} was denied: ${described(decision)}`;
     this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
   }
 }

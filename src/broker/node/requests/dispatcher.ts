@@ -202,7 +202,7 @@ export class Dispatcher<Context extends ServingContext> {
     }
     const served = this.#byKey[apiKey];
     // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
-    if (served === undefined) throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope contains no request');
+    if (served === undefined) throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope contains no supported request');
     const { handler, versions } = served;
     let header: RequestHeader;
     let request: Request | undefined;

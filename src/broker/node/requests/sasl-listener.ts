@@ -239,7 +239,7 @@ export class SaslListener {
           return;
         }
         const { id, listenerName } = connection;
-        logger.warn({ connection: id, listener: listenerName }, `connection is closed: ${reason}`);
+        logger.warn({ connection: id, listener: listenerName }, `closing connection: ${reason}`);
         turn.onSent(() => connection.close(reason));
         resolve(response);
       });

@@ -133,7 +133,10 @@ export class Quotas implements Budgets {
           for (const address of addresses.map(javaAddress)) if (!rates.has(address)) rates.set(address, limit);
         },
         (err) =>
-          this.#options.logger.warn({ err }, `the connection quota of ${host} has no effect: the host is unknown`),
+          this.#options.logger.warn(
+            { err },
+            `the connection quota of ${host} has no effect: the host name cannot be resolved`,
+          ),
       );
     }
   }

@@ -65,7 +65,7 @@ export class PasswordLogins implements HttpLogins {
   async verify(credentials: string): Promise<Login> {
     const login = await this.#salted(...decoded(credentials));
     if (login === undefined)
-      throw new SaslFailure('wrong name or password', { toClient: 'Invalid username or password' });
+      throw new SaslFailure('invalid username or password', { toClient: 'Invalid username or password' });
     return login;
   }
 

@@ -92,7 +92,7 @@ export class ScramServer implements SaslExchange {
   #final(message: string, { verifier, identity, nonce, messages }: Begun): SaslStep {
     const match = CLIENT_FINAL.exec(message)?.groups;
     if (match === undefined) throw new SaslFailure("the client's final message is not a valid SCRAM message");
-    if (match.nonce !== nonce) throw new SaslFailure("the client's final message has a different nonce");
+    if (match.nonce !== nonce) throw new SaslFailure("the client's final message has a mismatched nonce");
     const mechanism = this.#mechanism;
     const authMessage = `${messages},${match.withoutProof}`;
     const proof = Buffer.from(match.proof!, 'base64');
@@ -109,7 +109,7 @@ export class ScramServer implements SaslExchange {
 
   #user(name: string): Pick<Begun, 'verifier' | 'identity'> {
     const verifier = this.#credentials.user(this.#mechanism, name);
-    if (verifier === undefined) throw new SaslFailure(`there is no such user with ${this.#mechanism.name}`);
+    if (verifier === undefined) throw new SaslFailure(`no ${this.#mechanism.name} credential exists for the user`);
     return { verifier, identity: { principal: principal(name, false), expiresAtMs: null } };
   }
 

@@ -121,7 +121,7 @@ export function decodeRemoteRecord(bytes: Buffer): RemoteRecord {
       return { type: 'partitionDeletion', value: { topic, topicId, partition, brokerId, eventTimestampMs, state } };
     }
     default:
-      throw new DecodeError(`${REMOTE_METADATA_TOPIC} has no records of type ${frame.apiKey}`);
+      throw new DecodeError(`unknown record type ${frame.apiKey} in ${REMOTE_METADATA_TOPIC}`);
   }
 }
 

@@ -111,7 +111,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
     const positions = [0];
     for (const size of chunkSizes(chunkIndex.transformedChunks)) positions.push(positions.at(-1)! + size);
     if (positions.length - 1 !== Math.ceil(count(chunkIndex.originalFileSize) / chunkBytes)) {
-      throw new Error('its chunks do not add up to the segment');
+      throw new Error('its chunk count does not match the segment size');
     }
     return { indexes, compressed: { chunkBytes, positions } };
   } catch (cause) {
@@ -125,7 +125,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
 
 function count(value: unknown): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
-  throw new Error(`${String(value)} is not a size`);
+  throw new Error(`${String(value)} is not a valid size`);
 }
 
 /**

@@ -97,7 +97,7 @@ export class S3Credentials {
         error instanceof Error && !(error instanceof SyntaxError) ? error.message : 'the response is not JSON';
       throw new StoreError(
         'denied',
-        `there are no credentials for S3 (the role of the ${owner}: ${reason}). Set samsa.remote.storage.s3.access.key.id and ` +
+        `there are no credentials for S3 (failed to get them from the ${owner} role: ${reason}). Set samsa.remote.storage.s3.access.key.id and ` +
           'samsa.remote.storage.s3.secret.access.key, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or give the broker a role',
       );
     }

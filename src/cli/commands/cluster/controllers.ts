@@ -28,19 +28,19 @@ export async function addVoter(session: Session, id: number, text: string | unde
   if (text !== undefined && !/:\d+$/.test(text)) throw new UsageError(`'${text}' has no port: expected host:port`);
   const address = text === undefined ? undefined : parseAddress(text);
   const change = await addController(session.cluster, id, { address, dryRun });
-  showVoters(session, change, dryRun, change.isNeeded ? 'a vote' : 'a vote already');
+  showVoters(session, change, dryRun, change.isNeeded ? 'a voter' : 'already a voter');
 }
 
 export async function removeVoter(session: Session, id: number, { dryRun = false }: DryRunFlags): Promise<void> {
   const change = await removeController(session.cluster, id, dryRun);
-  showVoters(session, change, dryRun, 'no vote');
+  showVoters(session, change, dryRun, 'a non-voter');
 }
 
 function showVoters({ output }: Session, change: VoterChange, dryRun: boolean, outcome: string): void {
   const { node, from, to, isNeeded } = change;
   output.json({ node, from, to, changed: isNeeded && !dryRun });
   const voters = isNeeded ? `${from.join()} → ${to.join()}` : to.join();
-  output.line(`node ${node} ${isNeeded && dryRun ? 'would have' : 'has'} ${outcome}; voters: ${voters}`);
+  output.line(`node ${node} ${isNeeded && dryRun ? 'would be' : 'is'} ${outcome}; voters: ${voters}`);
   if (to.length !== 2) return;
   output.finding({
     status: 'warning',
@@ -75,7 +75,7 @@ export async function setFeatures(
   if (features.length === 0) output.line('the cluster is already at these feature levels');
   for (const { feature, from, to } of features) {
     const name = (level: number) => (feature === METADATA_VERSION ? `${level} (${metadataVersionName(level)})` : level);
-    output.line(`${feature} ${dryRun ? 'would go' : 'went'} from ${name(from)} to ${name(to)}`);
+    output.line(`${feature} ${dryRun ? 'would change' : 'changed'} from ${name(from)} to ${name(to)}`);
   }
 }
 
@@ -83,6 +83,6 @@ function parseLevel(text: string): [feature: string, level: number] {
   const [feature, value] = parseAssignment(text);
   if (/^\d{1,4}$/.test(value)) return [feature, Number(value)];
   const level = feature === METADATA_VERSION ? metadataVersionLevel(value) : undefined;
-  if (level === undefined) throw new UsageError(`'${value}' is not a level of ${feature}: expected an integer`);
+  if (level === undefined) throw new UsageError(`'${value}' is not a valid level for ${feature}: expected an integer`);
   return [feature, level];
 }

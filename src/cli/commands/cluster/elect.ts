@@ -40,8 +40,8 @@ export async function elect(
 
 async function isConfirmed({ stdin, stderr }: Session, elections: readonly Election[]): Promise<boolean> {
   const names = elections.map(partitionName).join(', ');
-  if (stdin.isTTY !== true) throw new UsageError(`add --yes to accept this for ${names}`);
-  stderr.write(`Type yes to accept this for ${names}: `);
+  if (stdin.isTTY !== true) throw new UsageError(`add --yes to confirm an unclean election for ${names}`);
+  stderr.write(`Type yes to confirm an unclean election for ${names}: `);
   for await (const line of createInterface({ input: stdin, terminal: false })) {
     // An unpaused stdin would keep the process alive.
     stdin.pause();

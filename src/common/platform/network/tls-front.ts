@@ -20,7 +20,7 @@ import type { ClientTls, Socket, TlsVersion } from './network.ts';
 /** The handshake timeout, and the maximum number of concurrent handshakes per listener. */
 const HANDSHAKE_MS = 10_000;
 const MAX_HANDSHAKES = 1024;
-const HUNG_UP = 'the client hung up';
+const HUNG_UP = 'the client closed the connection';
 /**
  * An untrusted certificate looks like a hang-up, because Node simply closes the connection if a certificate is
  * required.

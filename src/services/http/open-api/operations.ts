@@ -228,7 +228,7 @@ const rateOrNull = { type: ['number', 'null'], description: 'Bytes per second' }
 const replicaList = { ...textOrNull, description: '`partition:broker,…`, or `*`' } as const;
 export const throttleList = objectOf({
   brokers: listOf({
-    broker: { ...countOrNull, description: 'Null for the default of all brokers' },
+    broker: { ...countOrNull, description: 'Null for the cluster-wide default' },
     leader: rateOrNull,
     follower: rateOrNull,
   }),

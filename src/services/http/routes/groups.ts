@@ -126,5 +126,8 @@ function nameOf({ params, query }: { params: GroupRoute['Params']; query: GroupR
 function specOf(text: string, nowMs: number): OffsetSpec {
   const spec = parseOffsetSpec(text, nowMs);
   if (spec !== undefined) return spec;
-  throw new KafkaError('INVALID_REQUEST', `to is ${JSON.stringify(text.slice(0, 100))}: ${OFFSET_SPECS}`);
+  throw new KafkaError(
+    'INVALID_REQUEST',
+    `invalid value ${JSON.stringify(text.slice(0, 100))} for "to": ${OFFSET_SPECS}`,
+  );
 }

@@ -150,7 +150,7 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
 
 function refuseTooMany({ topic, offsets }: TopicReader): void {
   if (offsets.size <= MAX_PARTITIONS) return;
-  throw new KafkaError('INVALID_REQUEST', `${topic} has ${offsets.size} partitions; choose up to ${MAX_PARTITIONS}`);
+  throw new KafkaError('INVALID_REQUEST', `${topic} has ${offsets.size} partitions; select at most ${MAX_PARTITIONS}`);
 }
 
 /** Formats messages as server-sent events whose ID is the position to resume from. */

@@ -23,7 +23,7 @@ export function testRoutes(app: FastifyInstance, tests: TestControls): void {
   const faultOf = (id: number) => {
     const found = injected.get(id);
     if (found !== undefined) return found;
-    throw new KafkaError('RESOURCE_NOT_FOUND', `there is no fault ${id}; a reset removes all`);
+    throw new KafkaError('RESOURCE_NOT_FOUND', `there is no fault ${id}; a reset removes all faults`);
   };
 
   app.post(

@@ -156,7 +156,7 @@ function toOffsets({ topic, partition, offset }: Consumed): OffsetToCommit[] {
     return [...parseOffsets(offset)].map(([each, next]) => ({ topic, partition: each, offset: next }));
   }
   if (typeof offset === 'number' && partition !== undefined) return [{ topic, partition, offset }];
-  const why = 'consumed needs either partition and a number as offset, or an offset of the form partition:offset,…';
+  const why = 'each consumed entry needs a partition and a numeric offset, or an offset of the form partition:offset,…';
   throw new KafkaError('INVALID_REQUEST', why);
 }
 

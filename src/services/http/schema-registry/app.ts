@@ -43,7 +43,7 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
   await app.register(async (scope) => {
     respondToFailures(scope, context.logger, toError, TYPE);
     scope.all('/*', ({ method, url }) => {
-      throw new RestError(404, `The schema registry has no ${method} ${url}`);
+      throw new RestError(404, `The schema registry has no route for ${method} ${url}`);
     });
     const routes = new Routes(scope, context, registry, TYPE);
     routes.add('GET /', () => ({}));

@@ -173,7 +173,7 @@ export class Call {
     const list = given(
       'references',
       (value): value is SchemaRequest['references'] => isReferences(value),
-      'a list of name, subject and version',
+      'a list of objects with name, subject and version',
     );
     const [id = -1, version = 0] = ['id', 'version'].map((name) => given(name, isInteger, 'an integer'));
     return {

@@ -181,7 +181,7 @@ export class Authentication {
       if (!(failure instanceof SaslFailure)) throw failure;
       this.#failures.invalid++;
       await sleep(this.#clock, refusedMs - this.#clock.monotonic());
-      this.#logger.warn({ requestId: request.id, address }, `a login over HTTP failed: ${failure.message}`);
+      this.#logger.warn({ requestId: request.id, address }, `HTTP authentication failed: ${failure.message}`);
       throw this.#refusal(reply, failure.toClient ?? 'authentication failed');
     } finally {
       this.#pendingLogins.release(networkOf(address));

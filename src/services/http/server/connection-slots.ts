@@ -133,7 +133,7 @@ export class ConnectionSlots {
     slot.isAuthenticated = true;
     // Pipelined requests are counted separately, since they may come from different users.
     if (!busy.tryTake(client)) {
-      const message = `${client} has used up its share of http.max.connections of ${busy.capacity}`;
+      const message = `${client} has used up its share of connections (http.max.connections=${busy.capacity})`;
       throw new KafkaError('BROKER_NOT_AVAILABLE', message);
     }
     slot.requests++;

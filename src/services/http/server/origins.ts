@@ -92,6 +92,6 @@ export function rejectUnknownHosts(own: readonly string[]): onRequestHookHandler
 }
 
 function refusal({ headers: { origin = 'another origin', host } }: FastifyRequest, what: string): KafkaError {
-  const sentence = `a page from ${origin} may not ${what} ${host}; add it to access.control.allow.origin if it is yours`;
+  const sentence = `a page from ${origin} may not ${what} ${host}; add the origin to access.control.allow.origin if you trust it`;
   return new KafkaError('CLUSTER_AUTHORIZATION_FAILED', sentence);
 }

@@ -26,7 +26,7 @@ export function watchOtherProtocols(
     const bytes = 'rawPacket' in failure && Buffer.isBuffer(failure.rawPacket) ? failure.rawPacket : null;
     if (bytes === null) return false;
     const line = isKafka(bytes)
-      ? `a Kafka client connected to the HTTP port. Kafka is on ${kafka}.`
+      ? `a Kafka client connected to the HTTP port. Kafka clients must use ${kafka}.`
       : otherProtocol(bytes) === 'TLS'
         ? 'a client started a TLS handshake on an http:// address. Use http:// in the client, or https:// in http.listeners.'
         : null;

@@ -96,7 +96,7 @@ export const binaryWire: Wire = {
 
 function permits(count: number): number {
   if (count >= 1 && count <= MAX_PERMITS) return count;
-  throw new KafkaError('INVALID_REQUEST', `a permit of ${count} messages is not between 1 and ${MAX_PERMITS}`);
+  throw new KafkaError('INVALID_REQUEST', `the permit count must be between 1 and ${MAX_PERMITS}, not ${count}`);
 }
 
 const NOT_WRITTEN: ProduceOutcome = { partition: -1, offset: -1, timestamp: -1, error: null };
@@ -135,7 +135,10 @@ class FrameReader {
     this.type = data[0] ?? -1;
     if (!types.includes(this.type)) {
       const known = types.map((type) => `0x${type.toString(16)}`).join(', ');
-      throw new KafkaError('INVALID_REQUEST', `a frame has type ${this.type}; this socket accepts ${known}`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `unexpected frame type ${this.type < 0 ? '(empty frame)' : `0x${this.type.toString(16)}`}; this socket accepts ${known}`,
+      );
     }
   }
 

@@ -50,7 +50,7 @@ export interface Wire {
   problem(problem: Problem): Frame;
 }
 
-/** Resolves when the frame was sent or the client has disconnected. */
+/** Resolves once the frame has been sent or the client has disconnected. */
 export function send(socket: WebSocket, frame: Frame): Promise<void> {
   return new Promise((resolve) => socket.send(frame, () => resolve()));
 }

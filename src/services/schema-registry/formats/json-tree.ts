@@ -39,7 +39,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
   let at = 0;
   let start = 0;
   const fail = () =>
-    invalidSchema(`it is not JSON, at position ${start}: ${text.slice(start, start + 20) || 'the end'}`);
+    invalidSchema(`invalid JSON at position ${start}: ${text.slice(start, start + 20) || 'unexpected end of input'}`);
   const next = (): string => {
     for (SPACE.lastIndex = at; SPACE.test(text); ) at = SPACE.lastIndex;
     start = at;

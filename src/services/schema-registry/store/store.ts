@@ -111,7 +111,7 @@ export class SchemaStore {
     for (;;) {
       const copy = this.#copy;
       if (copy === undefined) await this.#load(cluster, topicId, end);
-      else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the topic was recreated');
+      else if (copy.topicId !== topicId) throw new KafkaError('UNKNOWN_TOPIC_ID', 'the schemas topic was recreated');
       else if (copy.offset >= end) return copy;
       else await this.#follow(cluster, copy);
     }

@@ -48,7 +48,7 @@ export async function createTopic(cluster: Cluster, name: string): Promise<void>
     (api, maxVersion, body) => link.send(api, body, { maxVersion }),
     [{ name, numPartitions: 1, replicationFactor, configs: { 'cleanup.policy': 'compact' } }],
   );
-  if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `the creation of ${name}`);
+  if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `CreateTopics for ${name}`);
 }
 
 /** Waits for the new topic to reach all live brokers, which would otherwise report that there are no schemas. */

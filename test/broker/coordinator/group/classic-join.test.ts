@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture, subscription } from '../support/group-fixture.ts';
 
-describe('join-group', () => {
+describe('JoinGroup', () => {
   it('issues a member ID to a dynamic member before letting it join', async () => {
     const fixture = await GroupFixture.elected();
     const first = await fixture.join({ clientId: 'app' });
@@ -154,7 +154,7 @@ describe('join-group', () => {
     expect(again.members).toHaveLength(1);
   });
 
-  it('fails a pending JoinGroup when the same member rejoins', async () => {
+  it('fails the pending request when the same member rejoins', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const { memberId } = await fixture.join();
     const lost = fixture.join({ memberId });

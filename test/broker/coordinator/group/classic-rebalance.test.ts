@@ -12,7 +12,7 @@ async function joinedPair(fixture: GroupFixture) {
   return { leader: leader!.memberId, follower: follower!.memberId };
 }
 
-describe('sync-group', () => {
+describe('SyncGroup', () => {
   it('returns the assignment to all members once it is committed', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
@@ -86,7 +86,7 @@ describe('sync-group', () => {
   });
 });
 
-describe('heartbeat', () => {
+describe('a heartbeat', () => {
   it('keeps a member alive, while a member that stops heartbeating is removed', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2);
@@ -116,7 +116,7 @@ describe('heartbeat', () => {
   });
 });
 
-describe('leave-group', () => {
+describe('LeaveGroup', () => {
   it('empties the group and persists the empty state', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);

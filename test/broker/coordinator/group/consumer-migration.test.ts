@@ -126,7 +126,7 @@ describe('a classic group', () => {
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
   });
 
-  it('member cannot join a consumer group if migration is disabled', async () => {
+  it('member is rejected by a consumer group if migration is disabled', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMigrationPolicy: 'disabled' });
     await fixture.enter('new');
     expect((await fixture.join()).error).toBe('INCONSISTENT_GROUP_PROTOCOL');

@@ -129,7 +129,7 @@ describe.each([
     run(protocol(), seed),
   );
 
-  it('fail the ownership check if a bug is injected that makes members keep reading revoked partitions', async () => {
+  it('fail the ownership check if an injected bug makes members keep reading revoked partitions', async () => {
     await expect(run(protocol(), 4, { isPlanted: true })).rejects.toThrow(/belongs to c\d+ and c\d+/);
   });
 });

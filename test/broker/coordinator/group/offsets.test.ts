@@ -25,7 +25,7 @@ function marker(type: 'commit' | 'abort', baseOffset: number, producerId: number
   return bytes;
 }
 
-describe('offset-commit', () => {
+describe('an offset commit', () => {
   // Kafka 3.3 and 3.4 fail with "Unknown offset message version: 4".
   it.each([
     ['3.3', 3],
@@ -148,7 +148,7 @@ describe('offset-commit', () => {
   });
 });
 
-describe('offset-fetch', () => {
+describe('an offset fetch', () => {
   it('is rejected for groups that this broker does not coordinate', async () => {
     const fixture = new GroupFixture({}, undefined, 50);
     await fixture.coordinator.elect(fixture.coordinator.partitionFor('a'), 0);
@@ -157,7 +157,7 @@ describe('offset-fetch', () => {
     expect(await errorOf(fixture.committed('orders'))).toBe('NOT_COORDINATOR');
   });
 
-  it('with requireStable, returns an error for offsets that a transaction may change', async () => {
+  it('with requireStable returns an error for offsets that a transaction may change', async () => {
     const fixture = new GroupFixture();
     fixture.writer.fill(0, Buffer.concat([commitBatch(1, 0), commitBatch(2, 1, 77)]));
     await fixture.coordinator.elect(0, 0);
@@ -190,7 +190,7 @@ describe('transactional offsets', () => {
   });
 });
 
-describe('offset-delete', () => {
+describe('an offset deletion', () => {
   const remove = (fixture: GroupFixture, topic: string, partition: number) =>
     fixture.coordinator.deleteOffsets(GROUP, [{ topic, partition }]);
 
@@ -228,7 +228,7 @@ describe('deleted topics', () => {
   });
 });
 
-describe('expiry', () => {
+describe('offset expiration', () => {
   const DAY_MS = 24 * 60 * 60 * 1000;
   const retention = { offsetsRetentionMs: 7 * DAY_MS };
 

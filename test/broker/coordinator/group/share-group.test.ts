@@ -89,7 +89,7 @@ it('an assignment that changes without an epoch bump is resent until the member 
   expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
 });
 
-it('a partly failed topic initialization is retried from scratch, after a backoff and in a later epoch', async () => {
+it('a partially failed topic initialization is retried from scratch, after a backoff and in a later epoch', async () => {
   const { fixture, beat, calls } = await start();
   fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();

@@ -312,7 +312,7 @@ describe('coordinator runtime', () => {
     expect([await read('a'), await read('b')]).toEqual([1, 9]);
   });
 
-  it('runs a computation in the background and applies its decision as an operation', async () => {
+  it('runs a computation in the background and applies its result as an operation', async () => {
     const { runtime, clock, shards, read } = counters();
     await runtime.elect(0, 0);
     const { background } = shards[0]!.ports;

@@ -126,7 +126,7 @@ describe('the next transaction', () => {
   });
 });
 
-describe('a failover', () => {
+describe('after a failover, the coordinator', () => {
   it('completes prepared transactions with the new coordinator epoch', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;

@@ -57,11 +57,11 @@ describe('InitProducerId', () => {
   });
 
   it.each([
-    ['an empty ID', { transactionalId: '' }, 'INVALID_REQUEST'],
-    ['no timeout', { transactionTimeoutMs: 0 }, 'INVALID_TRANSACTION_TIMEOUT'],
+    ['an empty transactional ID', { transactionalId: '' }, 'INVALID_REQUEST'],
+    ['a timeout of 0', { transactionTimeoutMs: 0 }, 'INVALID_TRANSACTION_TIMEOUT'],
     ['a timeout above the limit', { transactionTimeoutMs: 900_001 }, 'INVALID_TRANSACTION_TIMEOUT'],
-    ['two-phase commit', { enableTwoPhaseCommit: true }, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'],
-    ['a prepared transaction to keep', { keepPreparedTransaction: true }, 'UNSUPPORTED_VERSION'],
+    ['two-phase commit if it is disabled', { enableTwoPhaseCommit: true }, 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'],
+    ['a request to keep a prepared transaction', { keepPreparedTransaction: true }, 'UNSUPPORTED_VERSION'],
   ])('rejects %s', async (_what, request, error) => {
     const { coordinator } = await TransactionFixture.elected();
     const response = coordinator.initProducerId({

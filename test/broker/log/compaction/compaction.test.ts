@@ -413,7 +413,7 @@ describe('compaction', () => {
     expect([...last.values()].sort()).toEqual(['v57', 'v58', 'v59']);
   });
 
-  it('does not make a read that starts in an offset gap skip records when the following segments are merged', async () => {
+  it('can merge segments during a read that starts in an offset gap, without the read skipping records', async () => {
     const fs = new HeldFileSystem();
     const { log: written, clock, reopen } = await openLog({ ...POLICY, segmentBytes: 1 }, { fs });
     for (const baseOffset of [0, 5, 6, 7]) {

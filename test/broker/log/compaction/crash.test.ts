@@ -31,51 +31,55 @@ async function flushedLog(tracksDurability: boolean, crashSeed: number) {
 
 type Rows = readonly (readonly [number, string])[];
 
-describe('an interrupted compaction leaves either the old or the new segments', () => {
+describe('an interrupted compaction', () => {
   it.each([
-    ['by kill -9', false, 1],
-    ['by a power cut', true, 2],
-  ])('%s, at any step', { tags: 'both' }, async (_, tracksDurability, crashSeeds) => {
-    const whole = await flushedLog(false, 1);
-    const before: Rows = await readAll(whole.log);
-    const logEndOffset = whole.log.logEndOffset;
-    const stepsBefore = whole.fs.mutations;
-    await compact(whole.log, whole.clock);
-    await whole.clock.advance(10);
-    const steps = whole.fs.mutations - stepsBefore;
-    const after: Rows = await readAll(whole.log);
-    expect(after.length).toBeLessThan(before.length / 2);
-    expect(steps).toBeGreaterThan(30);
+    ['kill -9', false, 1],
+    ['a power failure', true, 2],
+  ])(
+    'leaves either the old or the new segments after %s at any step',
+    { tags: 'both' },
+    async (_, tracksDurability, crashSeeds) => {
+      const whole = await flushedLog(false, 1);
+      const before: Rows = await readAll(whole.log);
+      const logEndOffset = whole.log.logEndOffset;
+      const stepsBefore = whole.fs.mutations;
+      await compact(whole.log, whole.clock);
+      await whole.clock.advance(10);
+      const steps = whole.fs.mutations - stepsBefore;
+      const after: Rows = await readAll(whole.log);
+      expect(after.length).toBeLessThan(before.length / 2);
+      expect(steps).toBeGreaterThan(30);
 
-    const outcomes = new Set<string>();
-    for (let step = 1; step <= steps; step++) {
-      if (!isTried(step - 1, 14)) continue;
-      for (let crashSeed = 1; crashSeed <= crashSeeds; crashSeed++) {
-        const { log, fs, clock, reopen } = await flushedLog(tracksDurability, crashSeed);
-        fs.powerOffAfter(step);
-        await compact(log, clock).catch(() => {});
-        await clock.advance(10);
-        fs.crash();
-        await log.abandon();
-        const recovered = await reopen({ recoveryPoint: crashSeed % 2 === 0 ? logEndOffset : 0 });
-        try {
-          expect(recovered.logEndOffset).toBe(logEndOffset);
-          const left = (await fs.list(DIRECTORY)).map(({ name }) => name);
-          expect(left.filter((name) => /\.(cleaned|swap|deleted)$/.test(name))).toEqual([]);
-          const found: Rows = await readAll(recovered);
-          const offsets = new Set(found.map(([offset]) => offset));
-          for (const [offset] of after) expect(offsets).toContain(offset);
-          expect(before).toEqual(expect.arrayContaining([...found]));
-          outcomes.add(found.length === before.length ? 'old' : found.length === after.length ? 'new' : 'between');
-          // Repeating the compaction gives the same result as an uninterrupted run.
-          recovered.updateHighWatermark(logEndOffset);
-          await compact(recovered, clock);
-          expect(await readAll(recovered)).toEqual(after);
-        } catch (error) {
-          throw new Error(`step ${step}, crash seed ${crashSeed}`, { cause: error });
+      const outcomes = new Set<string>();
+      for (let step = 1; step <= steps; step++) {
+        if (!isTried(step - 1, 14)) continue;
+        for (let crashSeed = 1; crashSeed <= crashSeeds; crashSeed++) {
+          const { log, fs, clock, reopen } = await flushedLog(tracksDurability, crashSeed);
+          fs.powerOffAfter(step);
+          await compact(log, clock).catch(() => {});
+          await clock.advance(10);
+          fs.crash();
+          await log.abandon();
+          const recovered = await reopen({ recoveryPoint: crashSeed % 2 === 0 ? logEndOffset : 0 });
+          try {
+            expect(recovered.logEndOffset).toBe(logEndOffset);
+            const left = (await fs.list(DIRECTORY)).map(({ name }) => name);
+            expect(left.filter((name) => /\.(cleaned|swap|deleted)$/.test(name))).toEqual([]);
+            const found: Rows = await readAll(recovered);
+            const offsets = new Set(found.map(([offset]) => offset));
+            for (const [offset] of after) expect(offsets).toContain(offset);
+            expect(before).toEqual(expect.arrayContaining([...found]));
+            outcomes.add(found.length === before.length ? 'old' : found.length === after.length ? 'new' : 'between');
+            // Repeating the compaction gives the same result as an uninterrupted run.
+            recovered.updateHighWatermark(logEndOffset);
+            await compact(recovered, clock);
+            expect(await readAll(recovered)).toEqual(after);
+          } catch (error) {
+            throw new Error(`step ${step}, crash seed ${crashSeed}`, { cause: error });
+          }
         }
       }
-    }
-    expect(outcomes).toEqual(new Set(['old', 'between', 'new']));
-  });
+      expect(outcomes).toEqual(new Set(['old', 'between', 'new']));
+    },
+  );
 });

@@ -103,28 +103,32 @@ async function check(log: Log, run: Run): Promise<void> {
   }
 }
 
-describe('compaction under load never loses a key’s last acknowledged value', () => {
+describe('compaction under load', () => {
   it.each([
-    ['to kill -9', false, Number.MAX_SAFE_INTEGER],
-    ['to a power cut with flush.messages=1', true, 1],
-  ])('%s', { tags: 'both' }, async (_, tracksDurability, flushMessages) => {
-    let compacted = 0;
-    for (const seed of SEEDS) {
-      const random = seededRandom(seed);
-      const clock = new SimulatedClock(NOW);
-      const fs = new MemoryFileSystem({ tracksDurability, random, now: () => clock.now() });
-      await fs.makeDirectory('/data');
-      await fs.syncDirectory('/');
-      const run: Run = { sent: 0, compacted: 0, acknowledged: new Map() };
-      try {
-        for (let crash = 0; crash < CRASHES; crash++) {
-          await loadUntilCrash({ fs, clock, random: () => random.float(), flushMessages }, run);
+    ['kill -9', false, Number.MAX_SAFE_INTEGER],
+    ['a power failure with flush.messages=1', true, 1],
+  ])(
+    'keeps the last acknowledged value of every key after %s',
+    { tags: 'both' },
+    async (_, tracksDurability, flushMessages) => {
+      let compacted = 0;
+      for (const seed of SEEDS) {
+        const random = seededRandom(seed);
+        const clock = new SimulatedClock(NOW);
+        const fs = new MemoryFileSystem({ tracksDurability, random, now: () => clock.now() });
+        await fs.makeDirectory('/data');
+        await fs.syncDirectory('/');
+        const run: Run = { sent: 0, compacted: 0, acknowledged: new Map() };
+        try {
+          for (let crash = 0; crash < CRASHES; crash++) {
+            await loadUntilCrash({ fs, clock, random: () => random.float(), flushMessages }, run);
+          }
+        } catch (error) {
+          throw new Error(`seed ${seed}`, { cause: error });
         }
-      } catch (error) {
-        throw new Error(`seed ${seed}`, { cause: error });
+        compacted += run.compacted;
       }
-      compacted += run.compacted;
-    }
-    expect(compacted).toBeGreaterThan(20 * SEEDS.length);
-  });
+      expect(compacted).toBeGreaterThan(20 * SEEDS.length);
+    },
+  );
 });

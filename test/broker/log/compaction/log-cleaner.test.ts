@@ -64,7 +64,7 @@ async function until(holds: () => Promise<boolean>): Promise<void> {
 const offsets = async (log: Log) => (await readAll(log)).map(([offset]) => offset);
 
 describe('LogCleaner', () => {
-  it('compacts a log that is dirty enough, and checkpoints its progress as Kafka does', async () => {
+  it('compacts a log above the minimum dirty ratio, and checkpoints its progress as Kafka does', async () => {
     const { clock, fs, open, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -281,9 +281,9 @@ describe('LogCleaner', () => {
   });
 
   it.each([
-    ['once or twice', 2, '0\n2\norders 0 2\nusers 0 1\n'],
+    ['twice', 2, '0\n2\norders 0 2\nusers 0 1\n'],
     ['every time', 100, '0\n1\nusers 0 1\n'],
-  ])('retries a compaction a few times if its worker dies %s', async (_, deaths, expected) => {
+  ])('retries a compaction a limited number of times when its worker dies %s', async (_, deaths, expected) => {
     const inline = new InlineExecutor({ clock: new SimulatedClock(NOW) });
     let asked = 0;
     const { open, checkpoint, fs } = bench(

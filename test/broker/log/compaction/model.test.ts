@@ -30,7 +30,7 @@ async function readCommitted(log: Log): Promise<[number, string][]> {
   }
 }
 
-it('has the same result as a naive implementation, after every pass and every restart', {
+it('compaction matches a naive implementation after every pass and every restart', {
   tags: 'both',
 }, async () => {
   for (const seed of seeds(2, 20)) {

@@ -12,7 +12,7 @@ const basesOf = (groups: { baseOffset: number }[][]) =>
   groups.map((group) => group.map(({ baseOffset }) => baseOffset));
 
 describe('segments are merged', () => {
-  it('while their total size stays within segment.bytes', () => {
+  it('as long as their total size stays within segment.bytes', () => {
     const groups = groupSegments(
       [segment(0, 50), segment(10, 50), segment(20, 1), segment(30, 120), segment(40, 0)],
       limits,
@@ -20,7 +20,7 @@ describe('segments are merged', () => {
     expect(basesOf(groups)).toEqual([[0, 10], [20], [30], [40]]);
   });
 
-  it('while each of their indexes stays within segment.index.bytes', () => {
+  it('as long as each merged index stays within segment.index.bytes', () => {
     expect(basesOf(groupSegments([segment(0, 1, 6), segment(10, 1, 4), segment(20, 1, 1)], limits))).toEqual([
       [0, 10],
       [20],
@@ -28,7 +28,7 @@ describe('segments are merged', () => {
     expect(basesOf(groupSegments([segment(0, 1, 1, 6), segment(10, 1, 1, 5)], limits))).toEqual([[0], [10]]);
   });
 
-  it('while all their relative offsets fit into an int32', () => {
+  it('as long as all their relative offsets fit into an int32', () => {
     const far = MAX_INT + 1;
     expect(
       basesOf(groupSegments([segment(0, 1), segment(10, 1), segment(far, 1)], { ...limits, endOffset: far + 1 })),

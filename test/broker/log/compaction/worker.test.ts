@@ -60,7 +60,7 @@ class MortalExecutor implements Executor {
 }
 
 describe('compaction in a worker thread', () => {
-  it('produces the same bytes as on the event loop', { tags: 'both' }, async () => {
+  it('produces the same bytes as compaction on the event loop', { tags: 'both' }, async () => {
     for (const seed of seeds(2, 15)) {
       const [here, there] = [await filled(seed), await filled(seed)];
       const mapBytes = seed % 3 === 0 ? 24 * 12 : 1024 ** 2;

@@ -35,16 +35,19 @@ function refusal(controllers: Record<string, number>, broker = NEW): string | un
 }
 
 it.each([
-  ['all nodes support it', { 1: NEW, 2: NEW }, NEW, undefined],
-  ['a broker is older', { 1: NEW, 2: NEW }, OLD, 'Broker 5 only supports versions 7-30'],
-  ['another controller is older', { 1: NEW, 2: OLD }, NEW, 'Controller 2 only supports versions 7-30'],
-  ['the active controller is still registered with an older version', { 1: OLD, 2: NEW }, NEW, undefined],
+  ['accepted if all nodes support it', { 1: NEW, 2: NEW }, NEW, undefined],
+  ['rejected if a broker does not support it', { 1: NEW, 2: NEW }, OLD, 'Broker 5 only supports versions 7-30'],
   [
-    'a voter has never registered',
+    'rejected if another controller does not support it',
+    { 1: NEW, 2: OLD },
+    NEW,
+    'Controller 2 only supports versions 7-30',
+  ],
+  ['accepted if only the active controller’s registration is outdated', { 1: OLD, 2: NEW }, NEW, undefined],
+  [
+    'rejected if a voter has never registered',
     { 1: NEW },
     NEW,
     'controller 2 has not registered, and may not support this feature',
   ],
-])('validates an upgrade when %s', (_, controllers, broker, reason) =>
-  expect(refusal(controllers, broker)).toBe(reason),
-);
+])('a feature upgrade is %s', (_, controllers, broker, reason) => expect(refusal(controllers, broker)).toBe(reason));

@@ -42,11 +42,11 @@ function change(partition: PartitionRegistration, more: Partial<PartitionSituati
 
 describe('the leader', () => {
   it.each([
-    ['stays while it is in sync', {}, undefined],
+    ['is unchanged while it is in sync', {}, undefined],
     ['is the first replica after a preferred election', { election: 'preferred' }, { leader: 2 }],
     ['is replaced by another ISR member if it leaves the ISR', { targetIsr: [2, 3] }, { leader: 2, isr: [2, 3] }],
     [
-      'is out of sync only after an unclean election',
+      'can be an out-of-sync replica after an unclean election',
       { election: 'unclean', targetIsr: [3] },
       { leader: 2, isr: [2], leaderRecoveryState: 1 },
     ],
@@ -71,9 +71,9 @@ describe('the leader', () => {
 
 describe('the leader epoch', () => {
   it.each([
-    ['is bumped when the ISR shrinks, up to 3.5', V3_5_IV2, [2, 1], { isr: [2, 1], leader: 1 }],
+    ['is bumped when the ISR shrinks, up to metadata.version 3.5', V3_5_IV2, [2, 1], { isr: [2, 1], leader: 1 }],
     [
-      'is unchanged when the ISR shrinks, since 3.6',
+      'is unchanged when the ISR shrinks, from metadata.version 3.6 on',
       MetadataVersion.LEADER_EPOCH_KEPT_ON_ISR_SHRINK,
       [2, 1],
       { isr: [2, 1] },
@@ -132,11 +132,11 @@ describe('eligible leader replicas', () => {
   const everyone = { isAcceptableLeader: () => true };
   const nobody = { isAcceptableLeader: () => false };
 
-  it('are the replicas that leave the ISR while it is below the minimum', () => {
+  it('are the replicas that leave the ISR while it is below min.insync.replicas', () => {
     expect(change(four, { targetIsr: [1, 2], minIsr: 3 })).toEqual({ isr: [1, 2], eligibleLeaderReplicas: [3, 4] });
   });
 
-  it('are cleared when the ISR reaches the minimum', () => {
+  it('are cleared when the ISR reaches min.insync.replicas', () => {
     const partition = registration({ ...four, isr: [1, 2], elr: [3] });
     expect(change(partition, { targetIsr: [1, 2, 3], minIsr: 3 })).toEqual({
       ...{ isr: [1, 2, 3], eligibleLeaderReplicas: [] },
@@ -177,12 +177,12 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('lead to the last known leader being recorded if none can be elected, even while that leader stays in the ISR', () => {
+  it('that cannot be elected cause the last known leader to be recorded, even if it stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
-  it('must be empty before the last known leader is elected, which takes unclean recovery if it has peers', () => {
+  it('block the election of the last known leader, which also requires unclean recovery unless it is the only replica', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
     const elected = { leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] };
     expect(change(partition, { ...everyone, minIsr: 3 })).toBeUndefined();

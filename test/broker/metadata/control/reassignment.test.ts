@@ -19,19 +19,22 @@ describe('the replicas during a reassignment', () => {
       [7, 3, 1, 9, 0, 2],
     ],
     [[3, 2, 1, 0], [0, 1, 3, 2], [], [], [0, 1, 3, 2]],
-  ])('are computed for a move from %j to %j', (current, target, removingReplicas, addingReplicas, replicas) => {
-    expect(reassignment(current, target)).toEqual({ replicas, removingReplicas, addingReplicas });
-  });
+  ])(
+    'are computed from the current replicas %j and the target %j',
+    (current, target, removingReplicas, addingReplicas, replicas) => {
+      expect(reassignment(current, target)).toEqual({ replicas, removingReplicas, addingReplicas });
+    },
+  );
 });
 
 describe('a reassignment is complete', () => {
   it.each([
-    ['with all new replicas in sync', [0, 1, 2], [3, 4, 5], [0, 1, 2, 3, 4, 5], [3, 4, 5]],
-    ['with the only new replica in sync', [0, 1, 2], [0, 1, 3], [0, 1, 2, 3], [0, 1, 3]],
-    ['although a retained replica is out of sync', [0, 1, 2], [0, 1, 3], [0, 2, 3], [0, 3]],
-    ['although no retained replica is in sync', [0, 1, 2], [0, 1, 3], [2, 3], [3]],
+    ['when all new replicas are in sync', [0, 1, 2], [3, 4, 5], [0, 1, 2, 3, 4, 5], [3, 4, 5]],
+    ['when the only new replica is in sync', [0, 1, 2], [0, 1, 3], [0, 1, 2, 3], [0, 1, 3]],
+    ['even if a retained replica is out of sync', [0, 1, 2], [0, 1, 3], [0, 2, 3], [0, 3]],
+    ['even if no retained replica is in sync', [0, 1, 2], [0, 1, 3], [2, 3], [3]],
     [
-      'when growing, although a retained replica is out of sync',
+      'when the replica set grows, even if a retained replica is out of sync',
       [0, 1, 2, 3],
       [1, 2, 3, 4, 5],
       [0, 1, 2, 4, 5],
@@ -46,11 +49,16 @@ describe('a reassignment is complete', () => {
 
 describe('a reassignment is not complete', () => {
   it.each([
-    ['if there is none', [0, 1, 2], [0, 1, 2], [0, 1, 2]],
-    ['with a new replica out of sync', [0, 1, 2], [3, 4, 5], [0, 1, 2, 3, 4]],
-    ['when growing, with a new replica out of sync', [0, 1, 2, 3], [1, 2, 3, 4, 5], [0, 1, 2, 3, 5]],
-    ['when shrinking, with a retained replica out of sync', [0, 1, 2, 3, 4], [2, 3, 4, 5], [0, 1, 2, 3, 5]],
-    ['when shrinking, with a new replica out of sync', [0, 1, 2, 3, 4], [2, 3, 4, 5], [0, 1, 2, 3, 4]],
+    ['if it was never started', [0, 1, 2], [0, 1, 2], [0, 1, 2]],
+    ['while a new replica is out of sync', [0, 1, 2], [3, 4, 5], [0, 1, 2, 3, 4]],
+    ['if the replica set grows and a new replica is out of sync', [0, 1, 2, 3], [1, 2, 3, 4, 5], [0, 1, 2, 3, 5]],
+    [
+      'if the replica set shrinks and a retained replica is out of sync',
+      [0, 1, 2, 3, 4],
+      [2, 3, 4, 5],
+      [0, 1, 2, 3, 5],
+    ],
+    ['if the replica set shrinks and a new replica is out of sync', [0, 1, 2, 3, 4], [2, 3, 4, 5], [0, 1, 2, 3, 4]],
   ])('%s', (_, current, target, targetIsr) => {
     expect(completedReassignment(reassignment(current, target), targetIsr)).toBeUndefined();
   });
@@ -63,11 +71,11 @@ describe('cancelling a reassignment', () => {
   };
 
   it.each([
-    ['none', [3, 2, 1], [3, 2], [], [], [3, 2], false],
-    ['that only removes replicas', [3, 2, 1], [3, 2], [2, 1], [], [3, 2], false],
-    ['that only adds replicas', [4, 5, 3, 2, 1], [4, 5, 2], [], [4, 5], [2], false],
-    ['one that does both', [4, 5, 3, 2, 1], [4, 5, 2], [2], [4, 5], [2], false],
-    ['with only new replicas in sync', [4, 5, 3, 2, 1], [4, 5], [2], [4, 5], [3], true],
+    ['changes nothing if none is in progress', [3, 2, 1], [3, 2], [], [], [3, 2], false],
+    ['keeps the replicas that were being removed', [3, 2, 1], [3, 2], [2, 1], [], [3, 2], false],
+    ['drops the replicas that were being added', [4, 5, 3, 2, 1], [4, 5, 2], [], [4, 5], [2], false],
+    ['reverts both additions and removals', [4, 5, 3, 2, 1], [4, 5, 2], [2], [4, 5], [2], false],
+    ['is unclean if only new replicas are in sync', [4, 5, 3, 2, 1], [4, 5], [2], [4, 5], [3], true],
   ])('%s', (_, replicas, isr, removingReplicas, addingReplicas, isrAfter, isUnclean) => {
     const reverted = revertedReassignment({ ...partition, replicas, isr, removingReplicas, addingReplicas });
     expect(reverted.assignment).toEqual({ replicas: [3, 2, 1], removingReplicas: [], addingReplicas: [] });

@@ -68,7 +68,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('have their leaders only in racks with unfenced brokers', () => {
+  it('are placed as leaders only in racks with unfenced brokers', () => {
     const brokers = [
       ...[broker(11, { rack: '1' }), broker(10, { rack: '1' })],
       ...[broker(30, { rack: '3', fenced }), broker(31, { rack: '3', fenced })],

@@ -75,7 +75,7 @@ describe('eligible leader replicas', () => {
     return test;
   }
 
-  it('are the replicas that leave an ISR that is below the minimum, and are cleared when the ISR recovers', () => {
+  it('are the replicas that leave the ISR while it is below min.insync.replicas, and are cleared when the ISR recovers', () => {
     const test = withMinIsr(2, 0, 1, 2);
     expect(test.alterIsr('foo', 0, [0])).toBe('NONE');
     expect(test.partition('foo')).toMatchObject({ elr: [1, 2], lastKnownElr: [] });
@@ -87,15 +87,18 @@ describe('eligible leader replicas', () => {
     ['foo', '1', []],
     ['foo', '3', [2]],
     ['', '1', [2]],
-  ])('of a leaderless partition survive a change of min.insync.replicas (of "%s" to %s)', (name, minIsr, elr) => {
-    const test = withMinIsr(2, 0, 1, 2);
-    test.fence(0, 1, 2);
-    test.alterConfig(name, 'min.insync.replicas', minIsr);
-    test.unfence(0);
-    expect(test.partition('foo')).toMatchObject({ leader: -1, elr: [1, 2] });
-    test.unfence(1);
-    expect(test.partition('foo')).toMatchObject({ leader: 1, isr: [1], elr, leaderRecoveryState: 0 });
-  });
+  ])(
+    'of a leaderless partition survive a change of min.insync.replicas (resource "%s", value %s)',
+    (name, minIsr, elr) => {
+      const test = withMinIsr(2, 0, 1, 2);
+      test.fence(0, 1, 2);
+      test.alterConfig(name, 'min.insync.replicas', minIsr);
+      test.unfence(0);
+      expect(test.partition('foo')).toMatchObject({ leader: -1, elr: [1, 2] });
+      test.unfence(1);
+      expect(test.partition('foo')).toMatchObject({ leader: 1, isr: [1], elr, leaderRecoveryState: 0 });
+    },
+  );
 
   it('of a partition with a leader are cleared by a change of min.insync.replicas', () => {
     const test = cluster([0, 1, 2]);
@@ -117,7 +120,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ leader: 0, isr: [0], lastKnownElr: [], leaderRecoveryState: 0 });
   });
 
-  it('are not needed to elect an only replica', () => {
+  it('are not needed to elect the sole replica of a partition', () => {
     const test = withMinIsr(1, 0);
     test.fence(0);
     const cleared = new RecordWriter(test.state).write('ClearElrRecord', { topicName: 'foo' });
@@ -174,9 +177,9 @@ describe('eligible leader replicas', () => {
   });
 
   it.each([
-    ['of the topic', 'foo', [], [1]],
-    ['of the cluster', '', [], []],
-  ])('are cleared when the minimum ISR %s changes', (_, resource, ofFoo, ofBar) => {
+    ['topic-level', 'foo', [], [1]],
+    ['cluster-level', '', [], []],
+  ])('are cleared when the %s min.insync.replicas changes', (_, resource, ofFoo, ofBar) => {
     const test = cluster([1, 2, 3, 4], { config: { minInsyncReplicas: 2 } });
     test.createTopic('foo', [1, 2, 4], [1, 3, 4]);
     test.createTopic('bar', [1, 2, 4], [1, 3, 4]);
@@ -226,11 +229,11 @@ describe('an unclean election', () => {
   });
 
   it.each([
-    ['never by default', undefined, false],
-    ['when the cluster allows it', '', true],
-    ["when the controller's node allows it", '1', true],
-    ['when the topic allows it', 'foo', true],
-  ])('runs periodically: %s', (_, resource, isAllowed) => {
+    ['does not run periodically by default', undefined, false],
+    ['runs periodically if enabled for the cluster', '', true],
+    ['runs periodically if enabled on the controller node', '1', true],
+    ['runs periodically if enabled for the topic', 'foo', true],
+  ])('%s', (_, resource, isAllowed) => {
     const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
     test.createTopic('foo', [1, 2, 4], [1, 3, 4], [0, 2, 4]);
     test.fence(0, 1, 2, 3, 4);
@@ -352,7 +355,7 @@ describe('a reassignment', () => {
 });
 
 describe('a failed directory', () => {
-  it('removes its replicas from the ISR', () => {
+  it('has its replicas removed from the ISR', () => {
     const test = new TestCluster();
     test.register(1, { directories: [uuid('A', 1), uuid('B', 1)] });
     test.register(2, { directories: [uuid('A', 2), uuid('B', 2)] });

@@ -40,9 +40,9 @@ describe('unclean recovery', () => {
   it.each<[string, number, End, End, End]>([
     ['the longest log', 2, [1, 10], [1, 2 ** 40], [1, 20]],
     ['a later epoch over a longer log', 1, [2, 10], [1, 30], [1, 20]],
-    ['the last known leader in a tie', 3, [1, 10], [1, 10], [1, 10]],
-    ['any records over a new, empty log', 1, [0, 1], [-1, 0], [-1, 0]],
-    ['a log that retention has emptied over one that ends before it', 2, [1, 10], [-1, 50], [1, 20]],
+    ['the last known leader in case of a tie', 3, [1, 10], [1, 10], [1, 10]],
+    ['a non-empty log over a new, empty one', 1, [0, 1], [-1, 0], [-1, 0]],
+    ['a log emptied by retention over one with a lower end offset', 2, [1, 10], [-1, 50], [1, 20]],
   ])('prefers %s', (_, leader, ...ends) => {
     const test = new Crashed();
     expect(ends.map((end, index) => test.report(index + 1, end))).toEqual([-1, -1, leader]);
@@ -71,7 +71,7 @@ describe('unclean recovery', () => {
     expect([test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, 2]);
   });
 
-  it('elects the last known leader if a replica is on Apache Kafka', () => {
+  it('elects the last known leader if one of the replicas is on an Apache Kafka broker', () => {
     const test = new Crashed();
     expect([test.report(1, [1, 30]), test.report(2)]).toEqual([-1, 3]);
   });

@@ -10,12 +10,12 @@ function report(test: TestCluster, reporters: Readonly<Record<number, readonly n
 }
 
 it.each<[string, Record<number, number[]>, number]>([
-  ['one report', { 1: [2] }, 1],
-  ['reports from half of its followers', { 1: [2, 3] }, 1],
-  ['reports from most of its followers', { 1: [2, 3, 4] }, 2],
-  ['a report about the next replica too', { 1: [2, 3, 4], 2: [3] }, 3],
-  ['its own report about the next replica', { 1: [2, 3, 4], 2: [1] }, 2],
-])('the leader after %s', (_, reporters, leader) => {
+  ['is kept if only one follower reports it', { 1: [2] }, 1],
+  ['is kept if only half of its followers report it', { 1: [2, 3] }, 1],
+  ['is replaced if a majority of its followers report it', { 1: [2, 3, 4] }, 2],
+  ['is not replaced by a replica that a follower also reports', { 1: [2, 3, 4], 2: [3] }, 3],
+  ['cannot block its successor by reporting it', { 1: [2, 3, 4], 2: [1] }, 2],
+])('an unreachable leader %s', (_, reporters, leader) => {
   const test = new TestCluster();
   test.start(1, 2, 3, 4, 5);
   test.createTopic('foo', [1, 2, 3, 4, 5]);
@@ -23,7 +23,7 @@ it.each<[string, Record<number, number[]>, number]>([
   expect(test.partition('foo').leader).toBe(leader);
 });
 
-it('an unreachable leader stays if no other replica is in sync, even if unclean elections are enabled', () => {
+it('an unreachable leader is kept if no other replica is in sync, even if unclean elections are enabled', () => {
   const test = new TestCluster();
   test.start(1, 2, 3);
   test.createTopic('foo', [1, 2, 3], [1, 2, 3]);

@@ -48,11 +48,11 @@ describe(`a record is committed at least every ${WITHIN_MS} ms for each of ${SEE
     expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('with a stable leader when no voter is connected to all others', async () => {
+  it('and the leader is stable when no voter is connected to all others', async () => {
     expect(await mostEpochs(5, ring)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('with a stable leader when one voter is not connected to the leader', async () => {
+  it('and the leader is stable when one voter cannot reach it', async () => {
     expect(await mostEpochs(3, line)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 });

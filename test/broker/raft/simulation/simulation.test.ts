@@ -18,8 +18,8 @@ const SEED_MS = 100;
 const MUTATION_SEEDS = 5000;
 const TWO_LEADERS = /both lead epoch/;
 
-describe('the simulated quorum', () => {
-  it('upholds its invariants for every seed', { ...forSeeds(SEEDS, SEED_MS), tags: 'both' }, async () => {
+describe('the quorum simulation', () => {
+  it('finds no invariant violation for any seed', { ...forSeeds(SEEDS, SEED_MS), tags: 'both' }, async () => {
     const seen = { acknowledged: 0, snapshots: 0, voterChanges: 0, crashes: 0, leaders: 0 };
     const { length } = await overSeeds(SEEDS, async (seed) => {
       const quorum = world(seed);

@@ -41,12 +41,12 @@ describe('transaction verification', () => {
     ['a broker without permission', () => new KafkaError('CLUSTER_AUTHORIZATION_FAILED', ''), 'INVALID_TXN_STATE'],
     ['a coordinator that cannot be reached', () => new Error('closed'), 'NETWORK_EXCEPTION'],
     ['a coordinator that predates verification', () => new KafkaError('UNSUPPORTED_VERSION', ''), 'NONE'],
-  ])('translates the error for %s', async (_what, failure, error) => {
+  ])('translates the error caused by %s', async (_what, failure, error) => {
     const { verifier } = verifierWith(() => Promise.reject(failure()));
     expect(await verifier.verify(REQUEST)).toEqual([error, error]);
   });
 
-  it('fails while no broker coordinates the transaction', async () => {
+  it('fails while the transaction has no coordinator', async () => {
     const { verifier } = verifierWith(
       async () => ['NONE', 'NONE'],
       () => undefined,

@@ -25,7 +25,7 @@ function withCarol(): PasswordLogins {
   });
 }
 
-test('a verified password is cached and not salted again, but other passwords miss the cache', async () => {
+test('a verified password is cached and not hashed again, but other passwords miss the cache', async () => {
   const logins = withCarol();
   expect(logins.known(btoa('carol:right'))).toBeUndefined();
   await logins.verify(btoa('carol:right'));
@@ -43,7 +43,7 @@ test('a wrong password costs the same work for known and unknown users, even wit
   });
   const workOf = async (name: string, passwords: string[]) => {
     const guesses = passwords.map((password) => logins.verify(btoa(`${name}:${password}`)));
-    await Promise.all(guesses.map((guess) => expect(guess).rejects.toThrow('wrong name or password')));
+    await Promise.all(guesses.map((guess) => expect(guess).rejects.toThrow('invalid username or password')));
     return pbkdf2.mock.calls.splice(0).map(([, , rounds, , hash]) => `${rounds} rounds of ${hash}`);
   };
   for (const name of ['carol', 'nobody']) {

@@ -13,7 +13,7 @@ function say(message: string | Buffer) {
 }
 
 describe('PLAIN server', () => {
-  test.each(['\0alice\0secret', 'alice\0alice\0secret', '\0ünï\0pässword'])('%j authenticates', (message) => {
+  test.each(['\0alice\0secret', 'alice\0alice\0secret', '\0ünï\0pässword'])('accepts the message %j', (message) => {
     const { challenge, identity } = say(message);
     expect(challenge).toHaveLength(0);
     expect(identity).toMatchObject({ principal: { type: 'User', tokenAuthenticated: false }, expiresAtMs: null });
@@ -36,13 +36,13 @@ describe('PLAIN server', () => {
       'bob\0alice\0secret',
       'Authentication failed: Client requested an authorization id that is different from username',
     ],
-  ])('%j is rejected', (message, reason) => {
+  ])('rejects the message %j', (message, reason) => {
     expect(() => say(message)).toThrow(
       expect.objectContaining({ name: 'SaslFailure', message: reason, toClient: reason }),
     );
   });
 
-  test('arbitrary bytes are rejected', () => {
+  test('rejects arbitrary bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array(), (bytes) => {
         expect(() => say(Buffer.from(bytes))).toThrow(SaslFailure);

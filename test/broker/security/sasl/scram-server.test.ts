@@ -69,23 +69,25 @@ describe('SCRAM server', () => {
   });
 
   test.each(scramMechanisms.map(({ name }) => name))(
-    '%s: only a client with the correct password authenticates',
+    'authenticates a %s client only if its password is correct',
     (name) => {
       const begin = () => new ScramServer(scramMechanism(name), credentials(), seededRandom(2));
       expect(login(begin(), new ScramClient(name, 'user', 'password', 'n'))?.principal.name).toBe('user');
       expect(() => login(begin(), new ScramClient(name, 'user', 'Password', 'n'))).toThrow('the password is incorrect');
-      expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow('no such user');
+      expect(() => login(begin(), new ScramClient(name, 'unknown', 'password', 'n'))).toThrow(
+        'credential exists for the user',
+      );
     },
   );
 
-  test('a token authenticates its owner until it expires; token IDs and usernames are not interchangeable', () => {
+  test('authenticates the owner of an unexpired token, and keeps token IDs and usernames separate', () => {
     const client = (name: string, tokenAuth: boolean) =>
       new ScramClient('SCRAM-SHA-256', name, 'password', 'n', tokenAuth);
     expect(login(server(), client('token', true))).toEqual({
       principal: { type: 'User', name: 'alice', tokenAuthenticated: true },
       expiresAtMs: 7,
     });
-    expect(() => login(server(), client('token', false))).toThrow('no such user');
+    expect(() => login(server(), client('token', false))).toThrow('credential exists for the user');
     expect(() => login(server(), client('user', true))).toThrow('no such delegation token');
   });
 
@@ -112,7 +114,7 @@ describe('SCRAM server', () => {
     );
   });
 
-  test('a username may contain commas and equals signs, and be repeated as the authorization ID', () => {
+  test('accepts a username with commas and equals signs, also as the authorization ID', () => {
     const exchange = server({ 'a=2C,b': cheap.get(SHA_256)! });
     expect(say(exchange, 'n,a=a=3D2C=2Cb,n=a=3D2C=2Cb,r=n').challenge).toMatch(/^r=n.{24},s=c2FsdA==,i=4096$/);
   });
@@ -124,15 +126,15 @@ describe('SCRAM server', () => {
     ['c=biws,r=NONCE,p=AAAA', 'the password is incorrect'],
     [`c=biws,r=NONCE,p=${Buffer.alloc(64).toString('base64')}`, 'the password is incorrect'],
     ['c=biws,r=NONCE,p=AAA', 'final message is not'],
-    ['c=biws,r=nNONCE,p=AAAA', 'a different nonce'],
-    ['c=biws,r=n,p=AAAA', 'a different nonce'],
+    ['c=biws,r=nNONCE,p=AAAA', 'a mismatched nonce'],
+    ['c=biws,r=n,p=AAAA', 'a mismatched nonce'],
   ])('rejects the client-final message %j', (message, reason) => {
     const exchange = server();
     const nonce = /^r=([^,]+),/.exec(say(exchange, 'n,,n=user,r=n').challenge)![1]!;
     expect(() => say(exchange, message.replace('NONCE', nonce))).toThrow(reason);
   });
 
-  test('random messages are rejected or challenged, and never authenticate', () => {
+  test('rejects or challenges random messages, and never authenticates them', () => {
     const piece = fc.constantFrom(
       'n,',
       ',',
@@ -166,7 +168,7 @@ describe('SCRAM server', () => {
     );
   });
 
-  test('processing time is linear in the message length', () => {
+  test('processes a message in linear time', () => {
     // A quadratic algorithm would take hours.
     const long = 5_000_000;
     for (const evil of ['=2C', 'a', 'a=b,', 'n=', ',r=']) {

@@ -85,7 +85,7 @@ describe('a SASL session', () => {
     });
   });
 
-  test("has its lifetime limited by both connections.max.reauth.ms and the token's expiry", () => {
+  test("expires at connections.max.reauth.ms or at the token's expiry, whichever comes first", () => {
     expect(begin(5000).login()).toMatchObject({ sessionLifetimeMs: 5000 });
     expect(begin(5000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 2000 });
     expect(begin(1000).login(`token alice ${START_MS + 2000}`)).toMatchObject({ sessionLifetimeMs: 1000 });
@@ -119,15 +119,12 @@ describe('a SASL session', () => {
   test.each([
     [0, false],
     [1, true],
-  ])(
-    'with SaslAuthenticate version %i supports re-authentication (KIP-368): %s',
-    (version, supportsReauthentication) => {
-      const { session, known, authenticate } = begin(5000);
-      session.handshake('A', 1);
-      authenticate('user alice', version);
-      expect(known).toMatchObject([{ supportsReauthentication }]);
-    },
-  );
+  ])('with SaslAuthenticate v%i reports supportsReauthentication=%s (KIP-368)', (version, supportsReauthentication) => {
+    const { session, known, authenticate } = begin(5000);
+    session.handshake('A', 1);
+    authenticate('user alice', version);
+    expect(known).toMatchObject([{ supportsReauthentication }]);
+  });
 
   test('fails if it re-authenticates with a different mechanism', () => {
     const { session, login } = begin(5000);

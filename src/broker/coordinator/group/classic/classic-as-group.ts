@@ -57,7 +57,7 @@ export class ClassicAsGroup implements Group {
   checkOffsetDeletion(): void {
     const { groupId, protocolType, usesConsumerProtocol } = this.#group;
     if (this.isEmpty() || usesConsumerProtocol) return;
-    throw new KafkaError('NON_EMPTY_GROUP', `group ${groupId} has members of type ${protocolType}`);
+    throw new KafkaError('NON_EMPTY_GROUP', `group ${groupId} has members with protocol type ${protocolType}`);
   }
 
   isSubscribedTo(topic: string): boolean {

@@ -112,7 +112,7 @@ export function syncConsumerGroup(
   const { name, metadata } = subscription.classicMemberMetadata!.supportedProtocols[0]!;
   const { protocolType, protocolName } = request;
   if ((protocolType ?? CONSUMER_PROTOCOL_TYPE) !== CONSUMER_PROTOCOL_TYPE || (protocolName ?? name) !== name) {
-    throw inconsistent(`Member ${memberId} uses protocol ${name}.`);
+    throw inconsistent(`The request does not match protocol ${name} of member ${memberId}.`);
   }
   if (group.epochs().assignmentEpoch > current.epoch && current.state !== MemberState.UNREVOKED_PARTITIONS) {
     throw rejoinRequired(state, groupId, memberId, subscription);

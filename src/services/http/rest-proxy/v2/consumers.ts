@@ -151,7 +151,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
         if (slices.isOver) await slices.pause();
         const { text, notJson } = await converted(recordText, { message, format }, context.executor);
         if (text !== undefined) return text;
-        const what = `the ${notJson} of ${partitionName(message)} at ${message.offset}`;
+        const what = `the ${notJson} of ${partitionName(message)} at offset ${message.offset}`;
         throw new RestError(RestCode.KAFKA_ERROR, `${what} is not JSON; read it with the binary format`);
       });
       return reply
@@ -164,14 +164,14 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 function settingsIn(body: Body) {
   const text = (key: string): string | undefined => {
     const value = body?.[key];
-    if (typeof value === 'object' && value !== null) throw unprocessable(`${key} must be text`);
+    if (typeof value === 'object' && value !== null) throw unprocessable(`${key} must be a string`);
     return value === undefined || value === null ? undefined : String(value);
   };
   const offsetReset = text('auto.offset.reset') ?? 'latest';
   if (offsetReset !== 'earliest' && offsetReset !== 'latest') {
     throw new RestError(
       RestCode.INVALID_CONSUMER_CONFIG,
-      `auto.offset.reset=${offsetReset} is neither earliest nor latest`,
+      `auto.offset.reset=${offsetReset} is invalid; expected earliest or latest`,
     );
   }
   const timeoutMs = Number(text('consumer.request.timeout.ms') ?? DEFAULT_REQUEST_TIMEOUT_MS);
@@ -193,7 +193,8 @@ function settingsIn(body: Body) {
 async function topicsIn(body: Body, match: PatternMatcher): Promise<WantedTopics> {
   const { topics, topic_pattern: pattern } = body ?? {};
   if (Array.isArray(topics) && topics.every((topic) => typeof topic === 'string')) return topics;
-  if (typeof pattern !== 'string') throw unprocessable('topics must be a list of names, or topic_pattern a pattern');
+  if (typeof pattern !== 'string')
+    throw unprocessable('specify either topics (a list of names) or topic_pattern (a string)');
   const matching = (names: readonly string[]) =>
     match(pattern, names).catch((cause: unknown) => {
       if (!(cause instanceof PatternError)) throw cause;

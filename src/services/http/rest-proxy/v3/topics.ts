@@ -75,7 +75,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
     const { partitions_count: count } = request.body;
     const body = { topics: [{ name: topic, count, assignments: null }], timeoutMs: TIMEOUT_MS, validateOnly: false };
     const { results } = await scope.client.request(CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION, body);
-    throwIfFailed(results[0]!, `Partitions of ${topic}`);
+    throwIfFailed(results[0]!, `CreatePartitions for ${topic}`);
     return topicResource(scope, await topicNamed(scope.client, topic));
   });
   app.delete<{ Params: TopicParams }>(`${TOPICS}/:topic`, async (request, reply) => {

@@ -57,7 +57,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
       const places = chosen.map(({ partitionIndex }) => ({ topic, partition: partitionIndex }));
       const starts = await deleteRecords(cluster, places, before).catch((failure) => {
         if (!(failure instanceof KafkaError && failure.error === 'POLICY_VIOLATION')) throw failure;
-        const sentence = `${topic} is compact-only. Set its cleanup.policy to compact,delete first`;
+        const sentence = `${topic} has cleanup.policy=compact, so its records cannot be deleted. Set its cleanup.policy to compact,delete first`;
         throw new KafkaError('INVALID_REQUEST', sentence, { cause: failure });
       });
       const partitions = starts.map(({ topic: _, ...start }) => start);

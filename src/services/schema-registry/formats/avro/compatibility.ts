@@ -60,7 +60,7 @@ function hasName(reader: NamedType, writer: NamedType): boolean {
 function compareSymbols(reader: EnumType, writer: EnumType): Incompatibility[] {
   const missing = writer.symbols.filter((symbol) => !reader.indexes.has(symbol));
   if (missing.length === 0 || typeof reader.json.get('default') === 'string') return [];
-  const why = `The enum in {reader} has no default, and lacks ${missing.slice(0, 10).join(', ')} of {writer}`;
+  const why = `The enum in {reader} has no default and lacks symbols from {writer}: ${missing.slice(0, 10).join(', ')}`;
   return [problem('MISSING_ENUM_SYMBOLS', '/symbols', why)];
 }
 

@@ -103,7 +103,7 @@ class Encoder {
     // Only strings of 16 to 19 digits count as integers, so that shorter ones select a union's string branch.
     if (typeof value === 'string') integer = /^-?[1-9]\d{15,18}$/.test(value) ? BigInt(value) : timeOf(type, value);
     if (integer !== undefined && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
-    return mustBe(timeAdvice(type) ?? `an integer of ${bits} bits`);
+    return mustBe(timeAdvice(type) ?? `a ${bits}-bit integer`);
   }
 
   #float(kind: FloatKind, value: JsonTree, isDefault: boolean): Mismatch | null {

@@ -81,7 +81,7 @@ export class TypeReader {
     if (Array.isArray(tree)) return this.#union(tree, namespace);
     const kind = tree instanceof Map ? tree.get('type') : undefined;
     if (!(tree instanceof Map) || typeof kind !== 'string') {
-      throw invalidSchema('a type must be a name, a list of types, or an object with the name of a "type"');
+      throw invalidSchema('a type must be a name, a list of types, or an object whose "type" is a string');
     }
     switch (kind) {
       case 'record':
@@ -118,7 +118,7 @@ export class TypeReader {
     for (const tree of trees) {
       const branch = this.#type(tree, namespace);
       if (branch.kind === 'union') throw invalidSchema('a union may not contain a union');
-      if (branches.has(branchName(branch))) throw invalidSchema(`a union has ${branchName(branch)} twice`);
+      if (branches.has(branchName(branch))) throw invalidSchema(`duplicate type ${branchName(branch)} in a union`);
       branches.set(branchName(branch), branch);
     }
     return { kind: 'union', json: NO_JSON, branches: [...branches.values()] };
@@ -132,7 +132,7 @@ export class TypeReader {
       if (!(field instanceof Map)) throw invalidSchema(`the fields of ${record.fullName} must be objects`);
       const name = field.get('name');
       if (typeof name !== 'string') throw invalidSchema('a field needs a "name"');
-      if (record.fields.has(name)) throw invalidSchema(`the record ${record.fullName} has the field ${name} twice`);
+      if (record.fields.has(name)) throw invalidSchema(`the record ${record.fullName} has a duplicate field ${name}`);
       if (!field.has('type')) throw invalidSchema(`the field ${name} needs a "type"`);
       if (!/^(ascending|descending|ignore)$/i.test(String(field.get('order') ?? 'ignore'))) {
         throw invalidSchema(`the order of the field ${name} must be ascending, descending or ignore`);
@@ -149,7 +149,7 @@ export class TypeReader {
     if (!isStrings(symbols)) throw invalidSchema(`the enum ${named.fullName} needs a list of "symbols"`);
     const indexes = new Map<string, number>();
     for (const symbol of symbols) {
-      if (indexes.has(symbol)) throw invalidSchema(`the enum ${named.fullName} has ${symbol} twice`);
+      if (indexes.has(symbol)) throw invalidSchema(`the enum ${named.fullName} has a duplicate symbol ${symbol}`);
       indexes.set(symbol, indexes.size);
     }
     const fallback = json.get('default') ?? null;

@@ -73,12 +73,14 @@ function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibilit
       const before = valuesOf(writer);
       if ([...before].every((each) => values.has(each))) return [];
       const type = [...values].every((each) => before.has(each)) ? 'ENUM_ARRAY_NARROWED' : 'ENUM_ARRAY_CHANGED';
-      return [problem(type, `/${reader.kind}`, 'Values of {writer} are missing in {reader}')];
+      return [problem(type, `/${reader.kind}`, 'Some values allowed by {writer} are missing from {reader}')];
     }
     case 'not': {
       const [excluded, before] = both('not');
       if (pairs.fits(writer.inner(before), reader.inner(excluded))) return [];
-      return [problem('NOT_TYPE_EXTENDED', '/not', 'More is excluded in {reader} than in {writer}')];
+      return [
+        problem('NOT_TYPE_EXTENDED', '/not', 'The not keyword excludes more values in {reader} than in {writer}'),
+      ];
     }
     default:
       return [];
@@ -112,7 +114,13 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
     (before.length === 1 && (parts.length === 1 || reader.kind === 'oneOf')) ||
     (parts.length === 1 && writer.kind === 'allOf');
   if (!isWider)
-    return [problem('COMBINED_TYPE_CHANGED', '', `It is ${reader.kind} in {reader} and ${writer.kind} in {writer}`)];
+    return [
+      problem(
+        'COMBINED_TYPE_CHANGED',
+        '',
+        `The schema kind is ${reader.kind} in {reader} and ${writer.kind} in {writer}`,
+      ),
+    ];
   if (reader.kind === 'allOf' && parts.length > before.length) {
     return [problem('PRODUCT_TYPE_EXTENDED', '', 'There are more conditions in {reader} than in {writer}')];
   }
@@ -135,7 +143,9 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
   }
   for (const written of before) place(written, new Set(), 0);
   if (partners.size === Math.min(parts.length, before.length)) return [];
-  return [problem('COMBINED_TYPE_SUBSCHEMAS_CHANGED', '', 'A part of {writer} has no compatible part in {reader}')];
+  return [
+    problem('COMBINED_TYPE_SUBSCHEMAS_CHANGED', '', 'A subschema of {writer} has no compatible subschema in {reader}'),
+  ];
 }
 
 function distinctParts({ parts, json }: Shape): Shape[] {

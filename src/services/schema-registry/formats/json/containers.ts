@@ -54,7 +54,9 @@ export function arrayProblems(pairs: Pairs, reader: Shape, writer: Shape): Incom
   problems.push(...restProblems(pairs, 'additionalItems', now.additional, then.additional));
   problems.push(...restProblems(pairs, 'unevaluatedItems', now.unevaluated, then.unevaluated));
   if (reader.json.get('uniqueItems') === true && writer.json.get('uniqueItems') !== true) {
-    problems.push(problem('UNIQUE_ITEMS_ADDED', '/uniqueItems', 'Items are unique in {reader}, but not in {writer}'));
+    problems.push(
+      problem('UNIQUE_ITEMS_ADDED', '/uniqueItems', 'Items must be unique in {reader}, but not in {writer}'),
+    );
   }
   return problems;
 }
@@ -86,7 +88,7 @@ function restOfObject(object: Shape, name: string): Shape {
 function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Shape): Incompatibility[] {
   if (pairs.fits(listed, rest)) return [];
   const model = rest.kind === 'any' ? 'TO_OPEN' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
-  const why = `Only {reader} describes it, and {writer} allows other values there${what === 'ITEM' ? '' : OPEN_HINT}`;
+  const why = `The ${what.toLowerCase()} is defined only in {reader}, and {writer} allows other values there${what === 'ITEM' ? '' : OPEN_HINT}`;
   return [problem(`${what}_ADDED_${model}_CONTENT_MODEL`, path, why)];
 }
 
@@ -95,7 +97,7 @@ function removed(pairs: Pairs, what: string, path: string, rest: Shape, listed: 
   if (pairs.fits(rest, listed)) return [];
   const model = rest.kind === 'never' ? 'FROM_CLOSED' : 'NOT_COVERED_BY_PARTIALLY_OPEN';
   return [
-    problem(`${what}_REMOVED_${model}_CONTENT_MODEL`, path, 'Only {writer} describes it, and {reader} rejects it'),
+    problem(`${what}_REMOVED_${model}_CONTENT_MODEL`, path, 'It is defined only in {writer}, and {reader} rejects it'),
   ];
 }
 

@@ -35,7 +35,7 @@ export function protobufProblems(reader: Linked, writer: Linked): Incompatibilit
     const read = reader.declarations.get(scopeOf(reader.file) + name);
     const path = `#${name.replaceAll('.', '/')}`;
     if (read?.file === reader.file && read.message !== undefined) problems.push(...messages.of(read, written, path));
-    else problems.push(problem('MESSAGE_REMOVED', path, 'The message of {writer} is missing in {reader}'));
+    else problems.push(problem('MESSAGE_REMOVED', path, 'A message type in {writer} is missing from {reader}'));
   }
   return problems;
 }

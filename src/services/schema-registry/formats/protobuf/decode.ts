@@ -171,7 +171,7 @@ class Decoder {
       const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
       if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain)))
         return this.#text(text);
-      throw invalidValue(`a ${type.name} is invalid`);
+      throw invalidValue(`invalid ${type.name} value`);
     }
     if (wellKnownName(type) === 'Any') {
       if (known.size === 0) return '{}';
@@ -186,7 +186,7 @@ class Decoder {
     const text = kind && field(kind.id);
     // These values would not round-trip: NaN would become a string, and an unknown NullValue a number.
     if (text === undefined || (kind?.id === 1 && text !== 'null') || (kind?.id === 2 && text.startsWith('"'))) {
-      throw invalidValue('a Value is not JSON');
+      throw invalidValue('a google.protobuf.Value cannot be represented as JSON');
     }
     return text;
   }
@@ -203,7 +203,7 @@ class Decoder {
  */
 function merged(type: ValueType, wireType: number, all: readonly WireField[]): Buffer {
   const wrong = all.find((each) => each.wireType !== wireType);
-  if (wrong !== undefined) throw invalidValue(`field ${wrong.number} has the wire type ${wrong.wireType}`);
+  if (wrong !== undefined) throw invalidValue(`field ${wrong.number} has unexpected wire type ${wrong.wireType}`);
   if (type instanceof protobuf.Type && all.length > 1) return Buffer.concat(all.map(({ value }) => value));
   return all.at(-1)?.value ?? ZEROS[wireType]!;
 }

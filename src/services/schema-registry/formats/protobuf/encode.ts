@@ -135,7 +135,7 @@ class Encoder {
       const given = keyType === 'bool' && (name === 'true' || name === 'false') ? name === 'true' : name;
       const key = this.#scalar(keyType, given);
       // Compare parsed keys, since "1" and "01" are the same integer key.
-      if (keys.has(key)) throw this.#mismatch('is in the map twice');
+      if (keys.has(key)) throw this.#mismatch('is a duplicate map key');
       keys.add(key);
       this.#tag(field.id, WireType.LEN).fork();
       this.#single(1, keyType, given, depth);

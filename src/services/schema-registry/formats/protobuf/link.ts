@@ -152,7 +152,7 @@ export class Linker {
       const found = this.declarations.get(name.startsWith('.') ? name : `${outer}.${name}`);
       if (found !== undefined) return found;
       if (outer !== '') continue;
-      const hint = this.missing.size === 0 ? '' : `; the references lack ${[...this.missing].slice(0, 5).join(', ')}`;
+      const hint = this.missing.size === 0 ? '' : `; missing references: ${[...this.missing].slice(0, 5).join(', ')}`;
       throw invalidSchema(`the type ${name} is not declared or imported${hint}`);
     }
   }

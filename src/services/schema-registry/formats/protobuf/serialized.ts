@@ -30,7 +30,8 @@ const TYPES = protobuf.Root.fromJSON(
 );
 
 export function decodeDescriptor(base64: string): FileDescriptor {
-  if (base64.length > MAX_DESCRIPTOR_LENGTH) throw invalidSchema('the descriptor is too long; register its text');
+  if (base64.length > MAX_DESCRIPTOR_LENGTH)
+    throw invalidSchema('the descriptor is too long; register the .proto source instead');
   const type = TYPES.lookupType('FileDescriptorProto');
   try {
     return type.toObject(type.decode(Buffer.from(base64, 'base64')), { enums: String, longs: String });

@@ -90,7 +90,7 @@ it.each<[string, Topology]>([
   ['a b are not valid', topologyOf({ repartitionSinkTopics: ['a b'] })],
   ['more than 100000 tasks', topologyOf({ sourceTopics: ['huge'] }, { sourceTopics: ['huge'] })],
   ['more than 20000 subtopologies and topics', topologyOf({ sourceTopics: new Array<string>(20_000).fill('a') })],
-])('rejects an invalid topology: %s', (message, topology) => {
+])('rejects an invalid topology with an error containing "%s"', (message, topology) => {
   const use = () => {
     checkedTopics(topology);
     checkTopology(topology);

@@ -41,7 +41,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 3)).toMatchObject({ memberEpoch: 4, tasks: 'a0_0 a0_1' });
   });
 
-  it('have no standby in the process that runs them', async () => {
+  it('have no standby in the same process as the active task', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a', { processId: 'one' });
     await group.enter('b', { processId: 'one' });
@@ -80,7 +80,7 @@ describe('tasks', () => {
     expect(await group.report('a', 2, 'a0_0')).toMatchObject({ tasks: 'a0_0' });
   });
 
-  it('go to the member that has their state on disk', async () => {
+  it('are assigned to the member that has their state on disk', async () => {
     const { fixture, group } = await start(withGroupConfigs({ 'streams.initial.rebalance.delay.ms': 3000 }));
     expect(await group.enter('a')).toMatchObject({ memberEpoch: 1, tasks: '', status: [{ statusCode: 5 }] });
     await group.enter('b', { taskOffsets: [{ subtopologyId: '0', partition: 0, offset: 70 }] });
@@ -124,7 +124,7 @@ describe('tasks', () => {
     expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
   });
 
-  it('cannot be reported with more offsets than the task limit allows', async () => {
+  it('are limited to 100,000 reported offsets per heartbeat', async () => {
     const { group } = await start();
     await group.enter('a');
     const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
@@ -193,7 +193,7 @@ describe('members', () => {
   });
 });
 
-describe('the group', () => {
+describe('a streams group', () => {
   it('revokes all tasks and returns the maximum heartbeat interval while a source topic is missing', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
