@@ -33,7 +33,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation detects controll
 
   it('vote twice in an epoch', forSeeds(MUTATION_SEEDS), async () => {
     vi.spyOn(QuorumMember.prototype, 'vote').mockImplementation(() => {});
-    await findViolation(MUTATION_SEEDS, runQuorum, /lead epoch|committed at offset/);
+    await findViolation(MUTATION_SEEDS, runQuorum, /both (lead|claim to be the leader of) epoch|committed at offset/);
   });
 
   it('acknowledge records before they are flushed', forSeeds(MUTATION_SEEDS), async () => {
