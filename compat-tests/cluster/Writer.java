@@ -153,8 +153,13 @@ public final class Writer {
         Load(String topic, int everyMs, int stepBytes) throws Exception {
             this.stepBytes = stepBytes;
             this.topic = topic;
-            int count = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().size();
-            partitions = IntStream.range(0, count).mapToObj(index -> new Partition()).toList();
+            // CreateTopics may return before every broker knows the topic.
+            int[] count = new int[1];
+            until(() -> {
+                count[0] = admin.describeTopics(List.of(topic)).allTopicNames().get().get(topic).partitions().size();
+                return null;
+            });
+            partitions = IntStream.range(0, count[0]).mapToObj(index -> new Partition()).toList();
             producer = new KafkaProducer<>(settings, new ByteArraySerializer(), new ByteArraySerializer());
             thread = new Thread(() -> write(everyMs));
             thread.start();
