@@ -5,6 +5,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import type { fetchRequest } from '../../../protocol/schema/01-fetch.ts';
 import type { Encodable } from '../../../protocol/schema/table.ts';
 import { encodeProducerSnapshot } from '../../../src/broker/log/appends/producer-snapshot.ts';
+import { DiskFullError } from '../../../src/broker/log/directories/disk-space.ts';
 import type { LocalStart } from '../../../src/broker/log/remote-part.ts';
 import { Fetcher, type FetchOutcome, type LeaderLog } from '../../../src/broker/replication/fetching/fetcher.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';
@@ -167,6 +168,21 @@ describe('a fetcher', () => {
       }
     },
   );
+
+  it('does not fetch until the initial truncation has succeeded', async () => {
+    const bench = await following();
+    await bench.response({ errorCode: ErrorCode.FENCED_LEADER_EPOCH });
+    bench.replicas.elect(1);
+    const begin = vi.spyOn(bench.follower.follower!, 'begin');
+    begin.mockRejectedValue(new DiskFullError('/data'));
+    await bench.follow();
+    await bench.replicas.clock.advance(10 * MAX_BACKOFF_MS);
+    expect(bench.waiting).toEqual([]);
+    begin.mockRestore();
+    await bench.replicas.clock.advance(2 * MAX_BACKOFF_MS);
+    await bench.turn();
+    expect(bench.waiting).toHaveLength(1);
+  });
 
   it('waits for metadata when the leader is in a later epoch', async () => {
     const bench = await following();

@@ -109,7 +109,12 @@ export class Fetcher {
     this.#followed.set(followed.key, followed);
     this.#pause?.cancel();
     this.#pause = undefined;
-    if (await this.#change(followed, () => follower.begin())) this.#resume(followed);
+    await this.#begin(followed);
+  }
+
+  async #begin(followed: FollowedPartition): Promise<void> {
+    followed.hasBegun = await this.#change(followed, ({ follower }) => follower.begin());
+    if (followed.hasBegun) this.#resume(followed);
   }
 
   remove({ topicId, topicPartition }: Partition): void {
@@ -331,7 +336,10 @@ export class Fetcher {
     if (followed.failures === 0 && !isExpected) {
       logger.warn({ err, partition: followed.partition.name }, 'replicating a partition failed; retrying');
     }
-    followed.retry = clock.after(this.#backoffMs(followed.failures++), () => this.#resume(followed));
+    followed.retry = clock.after(this.#backoffMs(followed.failures++), () => {
+      if (followed.hasBegun) this.#resume(followed);
+      else if (this.#isCurrent(followed)) void this.#begin(followed);
+    });
   }
 
   /** Stops replicating the partition until its next leader epoch. */

@@ -10,6 +10,8 @@ export class FollowedPartition {
   readonly follower: Follower;
   /** Identifies the partition in responses. */
   readonly key: string;
+  /** Whether `Follower.begin` has succeeded. Fetching earlier would append after records that must be truncated. */
+  hasBegun = false;
   /** Errors since the last success. */
   failures = 0;
   /** Set while the partition is backing off after an error. */
