@@ -56,13 +56,14 @@ export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOf
   return needs(0);
 }
 
-/** Whether the abort markers ascend within the segment, and each follows the first record of its transaction. */
+/** Whether the abort markers ascend within the segment, and none precedes the first record of its transaction. */
 export function isValidTransactionIndex(index: TransactionIndex, { startOffset, endOffset }: RemoteSegment): boolean {
   let previous = -1;
   for (let entry = 0; entry < index.count; entry++) {
     const { producerId, firstOffset, lastOffset, lastStableOffset } = index.at(entry);
     if (Math.min(producerId, firstOffset, lastStableOffset) < 0) return false;
-    if (lastOffset <= Math.max(previous, firstOffset) || lastOffset > endOffset) return false;
+    // Older Kafka releases index an empty transaction with equal offsets. At offset 0, that is a zeroed entry.
+    if (lastOffset <= Math.max(previous, firstOffset - 1, 0) || lastOffset > endOffset) return false;
     previous = lastOffset;
   }
   return index.isSane(startOffset);
