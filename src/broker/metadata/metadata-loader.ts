@@ -3,7 +3,9 @@
  * and batches committed while they run are combined into the next image. A metadata transaction (KIP-868) takes effect
  * when it ends.
  */
+
 import { LeaderRecoveryState } from '../../../protocol/constants.ts';
+import { partitionKey } from '../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LoggedBatch } from '../raft/logged-batch.ts';
@@ -82,7 +84,7 @@ export class MetadataLoader {
 
   /** See `MetadataNode.uncleanEpoch`. */
   uncleanEpoch(topicId: string, partition: number): number | undefined {
-    return this.#uncleanEpochs.get(`${topicId}:${partition}`);
+    return this.#uncleanEpochs.get(partitionKey({ topicId, partition }));
   }
 
   /** Replays a batch without notifying the listeners. */
@@ -189,7 +191,10 @@ export class MetadataLoader {
     if (record.type !== 'PartitionChangeRecord') return;
     const { topicId, partitionId, leaderRecoveryState } = record.value;
     if (leaderRecoveryState !== LeaderRecoveryState.RECOVERING) return;
-    this.#uncleanEpochs.set(`${topicId}:${partitionId}`, this.#builder.leaderEpoch(topicId, partitionId));
+    this.#uncleanEpochs.set(
+      partitionKey({ topicId, partition: partitionId }),
+      this.#builder.leaderEpoch(topicId, partitionId),
+    );
   }
 
   #run(): void {

@@ -2,7 +2,7 @@
  * Unclean recovery (KIP-966): when no replica is known to be complete, the controller waits until every replica has
  * reported where its log ends, and elects the most complete one (ADR 0089).
  */
-import { partitionName } from '../../../../protocol/topic-partition.ts';
+import { partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { BrokerHeartbeatRequest } from '../controller-requests.ts';
@@ -16,7 +16,7 @@ import { hasDirectory, isActive, partitionSituation } from './partition-situatio
 
 interface Report {
   readonly brokerEpoch: number;
-  /** By topic ID and partition. Undefined if the broker never reports its logs, like Apache Kafka. */
+  /** Keyed by `partitionKey`. Undefined if the broker never reports its logs, like Apache Kafka. */
   readonly ends: ReadonlyMap<string, LogEnd> | undefined;
 }
 
@@ -36,7 +36,7 @@ export class UncleanRecovery {
   /** Stores the heartbeat's report, and returns the elections that are now possible. */
   heartbeat(state: MetadataImage, config: ControllerConfig, request: BrokerHeartbeatRequest): MetadataRecord[] {
     const { brokerId, brokerEpoch, logEnds } = request;
-    const ends = logEnds && new Map(logEnds.map((end) => [`${end.topicId} ${end.partition}`, end]));
+    const ends = logEnds && new Map(logEnds.map((end) => [partitionKey(end), end]));
     this.#reports.set(brokerId, { brokerEpoch, ends });
     if (logEnds?.length === 0) return [];
     const writer = new RecordWriter(state);
@@ -88,7 +88,7 @@ export class UncleanRecovery {
     const ordered = new Set([...lastKnownElr.filter((id) => replicas.includes(id)), ...replicas]);
     return [...ordered].flatMap((brokerId) => {
       const report = this.#reports.get(brokerId);
-      const end = report?.ends?.get(`${topicId} ${partition.partition}`);
+      const end = report?.ends?.get(partitionKey({ topicId, partition: partition.partition }));
       if (end?.leaderEpoch !== leaderEpoch || report?.brokerEpoch !== state.brokers.get(brokerId)?.epoch) return [];
       return [{ brokerId, lastEpoch: end.lastEpoch, endOffset: end.endOffset }];
     });
