@@ -17,7 +17,7 @@ const CASES = [
 ];
 
 if (isMainThread) await main();
-else await response();
+else await respond();
 
 async function main() {
   const { file, newRing, RingReader, RingWriter } = await internals();
@@ -127,7 +127,7 @@ function portOf(worker) {
 }
 
 /** The worker reads one byte of each message. It blocks when using the ring, and otherwise runs its event loop. */
-async function response() {
+async function respond() {
   const { RingReader, RingWriter } = await import(workerData.file);
   const reader = new RingReader(workerData.memory.there);
   const writer = new RingWriter(workerData.memory.back);

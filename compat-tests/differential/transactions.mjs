@@ -12,7 +12,7 @@ import { partitionsAndEnds } from './transactions/partitions-and-ends.mjs';
 import { ownPartitions } from './transactions/produce.mjs';
 import { producerIds } from './transactions/producer-ids.mjs';
 import { reads } from './transactions/reads.mjs';
-import { timeOuts } from './transactions/time-outs.mjs';
+import { timeouts } from './transactions/timeouts.mjs';
 
 const TRANSACTIONAL_ID_NOT_FOUND = 105;
 
@@ -38,7 +38,7 @@ export async function transactions(broker) {
   await offsets(context);
   await markers(context);
   await listings(context);
-  await timeOuts(context);
+  await timeouts(context);
   await ask(null, 'DeleteTopics', 6, { topics: [{ name: TOPIC, topicId: ZERO }], timeoutMs: 10_000 });
 }
 

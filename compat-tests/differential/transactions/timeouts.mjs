@@ -1,7 +1,7 @@
 /** Transaction timeouts. */
 import { described, TOPIC, versions } from './common.mjs';
 
-export async function timeOuts({ ask, note, request, start, settled }) {
+export async function timeouts({ ask, note, request, start, settled }) {
   for (const version of [4, 5]) {
     const producer = await start(`slow-${version}`, { timeoutMs: 100 });
     await producer.send(TOPIC, 0, ['a']);
