@@ -150,6 +150,13 @@ export class BrokerLifecycle {
     await this.#heartbeatWithRetry();
   }
 
+  /** Sends a heartbeat now. Resolves to true if it reported no unreachable leader. */
+  async renewSession(): Promise<boolean> {
+    const reachesAll = this.unreachableBrokers().length === 0;
+    await this.#heartbeatWithRetry();
+    return reachesAll;
+  }
+
   /**
    * Controlled shutdown: moves leadership to other brokers, if any, and fences this broker. Resolves when the broker
    * may stop, or after five minutes.

@@ -102,6 +102,11 @@ export class Broker {
     return topics;
   }
 
+  /** Sends a heartbeat to the controller now. Resolves to true if this broker can reach all leaders that it follows. */
+  renewSession(): Promise<boolean> {
+    return this.#opened.parts.life.renewSession();
+  }
+
   /** Calls back whenever a partition or the metadata changes. Returns an unsubscribe function. */
   onChange(callback: () => void): () => void {
     this.#opened.parts.changeListeners.add(callback);

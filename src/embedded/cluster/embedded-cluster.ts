@@ -59,6 +59,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly #parts: EmbeddedClusterParts;
   readonly #link: ClusterLink;
   readonly #isolated = new Set<ClusterNode>();
+  #wasIsolatedSinceReset = false;
   /** A field rather than a method, because `Symbol.asyncDispose` may not exist yet when the class is defined. */
   readonly [Symbol.asyncDispose] = (): Promise<void> => this.close();
   readonly #lifetime = new Lifetime('cluster');
@@ -167,6 +168,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     const node = this.#node(which);
     const { links } = this.#parts.network;
     this.#isolated.add(node);
+    this.#wasIsolatedSinceReset = true;
     for (const { name } of this.#parts.nodes) if (name !== node.name) links.cut(node.name, name);
     if (options.fromClients === true) links.cut(node.name, CLIENTS);
     node.disconnect();
@@ -221,6 +223,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     for (const each of [faults, ...nodes.map((node) => node.faults)]) each.abandon();
     await this.heal();
     await Promise.all(nodes.map((node) => node.start()));
+    if (this.#wasIsolatedSinceReset) await this.#renewSessions();
     await this.#complete();
     const active = await this.#activeNode();
     // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
@@ -228,6 +231,18 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     const [gone] = await Promise.all([active.broker.reset(), createMissingTopics(this.#link, topics)]);
     earlierTopics.add(gone);
     await this.#awaitMetadataSync();
+  }
+
+  /**
+   * After an isolation, the controller may still have reports of unreachable leaders, or a session that is about to
+   * expire. Either would cause a failover in the next test.
+   */
+  async #renewSessions(): Promise<void> {
+    await Promise.all(
+      this.#parts.nodes.map((node) => this.waitFor(() => node.broker.renewSession(), START_TIMEOUT_MS)),
+    );
+    await this.#awaitMetadataSync();
+    this.#wasIsolatedSinceReset = false;
   }
 
   /** Kills all brokers immediately. Idempotent. */
