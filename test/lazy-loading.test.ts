@@ -9,7 +9,7 @@ import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 /** The libraries for HTTP, metrics, tracing, regular expressions and S3. */
-const LATER = /^(re2js$|aws4$|protobufjs|fastify|@fastify\/|ajv|ws$|@opentelemetry\/|node:https?$)/;
+const LATER = /^(re2js$|@aws-sdk\/|hpagent$|protobufjs|fastify|@fastify\/|ajv|ws$|@opentelemetry\/|node:https?$)/;
 
 interface Loaded {
   readonly files: ReadonlySet<string>;

@@ -35,9 +35,13 @@ test('the koffi binaries match the version that tests use', () => {
 
 test('bundled libraries do not require optional packages, which Node.js would look for in parent directories', () => {
   const files = readdirSync(join(root, 'dist', 'libraries')).filter((file) => file.endsWith('.cjs'));
-  // Ajv mentions its own files in strings, for the standalone code that it can generate.
+  // Ajv mentions its own files in strings, for the standalone code that it can generate. The AWS SDK mentions
+  // optional signers in error messages.
   const required = files.flatMap((file) =>
-    Array.from(read(`dist/libraries/${file}`).matchAll(/(?<!['`\w.])require\("([^."][^"]*)"\)/g), ([, name]) => name!),
+    Array.from(
+      read(`dist/libraries/${file}`).matchAll(/(?<!['`\w.]|by calling \[)require\("([^."][^"]*)"\)/g),
+      ([, name]) => name!,
+    ),
   );
   expect(required).toContain('crypto');
   expect(required.filter((name) => !isBuiltin(name) && !name.startsWith('samsa/libraries/'))).toEqual([]);

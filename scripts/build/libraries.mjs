@@ -125,9 +125,14 @@ function settings(imported) {
     // Resolve the files that Node would load, not the bundler variants.
     conditions: [],
     supported: { 'dynamic-import': false },
-    // Disable the optional native add-ons of ws. Node would search all parent directories for them, and other users may
-    // be able to write there.
-    define: { 'process.env.WS_NO_BUFFER_UTIL': 'true', 'process.env.WS_NO_UTF_8_VALIDATE': 'true' },
+    define: {
+      // Disable the optional native add-ons of ws. Node would search all parent directories for them, and other users
+      // may be able to write there.
+      'process.env.WS_NO_BUFFER_UTIL': 'true',
+      'process.env.WS_NO_UTF_8_VALIDATE': 'true',
+      // The AWS SDK warns about the Node version that its future releases need, which does not affect a bundled copy.
+      'process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED': '"true"',
+    },
     legalComments: 'none',
     metafile: true,
     logLevel: 'error',

@@ -16,7 +16,11 @@ export function licensesOf(packages) {
   const texts = packages.map((path) => {
     const directory = join(root, path);
     const { name, version, license, author } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'));
-    const text = licenseTextIn(directory) || (license === 'MIT' && author && mitLicense(author.name ?? author));
+    const text =
+      licenseTextIn(directory) ||
+      (license === 'MIT' && author && mitLicense(author.name ?? author)) ||
+      // A few packages of the AWS SDK omit the license file of their repository.
+      (license === 'Apache-2.0' && name.startsWith('@aws-sdk/') && licenseTextIn(join(directory, '..', 'client-s3')));
     if (!text) throw new Error(`${name} has no license text, so it cannot be bundled`);
     return `${name} ${version}\n\n${text}\n`;
   });

@@ -1,7 +1,5 @@
-/**
- * A fake S3 server on a loopback port. It supports four operations, lists two keys per page, and does not verify
- * signatures.
- */
+/** A fake S3 server on a loopback port, with two keys per page. It verifies Content-MD5, but not signatures. */
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -21,17 +19,58 @@ export async function listen(serve: Serve): Promise<{ url: string; close(): void
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, close };
 }
 
-export function fakeS3(): Serve {
+interface FakeS3Options {
+  /** Changes an uploaded body in transit. */
+  readonly tamper?: (body: Buffer) => unknown;
+  readonly ignoresMd5?: boolean;
+  /** Replaces the MD5 as the ETag. */
+  readonly etag?: string;
+  /** Receives the incomplete multipart uploads, by ID. */
+  readonly uploads?: Map<string, { key: string; parts: Buffer[] }>;
+}
+
+export function fakeS3({ tamper, ignoresMd5, etag, uploads = new Map() }: FakeS3Options = {}): Serve {
   const objects = new Map<string, Buffer>();
+  const md5 = (bytes: Buffer) => createHash('md5').update(bytes).digest();
+  const etagOf = (bytes: Buffer) => `"${etag ?? md5(bytes).toString('hex')}"`;
+  let uploadCount = 0;
   return async (request, response) => {
+    const { method, headers } = request;
     const { pathname, searchParams } = new URL(request.url!, 'http://s3');
-    const key = decodeURIComponent(pathname).replace('/bucket/', '');
-    if (request.headers.expect) response.writeContinue();
+    const key = decodeURIComponent(pathname).replace(/^\/bucket\/?/, '');
+    const uploadId = searchParams.get('uploadId');
+    const result = (name: string, xml: string) => response.end(`<${name}Result>${xml}</${name}Result>`);
+    if (headers.expect) response.writeContinue();
     const body = await buffer(request).catch(() => undefined);
     if (body === undefined) return;
-    if (request.method === 'PUT') objects.set(key, body);
-    if (request.method === 'DELETE') objects.delete(key);
-    if (request.method !== 'GET') return response.writeHead(request.method === 'PUT' ? 200 : 204).end();
+    if (method === 'PUT') {
+      tamper?.(body);
+      if (!ignoresMd5 && headers['content-md5'] && headers['content-md5'] !== md5(body).toString('base64')) {
+        return response.writeHead(400).end('<Error><Code>BadDigest</Code></Error>');
+      }
+      if (uploadId === null) objects.set(key, body);
+      else uploads.get(uploadId)?.parts.splice(Number(searchParams.get('partNumber')) - 1, 1, body);
+      return response.writeHead(200, { etag: etagOf(body) }).end();
+    }
+    if (method === 'POST' && uploadId === null) {
+      uploads.set(String(++uploadCount), { key, parts: [] });
+      return result('InitiateMultipartUpload', `<UploadId>${uploadCount}</UploadId>`);
+    }
+    if (method === 'POST') {
+      objects.set(key, Buffer.concat(uploads.get(uploadId!)!.parts));
+      uploads.delete(uploadId!);
+      return result('CompleteMultipartUpload', `<ETag>${etagOf(objects.get(key)!)}</ETag>`);
+    }
+    if (method === 'DELETE') {
+      (uploadId === null ? objects : uploads).delete(uploadId ?? key);
+      return response.writeHead(204).end();
+    }
+    if (searchParams.has('uploads')) {
+      const all = [...uploads].map(([id, upload]) => {
+        return `<Upload><Key>${upload.key.replaceAll('&', '&amp;')}</Key><UploadId>${id}</UploadId></Upload>`;
+      });
+      return result('ListMultipartUploads', all.join(''));
+    }
     if (key === '') {
       const from = Number(searchParams.get('continuation-token'));
       const found = [...objects].filter(([each]) => each.startsWith(searchParams.get('prefix')!));
@@ -43,6 +82,8 @@ export function fakeS3(): Serve {
     }
     const object = objects.get(key);
     if (object === undefined) return response.writeHead(404).end('<Error><Code>NoSuchKey</Code></Error>');
+    if (method === 'HEAD')
+      return response.writeHead(200, { etag: etagOf(object), 'content-length': object.length }).end();
     const [first, last] = request.headers.range?.match(/\d+/g)?.map(Number) ?? [];
     if (first === undefined) return response.end(object);
     return response.writeHead(first < object.length ? 206 : 416).end(object.subarray(first, last! + 1));
@@ -59,8 +100,5 @@ export function open(settings: Partial<StoreSettings>, ports: Partial<StorePorts
     samsaRemoteStorageS3SecretAccessKey: 'very-secret',
     samsaRemoteStorageTimeoutMs: 60_000,
   };
-  return openStore(
-    { ...defaults, ...settings },
-    { fs: new MemoryFileSystem(), clock: new SystemClock(), environment: {}, ...ports },
-  );
+  return openStore({ ...defaults, ...settings }, { fs: new MemoryFileSystem(), clock: new SystemClock(), ...ports });
 }

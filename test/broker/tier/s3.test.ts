@@ -2,14 +2,42 @@
  * Tests server failures and credential lookup in the S3 store. Request signatures are verified in
  * `compat-tests/tiered-storage/`.
  */
-import type { IncomingMessage } from 'node:http';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { StorePorts, StoreSettings } from '../../../src/broker/tier/stores/open-store.ts';
 import { bytesSource } from '../../../src/broker/tier/stores/store.ts';
-import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { temporaryDirectory } from '../../../src/common/platform/files/temporary-directory.ts';
+import { eventually } from '../../support/eventually.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { fakeS3, listen, open, type Serve } from './fake-s3.ts';
+
+let home: string;
+
+function setEnvironment(variables: Record<string, string>): void {
+  for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
+}
+
+/** Isolates the SDK from this machine's AWS and proxy settings, and disables its retries, which wait in real time. */
+beforeEach(async () => {
+  const { path, remove } = await temporaryDirectory('samsa-aws-');
+  home = path;
+  for (const name of Object.keys(process.env)) if (/^AWS_|_proxy$/i.test(name)) vi.stubEnv(name, undefined);
+  setEnvironment({
+    AWS_CONFIG_FILE: join(home, 'config'),
+    AWS_SHARED_CREDENTIALS_FILE: join(home, 'credentials'),
+    AWS_EC2_METADATA_DISABLED: 'true',
+    AWS_MAX_ATTEMPTS: '1',
+  });
+  return async () => {
+    vi.unstubAllEnvs();
+    await remove();
+  };
+});
 
 async function serve(handler: Serve): Promise<string> {
   const { url, close } = await listen(handler);
@@ -103,37 +131,146 @@ describe('S3 error handling', () => {
   });
 });
 
+describe('uploads', () => {
+  const small = Buffer.from('pay 100');
+  /** Two parts. */
+  const large = Buffer.alloc(9 << 20, 'a pattern of 23 letters');
+  const flipBit = (body: Buffer) => body.writeUInt8(body[4]! ^ 8, 4);
+  const sizes = [
+    ['small', small],
+    ['large', large],
+  ] as const;
+
+  test.for(sizes)('fail if the endpoint responds 200 with a web page: %s', async ([, content]) => {
+    for (const headers of [{}, { etag: '"page"' }]) {
+      const store = await storeOn(async (request, response) => {
+        if (request.headers.expect) response.writeContinue();
+        await text(request);
+        response.writeHead(200, headers).end('<html><body>Please log in</body></html>');
+      });
+      await expect(store.put('a', bytesSource(content))).rejects.toThrow('endpoint is an S3 server');
+    }
+  });
+
+  test.for(sizes)('repeat a part that was corrupted in transit: %s', async ([, content]) => {
+    const store = await storeOn(fakeS3({ tamper: vi.fn().mockImplementationOnce(flipBit) }));
+    await store.put('a', bytesSource(content));
+    expect((await store.read('a')).equals(content)).toBe(true);
+  });
+
+  test.for(sizes)('fail if a server that ignores checksums stores a flipped bit: %s', async ([, content]) => {
+    const store = await storeOn(fakeS3({ tamper: flipBit, ignoresMd5: true }));
+    await expect(store.put('a', bytesSource(content))).rejects.toThrow('differ from what was written');
+  });
+
+  test.for([
+    [{}, ['PUT', 'HEAD']],
+    [{ etag: 'opaque' }, ['PUT', 'HEAD', 'GET']],
+  ] as const)('are read back only if the ETag is not the MD5: %j', async ([options, expected]) => {
+    const s3 = fakeS3(options);
+    const methods: unknown[] = [];
+    const store = await storeOn((request, response) => methods.push(request.method) && s3(request, response));
+    await store.put('a', bytesSource(small));
+    expect(methods).toEqual(expected);
+  });
+
+  test('repeat only the part that got a 503', async () => {
+    setEnvironment({ AWS_MAX_ATTEMPTS: '2' });
+    const s3 = fakeS3();
+    const parts: string[] = [];
+    const store = await storeOn((request, response) => {
+      const [, part] = /partNumber=(\d)/.exec(request.url!) ?? [];
+      return part && parts.push(part) === 2 ? response.writeHead(503).end() : s3(request, response);
+    });
+    await store.put('a', bytesSource(large));
+    expect(parts).toEqual(['1', '2', '2']);
+    expect((await store.read('a')).equals(large)).toBe(true);
+  });
+
+  test('leave no parts after a failure, and those of a killed broker are deleted with the object', async () => {
+    const uploads = new Map([
+      ['killed', { key: 'a & b+c/a', parts: [] }],
+      ['other', { key: 'a & b+c/ab', parts: [] }],
+    ]);
+    const store = await storeOn(fakeS3({ uploads, tamper: flipBit }));
+    await expect(store.put('a', bytesSource(large))).rejects.toThrow('BadDigest');
+    await eventually(async () => expect([...uploads.keys()]).toEqual(['killed', 'other']));
+    await store.delete('a');
+    expect([...uploads.keys()]).toEqual(['other']);
+  });
+
+  test('can be deleted without permission to list multipart uploads', async () => {
+    const store = await storeOn(({ method }, response) => response.writeHead(method === 'DELETE' ? 204 : 403).end());
+    await expect(store.delete('a')).resolves.toBeUndefined();
+  });
+});
+
+describe('proxies', () => {
+  test('HTTP_PROXY forwards requests, unless NO_PROXY names the host', async () => {
+    const s3 = fakeS3();
+    const seen: string[] = [];
+    const proxy = await serve((request, response) => {
+      seen.push(`${new URL(request.url!).host} ${request.headers['proxy-authorization']}`);
+      return s3(request, response);
+    });
+    setEnvironment({ HTTP_PROXY: proxy.replace('//', '//me:p%40ss@'), NO_PROXY: '127.0.0.1' });
+    const proxied = await open({ samsaRemoteStorageS3Endpoint: 'http://s3.invalid' });
+    onTestFinished(() => proxied.close());
+    for (const store of [proxied, await storeOn(fakeS3())]) await store.put('a', bytesSource(Buffer.from('a')));
+    expect(seen).toEqual(Array(2).fill(`s3.invalid Basic ${btoa('me:p@ss')}`));
+  });
+
+  test('HTTPS_PROXY is asked for a tunnel to the regional endpoint', async () => {
+    const targets: unknown[] = [];
+    const proxy = createServer().listen(0, '127.0.0.1');
+    proxy.on('connect', ({ url }, socket) => targets.push(url) && socket.end('HTTP/1.1 407 No\r\n\r\n'));
+    onTestFinished(() => void proxy.close());
+    await once(proxy, 'listening');
+    setEnvironment({ HTTPS_PROXY: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` });
+    const store = await open({ samsaRemoteStorageS3Region: 'eu-north-1' });
+    await expect(store.read('a')).rejects.toMatchObject({
+      kind: 'unreachable',
+      message: expect.stringContaining('407'),
+    });
+    expect(targets).toEqual(['bucket.s3.eu-north-1.amazonaws.com:443']);
+  });
+});
+
 describe('credentials', () => {
   /** A store without configured keys. `signed()` makes a request, and returns its key, region and session token. */
   async function signer(environment: Record<string, string>) {
-    const clock = new SimulatedClock();
-    const fs = new MemoryFileSystem();
-    await fs.writeFile('/token', 'identity\n');
+    writeFileSync(join(home, 'token'), 'identity');
+    setEnvironment(environment);
     let last: IncomingMessage;
     const record: Serve = (request, response) => {
       last = request;
       response.end();
     };
     const settings = { samsaRemoteStorageS3AccessKeyId: null, samsaRemoteStorageS3SecretAccessKey: null };
-    const store = await storeOn(record, settings, { environment, clock, fs });
+    const store = await storeOn(record, settings);
     const signed = async () => {
       await store.delete('a');
       const [, key, region] = /Credential=(\w+)\/\d+\/([\w-]+)/.exec(last.headers.authorization!)!;
       return [key, region, last.headers['x-amz-security-token']];
     };
-    return { signed, clock };
+    return { signed };
   }
-  /** The simulated clock starts at 22:13:20. */
   const role = {
     AccessKeyId: 'role',
     SecretAccessKey: 'very-secret',
     Token: 'session',
-    Expiration: '2023-11-14T23:13:20Z',
+    Expiration: '2100-01-01T00:00:00Z',
   };
 
   test('are loaded from environment variables', async () => {
     const { signed } = await signer({ AWS_ACCESS_KEY_ID: 'key', AWS_SECRET_ACCESS_KEY: 's', AWS_REGION: 'eu-west-1' });
     expect(await signed()).toEqual(['key', 'eu-west-1', undefined]);
+  });
+
+  test('are loaded from AWS_PROFILE, with its region', async () => {
+    writeFileSync(join(home, 'credentials'), '[tier]\naws_access_key_id = profiled\naws_secret_access_key = s\n');
+    writeFileSync(join(home, 'config'), '[profile tier]\nregion = eu-north-1\n');
+    expect(await (await signer({ AWS_PROFILE: 'tier' })).signed()).toEqual(['profiled', 'eu-north-1', undefined]);
   });
 
   test('are obtained from a service account role', async () => {
@@ -143,11 +280,12 @@ describe('credentials', () => {
       const fields = Object.entries({ ...role, SessionToken: role.Token }).map(
         ([name, value]) => `<${name}>${value}</${name}>`,
       );
-      response.end(`<Credentials>${fields.join('')}</Credentials>`);
+      const result = `<AssumeRoleWithWebIdentityResult><Credentials>${fields.join('')}</Credentials></AssumeRoleWithWebIdentityResult>`;
+      response.end(`<AssumeRoleWithWebIdentityResponse>${result}</AssumeRoleWithWebIdentityResponse>`);
     });
     const { signed } = await signer({
       AWS_ENDPOINT_URL_STS,
-      AWS_WEB_IDENTITY_TOKEN_FILE: '/token',
+      AWS_WEB_IDENTITY_TOKEN_FILE: join(home, 'token'),
       AWS_ROLE_ARN: 'arn:r',
     });
     expect(await signed()).toEqual(['role', 'us-east-1', 'session']);
@@ -156,35 +294,35 @@ describe('credentials', () => {
   test('are obtained from an EC2 instance role', async () => {
     const responses: Record<string, string> = {
       'PUT /latest/api/token undefined': 'imds',
-      'GET /latest/meta-data/iam/security-credentials/ imds': 'broker\n',
+      'GET /latest/meta-data/iam/security-credentials/ imds': 'broker',
       'GET /latest/meta-data/iam/security-credentials/broker imds': JSON.stringify(role),
     };
     const AWS_EC2_METADATA_SERVICE_ENDPOINT = await serve(({ method, url, headers }, response) =>
       response.end(responses[`${method} ${url} ${headers['x-aws-ec2-metadata-token']}`]),
     );
-    expect(await (await signer({ AWS_EC2_METADATA_SERVICE_ENDPOINT })).signed()).toEqual([
-      'role',
-      'us-east-1',
-      'session',
-    ]);
+    expect(
+      await (await signer({ AWS_EC2_METADATA_SERVICE_ENDPOINT, AWS_EC2_METADATA_DISABLED: 'false' })).signed(),
+    ).toEqual(['role', 'us-east-1', 'session']);
   });
 
-  test('from a container role are cached until they expire, and errors reveal no secrets', async () => {
-    const responses = [JSON.stringify(role), 'very-secret', JSON.stringify({ ...role, AccessKeyId: 'new' })];
-    const AWS_CONTAINER_CREDENTIALS_FULL_URI = await serve(({ headers }, response) =>
-      response.end(headers.authorization === 'identity' ? responses.shift() : ''),
-    );
-    const { signed, clock } = await signer({
+  test('are obtained from a container role, and are cached', async () => {
+    let requests = 0;
+    const AWS_CONTAINER_CREDENTIALS_FULL_URI = await serve(({ headers }, response) => {
+      requests++;
+      response.end(headers.authorization === 'identity' ? JSON.stringify(role) : '');
+    });
+    const { signed } = await signer({
       AWS_CONTAINER_CREDENTIALS_FULL_URI,
-      AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: '/token',
+      AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE: join(home, 'token'),
     });
     await signed();
-    await clock.advance(30 * 60_000);
-    expect(await signed()).toContain('role');
-    await clock.advance(30 * 60_000);
-    await expect(signed()).rejects.toThrow(
-      '(failed to get them from the container role: the response is not JSON). Set samsa.remote.storage.s3',
-    );
-    expect(await signed()).toContain('new');
+    expect([await signed(), requests]).toEqual([['role', 'us-east-1', 'session'], 1]);
+  });
+
+  test('that are invalid get advice that reveals no secrets', async () => {
+    writeFileSync(join(home, 'config'), '[default]\ncredential_process = echo very-secret\n');
+    const { message } = await (await signer({})).signed().catch((error) => error);
+    expect(message).toMatch(/^there are no credentials for S3 .* Set samsa.remote.storage.s3/);
+    expect(message).not.toContain('very-secret');
   });
 });

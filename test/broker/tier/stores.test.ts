@@ -73,6 +73,12 @@ describe.each(Object.keys(stores))('%s', (name) => {
     expect((await store.read('large')).equals(large)).toBe(true);
   });
 
+  test('writes an object of several upload parts', async () => {
+    const content = Buffer.alloc(16 * MIB + 1, 'a pattern of 23 letters');
+    await store.put('parts', bytesSource(content));
+    expect((await store.read('parts')).equals(content)).toBe(true);
+  });
+
   test('deletes objects, and ignores missing ones', async () => {
     await store.put('d/a', text('a'));
     for (const key of ['d/a', 'd/a', 'never/a']) await store.delete(key);

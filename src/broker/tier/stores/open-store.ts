@@ -20,8 +20,6 @@ export type StoreSettings = Pick<
 export interface StorePorts {
   readonly fs: FileSystem;
   readonly clock: Clock;
-  /** The source of the `AWS_*` variables. Default: the process environment. */
-  readonly environment?: Readonly<Record<string, string | undefined>>;
 }
 
 /**
@@ -43,28 +41,19 @@ async function openBucket(
   bucket: string,
   folder: string,
   settings: StoreSettings,
-  ports: StorePorts,
+  { clock }: StorePorts,
 ): Promise<Store> {
-  const [{ S3Store }, { S3Credentials, awsDomain }, { HttpClient }] = await Promise.all([
-    import('./s3-store.ts'),
-    import('./s3-credentials.ts'),
-    import('../../../common/platform/network/http-client.ts'),
-  ]);
-  const { fs, clock, environment = process.env } = ports;
-  const region =
-    settings.samsaRemoteStorageS3Region || environment.AWS_REGION || environment.AWS_DEFAULT_REGION || 'us-east-1';
+  const { env } = process;
+  const region = settings.samsaRemoteStorageS3Region || env.AWS_REGION || env.AWS_DEFAULT_REGION || undefined;
   const endpoint =
-    settings.samsaRemoteStorageS3Endpoint || environment.AWS_ENDPOINT_URL_S3 || environment.AWS_ENDPOINT_URL;
-  const address = endpoint || `https://s3.${awsDomain(region)}`;
-  if (!/^https?:\/\/[^@?#]+$/.test(address) || !URL.canParse(address)) {
+    settings.samsaRemoteStorageS3Endpoint || env.AWS_ENDPOINT_URL_S3 || env.AWS_ENDPOINT_URL || undefined;
+  if (endpoint !== undefined && !(/^https?:\/\/[^@?#]+$/.test(endpoint) && URL.canParse(endpoint))) {
     throw invalid(
       'samsa.remote.storage.s3.endpoint must have the form https://host:port, without a user or a password',
     );
   }
   // Use path-style URLs for a bucket name with a dot, which AWS's wildcard certificate does not cover.
   const isPathStyle = settings.samsaRemoteStorageS3PathStyle ?? (Boolean(endpoint) || bucket.includes('.'));
-  const base = address.replace(/\/*$/, '/');
-  const bucketUrl = new URL(isPathStyle ? `${base}${bucket}/` : base.replace('//', `//${bucket}.`));
 
   const { samsaRemoteStorageS3AccessKeyId: accessKeyId, samsaRemoteStorageS3SecretAccessKey: secretAccessKey } =
     settings;
@@ -73,20 +62,11 @@ async function openBucket(
       'set both samsa.remote.storage.s3.access.key.id and samsa.remote.storage.s3.secret.access.key, or neither',
     );
   }
-  const configured = accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined;
-  const http = new HttpClient(clock);
-  const credentials = new S3Credentials({ configured, environment, region, http, fs, clock });
+  const credentials = accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined;
   const prefix = folder === '' || folder.endsWith('/') ? folder : `${folder}/`;
-  return new S3Store({
-    name,
-    bucketUrl,
-    prefix,
-    region,
-    timeoutMs: settings.samsaRemoteStorageTimeoutMs,
-    credentials,
-    http,
-    clock,
-  });
+  const timeoutMs = settings.samsaRemoteStorageTimeoutMs;
+  const { S3Store } = await import('./s3-store.ts');
+  return new S3Store({ name, bucket, prefix, region, endpoint, isPathStyle, credentials, timeoutMs, clock });
 }
 
 function invalid(message: string): StoreError {

@@ -1,18 +1,30 @@
 /**
- * A store backed by an S3 or S3-compatible bucket. Segments are below S3's 5 GB limit, so each object is written in a
- * single request and a killed broker leaves no incomplete multipart uploads (ADR 0060).
+ * A store backed by an S3 or S3-compatible bucket, through the AWS SDK. Large objects are multipart uploads, so that the
+ * SDK retries only the part that failed. Each upload carries checksums and is confirmed afterwards (ADR 0088).
  */
-import aws4 from 'aws4';
+import { createHash } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { Readable } from 'node:stream';
+import {
+  AbortMultipartUploadCommand,
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListMultipartUploadsCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+  S3Client,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3';
+import { retry } from '../../../common/async/retry.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
-import {
-  type HttpClient,
-  HttpFailure,
-  type HttpHeaders,
-  type HttpRequest,
-  type HttpResponse,
-} from '../../../common/platform/network/http-client.ts';
-import type { S3Credentials } from './s3-credentials.ts';
+import { HttpClient } from '../../../common/platform/network/http-client.ts';
+import { credentialsFailure, NOT_S3, requestFailure, responseOf } from './s3-errors.ts';
+import { requestHandler, type SendOptions } from './s3-transport.ts';
 import {
   type ByteRange,
   missingObject,
@@ -22,175 +34,286 @@ import {
   type Store,
   type StoredObject,
   StoreError,
-  type StoreErrorKind,
   WrittenContent,
 } from './store.ts';
-import { elementsOf, textOf } from './xml.ts';
 
 export interface S3StoreOptions {
   readonly name: string;
-  /** The bucket's address. Its path ends with `/`. */
-  readonly bucketUrl: URL;
+  readonly bucket: string;
   /** Prepended to each key. */
   readonly prefix: string;
-  readonly region: string;
+  /** Default: the region of `AWS_PROFILE`, or us-east-1. */
+  readonly region: string | undefined;
+  readonly endpoint: string | undefined;
+  readonly isPathStyle: boolean;
+  /** Default: the SDK's credential chain. */
+  readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
   readonly timeoutMs: number;
-  readonly credentials: S3Credentials;
-  readonly http: HttpClient;
   readonly clock: Clock;
 }
 
-interface S3Request extends Pick<HttpRequest, 'method' | 'headers' | 'body' | 'memory' | 'signal'> {
-  /** Relative to the bucket, and URL-encoded. */
-  readonly path: string;
-  readonly maxBytes?: number;
+/** Each running upload holds one part in memory. S3's minimum is 5 MiB. */
+const PART_BYTES = 8 * PIECE_BYTES;
+const DEFAULT_REGION = 'us-east-1';
+const CONTENT_TYPE = 'application/octet-stream';
+/** The SDK does not retry a part that the server rejects for its checksum. */
+const BAD_DIGEST_RETRIES = 2;
+
+/** The state of one `put`. */
+interface Upload {
+  readonly key: string;
+  readonly signal: AbortSignal | undefined;
+  readonly parts: AsyncIterable<Part>;
+  readonly written: WrittenContent;
+  /** Whether the response to each part has shown that the server received it intact. */
+  isVerified: boolean;
 }
 
-/** The size limit for listings, error bodies, and objects that are read in full. */
-const MAX_BYTES = 64 * 1024 ** 2;
+interface Part {
+  readonly bytes: Buffer;
+  readonly md5: Buffer;
+}
 
-const KEYS = ['denied', 'Check samsa.remote.storage.s3.access.key.id and its secret, or the AWS_ variables'] as const;
-const REGION = ['invalid', "Set samsa.remote.storage.s3.region to the bucket's region"] as const;
-const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
-/** The error kind and advice for each S3 error code or HTTP status. */
-const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
-  NoSuchBucket: ['invalid', 'Create the bucket, or correct samsa.remote.storage'],
-  InvalidAccessKeyId: KEYS,
-  SignatureDoesNotMatch: KEYS,
-  ExpiredToken: KEYS,
-  RequestTimeTooSkewed: ['denied', "Correct this machine's clock"],
-  AuthorizationHeaderMalformed: REGION,
-  QuotaExceeded: FULL,
-  XMinioAdminBucketQuotaExceeded: FULL,
-  301: REGION,
-  403: ['denied', 'Allow s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket for these credentials'],
-  507: FULL,
-};
+interface PartContent {
+  readonly Bucket: string;
+  readonly Key: string;
+  readonly Body: Buffer;
+  readonly ContentMD5: string;
+}
+
+interface PartResponse {
+  readonly ETag?: string | undefined;
+  readonly ServerSideEncryption?: string | undefined;
+}
 
 export class S3Store implements Store {
   readonly name: string;
   readonly #options: S3StoreOptions;
+  readonly #http: HttpClient;
+  readonly #client: S3Client;
+  readonly #closing = new AbortController();
 
   constructor(options: S3StoreOptions) {
     this.name = options.name;
     this.#options = options;
+    this.#http = new HttpClient(options.clock);
+    this.#client = createClient(options, this.#http);
+    setMaxListeners(0, this.#closing.signal);
   }
 
   async put(key: string, source: Source, options: PutOptions = {}): Promise<void> {
-    const headers: HttpHeaders = { 'content-length': source.sizeBytes, 'content-type': 'application/octet-stream' };
-    // Without `Expect`, a server that rejects a large body closes the connection before its error can be read.
-    if (source.sizeBytes > PIECE_BYTES) headers.expect = '100-continue';
-    let written = new WrittenContent();
-    async function* body(): AsyncGenerator<Buffer> {
-      written = new WrittenContent();
-      for await (const piece of piecesOf(source, options)) {
-        written.add(piece);
-        yield piece;
-      }
+    const { signal } = options;
+    const written = new WrittenContent();
+    const upload: Upload = { key, signal, parts: partsOf(source, options), written, isVerified: true };
+    const etag = await (source.sizeBytes > PART_BYTES ? this.#putInParts(upload) : this.#putWhole(upload));
+    const stored = await this.#send(`confirm ${key}`, signal, (client, sending) =>
+      client.send(new HeadObjectCommand(this.#objectOf(key)), sending),
+    );
+    if (stored.ContentLength !== source.sizeBytes) {
+      throw this.#unconfirmed(key, `the stored object has ${stored.ContentLength} bytes, expected ${source.sizeBytes}`);
     }
-    const action = `write ${key}`;
-    const response = await this.#send(action, {
-      method: 'PUT',
-      path: this.#pathOf(key),
-      headers,
-      body,
-      signal: options.signal,
-    });
-    if (response.status !== 200) throw this.#refusal(action, response);
-    if (written.sizeBytes !== source.sizeBytes) {
-      throw new StoreError('failed', `cannot ${action} in ${this.name}: the server responded before the upload ended`);
-    }
-    await written.confirm(this, key, options.signal);
+    if (!upload.isVerified || unquoted(stored.ETag) !== unquoted(etag)) await written.confirm(this, key, signal);
   }
 
   async read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer> {
-    const { position = 0, length = MAX_BYTES, memory } = range ?? {};
+    const { position = 0, length = Number.POSITIVE_INFINITY, memory } = range ?? {};
     // Request at least one byte, because HTTP cannot express an empty range.
-    const headers = range && { range: `bytes=${position}-${position + Math.max(length, 1) - 1}` };
-    const maxBytes = Math.max(length, MAX_BYTES);
-    const action = `read ${key}`;
-    const response = await this.#send(action, {
-      method: 'GET',
-      path: this.#pathOf(key),
-      headers,
-      signal,
-      maxBytes,
-      memory,
+    const Range = range && `bytes=${position}-${position + Math.max(length, 1) - 1}`;
+    const bytes = await this.#send(`read ${key}`, signal, async (client, sending) => {
+      try {
+        const receiving: SendOptions = { ...sending, memory };
+        const { Body, $metadata } = await client.send(
+          new GetObjectCommand({ ...this.#objectOf(key), Range }),
+          receiving,
+        );
+        // The transport delivers the body as one chunk.
+        const [body = Buffer.alloc(0)]: Buffer[] = Body instanceof Readable ? await Body.toArray() : [];
+        const start = $metadata.httpStatusCode === 206 ? 0 : position;
+        return body.subarray(start, start + length);
+      } catch (error) {
+        const { status, code } = responseOf(error);
+        if (status === 416) return Buffer.alloc(0);
+        // A 404 alone can also mean a missing bucket, or a server that is not S3.
+        if (code === 'NoSuchKey') return undefined;
+        throw error;
+      }
     });
-    if (response.status === 206) return response.body.subarray(0, length);
-    if (response.status === 200) return response.body.subarray(position, position + length);
-    if (response.status === 416) return Buffer.alloc(0);
-    throw isMissing(response) ? missingObject(this, key) : this.#refusal(action, response);
+    if (bytes === undefined) throw missingObject(this, key);
+    return bytes;
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
-    const action = `delete ${key}`;
-    const response = await this.#send(action, { method: 'DELETE', path: this.#pathOf(key), signal });
-    if (response.status >= 300 && !isMissing(response)) throw this.#refusal(action, response);
+    const object = this.#objectOf(key);
+    await this.#send(`delete ${key}`, signal, async (client, sending) => {
+      await client.send(new DeleteObjectCommand(object), sending).catch((error: unknown) => {
+        if (responseOf(error).code !== 'NoSuchKey') throw error;
+      });
+      try {
+        const unfinished = new ListMultipartUploadsCommand({ Bucket: object.Bucket, Prefix: object.Key });
+        for (const { Key, UploadId } of (await client.send(unfinished, sending)).Uploads ?? []) {
+          if (Key === object.Key) await client.send(new AbortMultipartUploadCommand({ ...object, UploadId }), sending);
+        }
+      } catch (error) {
+        // Retention must work even if the server or the credentials do not allow this cleanup.
+        const { status = 500 } = responseOf(error);
+        if (status >= 500 && status !== 501) throw error;
+      }
+    });
   }
 
   async *list(prefix: string, signal?: AbortSignal): AsyncGenerator<StoredObject> {
-    const action = `list ${prefix}`;
-    const first = `?list-type=2&prefix=${encodeURIComponent(this.#options.prefix + prefix)}`;
-    for (let path: string | undefined = first; path !== undefined; ) {
-      const response = await this.#send(action, { method: 'GET', path, signal });
-      if (response.status !== 200) throw this.#refusal(action, response);
-      const xml = response.body.toString();
-      for (const object of elementsOf(xml, 'Contents')) {
-        const key = (textOf(object, 'Key') ?? '').slice(this.#options.prefix.length);
-        yield { key, sizeBytes: Number(textOf(object, 'Size')) };
-      }
-      const token = textOf(xml, 'NextContinuationToken');
-      path = token ? `${first}&continuation-token=${encodeURIComponent(token)}` : undefined;
-    }
+    const { bucket, prefix: root } = this.#options;
+    let token: string | undefined;
+    do {
+      const request = { Bucket: bucket, Prefix: root + prefix, ContinuationToken: token };
+      const page = await this.#send(`list ${prefix}`, signal, (client, sending) =>
+        client.send(new ListObjectsV2Command(request), sending),
+      );
+      for (const { Key = '', Size = 0 } of page.Contents ?? []) yield { key: Key.slice(root.length), sizeBytes: Size };
+      token = page.NextContinuationToken;
+    } while (token);
   }
 
   close(): void {
-    this.#options.http.close();
+    this.#closing.abort();
+    this.#http.close();
   }
 
-  #pathOf(key: string): string {
-    return (this.#options.prefix + key).split('/').map(encodeURIComponent).join('/');
+  /** Returns the object's ETag. */
+  async #putWhole(upload: Upload): Promise<string | undefined> {
+    let etag: string | undefined;
+    for await (const part of upload.parts) {
+      etag = await this.#putPart(upload, part, (client, content, sending) =>
+        client.send(new PutObjectCommand({ ...content, ContentType: CONTENT_TYPE }), sending),
+      );
+    }
+    return etag;
   }
 
-  async #send(action: string, request: S3Request): Promise<HttpResponse> {
-    const { bucketUrl, region, timeoutMs, credentials, http, clock } = this.#options;
-    const { method, body, memory, signal, maxBytes = MAX_BYTES } = request;
-    const url = new URL(bucketUrl.href + request.path);
-    const keys = await credentials.current();
-    const unsigned = {
-      ...request.headers,
-      // Skip the payload hash, which would require reading the whole segment before sending it. Batches have their own
-      // checksums.
-      'x-amz-content-sha256': 'UNSIGNED-PAYLOAD',
-      'x-amz-date': new Date(clock.now()).toISOString().replace(/[:-]|\.\d+/g, ''),
-    };
-    const path = url.pathname + url.search;
-    const { headers } = aws4.sign({ service: 's3', region, method, host: url.host, path, headers: unsigned }, keys);
+  /** Returns the object's ETag. */
+  async #putInParts(upload: Upload): Promise<string | undefined> {
+    const { key, signal } = upload;
+    const object = this.#objectOf(key);
+    const { UploadId } = await this.#send(`write ${key}`, signal, (client, sending) =>
+      client.send(new CreateMultipartUploadCommand({ ...object, ContentType: CONTENT_TYPE }), sending),
+    );
+    if (!UploadId) throw this.#unconfirmed(key, 'the response has no upload ID');
     try {
-      return await http.send({ method, url, headers, body, timeoutMs, maxBytes, memory, signal });
-    } catch (cause) {
-      if (!(cause instanceof HttpFailure)) throw cause;
-      const advice = `Check that ${url.origin} is up, and verify samsa.remote.storage.s3.endpoint`;
-      throw new StoreError('unreachable', `cannot ${action} in ${this.name}: ${cause.message}. ${advice}`, { cause });
+      const Parts: CompletedPart[] = [];
+      for await (const part of upload.parts) {
+        const PartNumber = Parts.length + 1;
+        const ETag = await this.#putPart(upload, part, (client, content, sending) =>
+          client.send(new UploadPartCommand({ ...content, UploadId, PartNumber }), sending),
+        );
+        Parts.push({ PartNumber, ETag });
+      }
+      const complete = new CompleteMultipartUploadCommand({ ...object, UploadId, MultipartUpload: { Parts } });
+      return (await this.#send(`write ${key}`, signal, (client, sending) => client.send(complete, sending))).ETag;
+    } catch (error) {
+      // Not awaited, so that a shutdown does not wait for the store. If it fails, a later `delete` removes the parts.
+      const abort = new AbortMultipartUploadCommand({ ...object, UploadId });
+      this.#client.send(abort, { abortSignal: this.#closing.signal }).catch(() => {});
+      throw error;
     }
   }
 
-  /**
-   * Reports only the code and message of the error response. Its other fields can echo the request, including the
-   * session token.
-   */
-  #refusal(action: string, { status, headers, body }: HttpResponse): StoreError {
-    const xml = body.toString();
-    const code = textOf(xml, 'Code') ?? '';
-    const [kind, advice] = FAILURES[code] ?? FAILURES[status] ?? ['failed', "See the store's own log or status"];
-    const region = advice === REGION[1] ? headers['x-amz-bucket-region'] : undefined;
-    const reason = [`status ${status}`, code, textOf(xml, 'Message')?.replace(/\.$/, '')].filter(Boolean).join(', ');
-    return new StoreError(kind, `cannot ${action} in ${this.name}: ${reason}. ${advice}${region ? `, ${region}` : ''}`);
+  /** Returns the part's ETag. */
+  async #putPart(
+    upload: Upload,
+    { bytes, md5 }: Part,
+    put: (client: S3Client, content: PartContent, sending: SendOptions) => Promise<PartResponse>,
+  ): Promise<string> {
+    const { key, signal } = upload;
+    upload.written.add(bytes);
+    const content = { ...this.#objectOf(key), Body: bytes, ContentMD5: md5.toString('base64') };
+    const delayMs = (failure: unknown, retries: number): number => {
+      if (responseOf(failure).code === 'BadDigest' && retries < BAD_DIGEST_RETRIES) return 0;
+      throw failure;
+    };
+    const { ETag, ServerSideEncryption } = await this.#send(`write ${key}`, signal, (client, sending) =>
+      retry(this.#options.clock, () => put(client, content, sending), delayMs, signal),
+    );
+    if (!ETag) throw this.#unconfirmed(key, 'the response has no ETag');
+    // With KMS the ETag is not the MD5, but a server that implements KMS also checks Content-MD5.
+    upload.isVerified &&=
+      unquoted(ETag) === md5.toString('hex') || Boolean(ServerSideEncryption?.startsWith('aws:kms'));
+    return ETag;
+  }
+
+  #objectOf(key: string): { Bucket: string; Key: string } {
+    return { Bucket: this.#options.bucket, Key: this.#options.prefix + key };
+  }
+
+  #unconfirmed(key: string, reason: string): StoreError {
+    return new StoreError('invalid', `cannot write ${key} in ${this.name}: ${reason}. ${NOT_S3}`);
+  }
+
+  async #send<T>(
+    action: string,
+    signal: AbortSignal | undefined,
+    request: (client: S3Client, sending: SendOptions) => Promise<T>,
+  ): Promise<T> {
+    signal?.throwIfAborted();
+    // The SDK caches the credentials. Resolving them first keeps an error from STS apart from one from S3.
+    await this.#client.config.credentials().catch((error: unknown) => {
+      throw credentialsFailure(error);
+    });
+    try {
+      return await request(this.#client, { abortSignal: signal ?? this.#closing.signal });
+    } catch (error) {
+      signal?.throwIfAborted();
+      throw requestFailure(`cannot ${action} in ${this.name}`, error);
+    }
   }
 }
 
-/** Checks the error code too, because a 404 can also mean a missing bucket or a server that is not S3. */
-function isMissing({ status, body }: HttpResponse): boolean {
-  return status === 404 && textOf(body.toString(), 'Code') === 'NoSuchKey';
+function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }: S3StoreOptions, http: HttpClient) {
+  let ofProfile: Promise<string> | undefined;
+  const profileRegion = (): Promise<string> => {
+    ofProfile ??= new S3Client({}).config.region().catch(() => DEFAULT_REGION);
+    return ofProfile;
+  };
+  const client = new S3Client({
+    region: region ?? (process.env.AWS_PROFILE ? profileRegion : DEFAULT_REGION),
+    ...(endpoint && { endpoint }),
+    ...(credentials && { credentials: { ...credentials } }),
+    forcePathStyle: isPathStyle,
+    requestHandler: requestHandler(http, timeoutMs),
+    // Many compatible servers reject the SDK's newer checksums. All of them accept Content-MD5.
+    requestChecksumCalculation: 'WHEN_REQUIRED',
+    responseChecksumValidation: 'WHEN_REQUIRED',
+    // Without `Expect`, a server that rejects a large body closes the connection before its error can be read.
+    expectContinueHeader: PIECE_BYTES,
+  });
+  // The signature covers Content-MD5. The SDK would also hash each part with SHA-256, blocking the event loop.
+  client.middlewareStack.add(
+    (next) => (args) => {
+      const { headers } = args.request as { headers: Record<string, string> };
+      if (Object.keys(headers).some((name) => /^content-md5$/i.test(name)))
+        headers['x-amz-content-sha256'] = 'UNSIGNED-PAYLOAD';
+      return next(args);
+    },
+    { step: 'build' },
+  );
+  return client;
+}
+
+/** Yields at least one part. Each is valid only until the next, since they share a buffer. */
+async function* partsOf(source: Source, options: PutOptions): AsyncGenerator<Part> {
+  const memory = Buffer.allocUnsafe(Math.min(source.sizeBytes, PART_BYTES));
+  let hash = createHash('md5');
+  let length = 0;
+  for await (const piece of piecesOf(source, options)) {
+    hash.update(piece);
+    length += piece.copy(memory, length);
+    if (length < PART_BYTES) continue;
+    yield { bytes: memory, md5: hash.digest() };
+    hash = createHash('md5');
+    length = 0;
+  }
+  if (length > 0 || source.sizeBytes === 0) yield { bytes: memory.subarray(0, length), md5: hash.digest() };
+}
+
+function unquoted(etag: string | undefined): string | undefined {
+  return etag?.replaceAll('"', '').toLowerCase();
 }

@@ -1,5 +1,6 @@
 /**
- * An HTTP client for large bodies over keep-alive connections. Import it lazily, since it loads Node's HTTP modules.
+ * An HTTP client for large bodies over keep-alive connections. It honours `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY`.
+ * Import it lazily, since it loads Node's HTTP modules.
  */
 import { once } from 'node:events';
 import http, {
@@ -9,6 +10,8 @@ import http, {
   type OutgoingHttpHeaders,
 } from 'node:http';
 import https from 'node:https';
+import { HttpsProxyAgent } from 'hpagent';
+import { getProxyForUrl } from 'proxy-from-env';
 import type { Clock, Timer } from '../clock.ts';
 import { codeOf } from '../failure.ts';
 
@@ -56,10 +59,20 @@ function discard({ buffer, length }: Buffer): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);
 }
 
+function proxyFor(url: URL): URL | undefined {
+  const proxy = getProxyForUrl(url.href);
+  if (proxy === '') return undefined;
+  if (/^https?:/i.test(proxy) && URL.canParse(proxy)) return new URL(proxy);
+  // Omit the value, which may contain a password.
+  throw new HttpFailure('HTTP_PROXY, HTTPS_PROXY and ALL_PROXY must have the form http://host:port');
+}
+
 export class HttpClient {
   readonly #clock: Clock;
   readonly #plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
   readonly #secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
+  /** Tunnels HTTPS requests through the proxy. */
+  #tunnel: https.Agent | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -70,11 +83,9 @@ export class HttpClient {
    * request must be idempotent, because it is retried if the server has just closed an idle connection.
    */
   async send(request: HttpRequest): Promise<HttpResponse> {
-    const { method, url, headers, signal } = request;
-    const [protocol, agent] = url.protocol === 'https:' ? [https, this.#secure] : [http, this.#plain];
     for (let attempt = 1; ; attempt++) {
-      signal?.throwIfAborted();
-      const outgoing = protocol.request(url, { method, headers, agent });
+      request.signal?.throwIfAborted();
+      const outgoing = this.#open(request);
       try {
         return await this.#exchange(outgoing, request);
       } catch (error) {
@@ -88,6 +99,27 @@ export class HttpClient {
   close(): void {
     this.#plain.destroy();
     this.#secure.destroy();
+    this.#tunnel?.destroy();
+  }
+
+  #open({ method, url, headers }: HttpRequest): ClientRequest {
+    const direct = (to: URL, options: https.RequestOptions): ClientRequest =>
+      to.protocol === 'https:'
+        ? https.request(to, { ...options, agent: this.#secure })
+        : http.request(to, { ...options, agent: this.#plain });
+    const proxy = proxyFor(url);
+    if (proxy === undefined) return direct(url, { method, headers });
+    if (url.protocol === 'https:') {
+      this.#tunnel ??= new HttpsProxyAgent({ proxy, keepAlive: true, timeout: IDLE_MS });
+      return https.request(url, { method, headers, agent: this.#tunnel });
+    }
+    // Plain HTTP is forwarded, because proxies usually allow tunnels only to port 443.
+    const forwarded: HttpHeaders = { host: url.host, ...headers };
+    if (proxy.username !== '') {
+      const user = Buffer.from(decodeURIComponent(`${proxy.username}:${proxy.password}`));
+      forwarded['proxy-authorization'] = `Basic ${user.toString('base64')}`;
+    }
+    return direct(new URL(proxy.origin), { method, headers: forwarded, path: url.href });
   }
 
   #exchange(
@@ -109,6 +141,8 @@ export class HttpClient {
         let bytes = 0;
         awaitServer();
         incoming.on('error', fail).on('data', (chunk: Buffer) => {
+          // A retry may be using the same memory by now.
+          if (ended.signal.aborted) return;
           awaitServer();
           if (bytes + chunk.length > maxBytes) return fail(new Error(`the response exceeds ${maxBytes} bytes`));
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));

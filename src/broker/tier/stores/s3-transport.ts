@@ -1,0 +1,68 @@
+/**
+ * The HTTP handler of the AWS SDK. Unlike the SDK's own, `HttpClient` honours proxies, and downloads into pooled
+ * buffers without garbage (ADR 0060).
+ */
+import { Readable } from 'node:stream';
+import { PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
+import { type HttpClient, HttpFailure } from '../../../common/platform/network/http-client.ts';
+
+/** The parts of the SDK's `HttpRequest` that S3 and STS use. */
+interface SdkRequest {
+  readonly method: string;
+  readonly protocol: string;
+  readonly hostname: string;
+  readonly port?: number;
+  readonly path: string;
+  readonly query?: Readonly<Record<string, string>>;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body?: Buffer | string;
+}
+
+/** The SDK passes the options of `send` on to its handler. */
+export interface SendOptions {
+  readonly abortSignal?: AbortSignal;
+  /** A buffer to receive the response body. */
+  readonly memory?: Buffer | undefined;
+}
+
+/** The size limit for listings, error bodies, and objects that are read in full. */
+const MAX_BYTES = 64 * 1024 ** 2;
+
+export function requestHandler(http: HttpClient, timeoutMs: number) {
+  return {
+    async handle(request: SdkRequest, { abortSignal: signal, memory }: SendOptions = {}) {
+      const { method, body } = request;
+      const url = urlOf(request);
+      const headers = Object.fromEntries(
+        Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]),
+      );
+      const maxBytes = Math.max(memory?.length ?? 0, MAX_BYTES);
+      const response = await http
+        .send({ method, url, headers, body: () => piecesOf(body), timeoutMs, maxBytes, memory, signal })
+        .catch((error: unknown) => {
+          if (!(error instanceof HttpFailure)) throw error;
+          // The SDK retries errors of this name.
+          throw Object.assign(error, {
+            name: 'TimeoutError',
+            message: `${error.message}. Check that ${url.origin} is up`,
+          });
+        });
+      const stream = Readable.from([response.body]);
+      return { response: { statusCode: response.status, headers: response.headers, body: stream } };
+    },
+  };
+}
+
+function urlOf({ protocol, hostname, port, path, query = {} }: SdkRequest): URL {
+  const url = new URL(`${protocol}//${hostname}${port ? `:${port}` : ''}${path}`);
+  url.search = Object.entries(query)
+    .map((pair) => pair.map(encodeURIComponent).join('='))
+    .join('&');
+  return url;
+}
+
+/** The inactivity timeout applies to each piece. */
+function* piecesOf(body: Buffer | string = ''): Generator<Buffer> {
+  const bytes = typeof body === 'string' ? Buffer.from(body) : body;
+  for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);
+}
