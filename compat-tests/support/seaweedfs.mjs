@@ -1,15 +1,15 @@
 /** SeaweedFS as an S3 server that checks signatures, on free ports of the loopback interface, with one bucket. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import aws4 from 'aws4';
+import { S3 } from '@aws-sdk/client-s3';
 import { freePort } from './ports.mjs';
 import { installProgram } from './programs.mjs';
 import { until } from './scenarios.mjs';
 
 const KEYS = { accessKeyId: 'samsa', secretAccessKey: 'very-secret' };
+const Bucket = 'bucket';
 const SERVICES = ['master', 'volume', 'filer', 's3'];
 
 export async function startSeaweedFs() {
@@ -44,10 +44,12 @@ export async function startSeaweedFs() {
   let log = '';
   child.stderr.on('data', (chunk) => (log = `${log}${chunk}`.slice(-4000)));
   const exited = new Promise((resolve) => child.once('close', resolve));
-  const port = flags['s3.port'];
+  const endpoint = `http://127.0.0.1:${flags['s3.port']}`;
+  process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED = 'true';
+  const client = new S3({ endpoint, region: 'us-east-1', forcePathStyle: true, credentials: KEYS, maxAttempts: 1 });
   const server = {
     pid: child.pid,
-    endpoint: `http://127.0.0.1:${port}`,
+    endpoint,
     /** Samsa's settings for `s3://bucket/PREFIX`. */
     settings: (prefix) => [
       `samsa.remote.storage=s3://bucket/${prefix}`,
@@ -57,17 +59,17 @@ export async function startSeaweedFs() {
     ],
     /** The keys of the first thousand objects that begin with `prefix`. */
     async keys(prefix) {
-      let xml = '';
-      await send(port, 'GET', `?list-type=2&prefix=${prefix}`, (chunk) => (xml += chunk));
-      return Array.from(xml.matchAll(/<Key>(.*?)<\/Key>/g), ([, key]) => key);
+      const { Contents = [] } = await client.listObjectsV2({ Bucket, Prefix: prefix });
+      return Contents.map(({ Key }) => Key);
     },
     /** Reads and discards an object. Resolves with its size. */
     async download(key) {
       let bytes = 0;
-      await send(port, 'GET', key, (chunk) => (bytes += chunk.length));
+      for await (const chunk of (await client.getObject({ Bucket, Key: key })).Body) bytes += chunk.length;
       return bytes;
     },
     async stop() {
+      client.destroy();
       child.kill('SIGKILL');
       await exited;
       rmSync(data, { recursive: true, force: true });
@@ -77,25 +79,12 @@ export async function startSeaweedFs() {
     },
   };
   try {
-    await until('SeaweedFS', () => child.exitCode !== null || send(port, 'PUT', '').catch(() => false), 120_000);
+    const createBucket = () => client.createBucket({ Bucket }).catch(() => false);
+    await until('SeaweedFS', () => child.exitCode !== null || createBucket(), 120_000);
     if (child.exitCode !== null) throw new Error(`exit code ${child.exitCode}`);
   } catch (error) {
     await server.stop();
     throw new Error(`SeaweedFS did not start: ${error.message}\n${log}`);
   }
   return server;
-}
-
-function send(port, method, path, onData = () => {}) {
-  const options = aws4.sign({ service: 's3', host: '127.0.0.1', port, method, path: `/bucket/${path}` }, KEYS);
-  return new Promise((resolve, reject) => {
-    const receive = (response) => {
-      const end = () =>
-        response.statusCode === 200 ? resolve(true) : reject(new Error(`status ${response.statusCode}`));
-      response.on('data', onData).on('error', reject).on('end', end);
-    };
-    request({ ...options, agent: false }, receive)
-      .on('error', reject)
-      .end();
-  });
 }

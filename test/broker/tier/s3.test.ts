@@ -84,6 +84,9 @@ describe('S3 error handling', () => {
   ])('an upload fails if the endpoint responds with 200 but reading it back returns %s', async (_, stored) => {
     const store = await storeOn(async (request, response) => {
       await text(request);
+      // Only the content is wrong: the upload gets an ETag, and HEAD reports the expected size.
+      response.setHeader('etag', '"opaque"');
+      if (request.method === 'HEAD') response.setHeader('content-length', 'pay 100'.length);
       response.end(stored);
     });
     await expect(store.put('a', bytesSource(Buffer.from('pay 100')))).rejects.toThrow('differ from what was written');

@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
+import { devNull, homedir } from 'node:os';
 import { Readable } from 'node:stream';
 import {
   AbortMultipartUploadCommand,
@@ -268,6 +269,7 @@ export class S3Store implements Store {
 }
 
 function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }: S3StoreOptions, http: HttpClient) {
+  ensureHome();
   let ofProfile: Promise<string> | undefined;
   const profileRegion = (): Promise<string> => {
     ofProfile ??= new S3Client({}).config.region().catch(() => DEFAULT_REGION);
@@ -296,6 +298,16 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
     { step: 'build' },
   );
   return client;
+}
+
+/** The SDK fails every request if the user has no home directory, even with configured keys. It has no option for that. */
+function ensureHome(): void {
+  try {
+    homedir();
+  } catch {
+    // Nobody can create `.aws` below this path.
+    process.env.HOME = devNull;
+  }
 }
 
 /** Yields at least one part. Each is valid only until the next, since they share a buffer. */
