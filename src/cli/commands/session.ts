@@ -11,6 +11,7 @@ import { SystemClock } from '../../common/platform/clock.ts';
 import { printable } from '../../common/platform/printable.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { ExitCode } from '../exit-code.ts';
+import { ProgressBar } from '../progress.ts';
 import { sentence } from '../sentence.ts';
 import { Output, type OutputStream } from './output.ts';
 
@@ -26,7 +27,7 @@ export interface ClientEnvironment {
   readonly env: NodeJS.ProcessEnv;
   readonly stdin: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly stdout: OutputStream;
-  readonly stderr: { write(text: string): unknown };
+  readonly stderr: { readonly isTTY?: boolean | undefined; write(text: string): unknown };
   /**
    * Returns an abort signal triggered by SIGINT, SIGTERM and SIGHUP. Until a command calls this, those signals
    * terminate the process.
@@ -39,6 +40,8 @@ export interface ClientEnvironment {
 export interface Session extends ClientEnvironment {
   readonly cluster: Cluster;
   readonly output: Output;
+  /** Erased when the command ends. */
+  readonly progress: ProgressBar;
 }
 
 /** Invalid arguments. The message describes the correct usage. */
@@ -53,16 +56,23 @@ export async function withCluster(
   work: (session: Session) => Promise<unknown>,
 ): Promise<number> {
   let cluster: Cluster | undefined;
+  const clock = new SystemClock();
+  const progress = new ProgressBar(environment.stderr, clock);
   // Escape control characters in errors too, since they quote names and messages from the cluster.
-  const stderr = { write: (text: string) => environment.stderr.write(printable(text)) };
+  const stderr = {
+    write: (text: string) => {
+      progress.clear();
+      return environment.stderr.write(printable(text));
+    },
+  };
   try {
     cluster = new Cluster(await loadClientConfig(flags, environment.env), {
-      clock: new SystemClock(),
+      clock,
       random: systemRandom,
       onTrouble: (failure) => void stderr.write(`samsa: retrying: ${explain(failure).text}\n`),
     });
     const output = new Output(environment.stdout, flags.json === true);
-    const code = await work({ ...environment, stderr, cluster, output });
+    const code = await work({ ...environment, stderr, cluster, output, progress });
     return typeof code === 'number' ? code : ExitCode.OK;
   } catch (failure) {
     // The user interrupted the command.
@@ -71,6 +81,7 @@ export async function withCluster(
     stderr.write(`samsa: ${text}\n`);
     return code;
   } finally {
+    progress.clear();
     cluster?.close();
   }
 }

@@ -52,3 +52,10 @@ export function withUnit(text: string, unit: Unit | null): string {
   const [factor, name, plural] = UNITS[unit].find(([each]) => value % each === 0)!;
   return `${value / factor} ${value !== factor && plural === `${name}s` ? plural : name}`;
 }
+
+/** Rounds to the largest unit that fits, for display: `1.5 GB`, `3 minutes`. */
+export function roughly(value: number, unit: Unit): string {
+  const [factor, name, plural] = UNITS[unit].find(([each]) => value >= each) ?? UNITS[unit].at(-1)!;
+  const amount = Number((value / factor).toFixed(value < 10 * factor && factor > 1 ? 1 : 0));
+  return `${amount} ${amount !== 1 && plural === `${name}s` ? plural : name}`;
+}
