@@ -1,10 +1,10 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
-import { inParallel } from '../log/in-parallel.ts';
 import type { Log } from '../log/log.ts';
 import {
   DirectoryId,

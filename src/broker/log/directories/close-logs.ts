@@ -1,8 +1,9 @@
 /** Closes all logs at shutdown, so that the next startup can skip recovery. */
+
+import { inParallel } from '../../../common/async/in-parallel.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { WriteBatch } from '../../../common/platform/files/write-batch.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { inParallel } from '../in-parallel.ts';
 import type { HeldLog } from '../log-opener.ts';
 import type { LogDirectory } from './log-directory.ts';
 

@@ -5,10 +5,10 @@
 
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { BackgroundTasks } from '../../../common/async/background-tasks.ts';
+import { inParallel } from '../../../common/async/in-parallel.ts';
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { inParallel } from '../in-parallel.ts';
 import type { Log } from '../log.ts';
 import type { HeldLog } from '../log-opener.ts';
 import { removedDirectoryName } from './file-names.ts';

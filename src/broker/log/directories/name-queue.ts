@@ -1,5 +1,5 @@
+import { inParallel } from '../../../common/async/in-parallel.ts';
 import { KeyedMutex } from '../../../common/async/mutex.ts';
-import { inParallel } from '../in-parallel.ts';
 
 /** Serializes the creation and deletion of logs with the same name. */
 export class NameQueue extends KeyedMutex {

@@ -1,5 +1,6 @@
 /** The records of `_schemas`, in the format of Confluent's Schema Registry. Keys and values are JSON. */
 import { createHash } from 'node:crypto';
+import type { SchemaRecord } from '../../../client/schemas-topic.ts';
 import { digestParts, type Metadata, type RuleSet, readMetadata, readRuleSet } from '../contracts.ts';
 import { isObject, type JsonObject } from '../json-objects.ts';
 
@@ -28,11 +29,7 @@ export interface SchemaVersion extends SchemaContent {
   readonly timestampMs?: number | undefined;
 }
 
-/** A null value is a tombstone. */
-export interface StoreRecord {
-  readonly key: string;
-  readonly value: string | null;
-}
+export type StoreRecord = SchemaRecord;
 
 /** Compaction compares bytes, so the order of a key's properties is part of the format. */
 export function schemaKey({ subject, version }: Pick<SchemaVersion, 'subject' | 'version'>): string {

@@ -8,11 +8,12 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type Cluster, isTransientFailure } from '../../../client/cluster.ts';
 import { listOffsetsOnce } from '../../../client/offsets.ts';
+import { appendAt, createSchemasTopic, readFrom } from '../../../client/schemas-topic.ts';
 import { Mutex } from '../../../common/async/mutex.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
 import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
-import { appendAt, awaitTopicPropagation, checkCompacted, createTopic, readFrom, topicIdOf } from './topic.ts';
+import { awaitTopicPropagation, checkCompacted, topicIdOf } from './topic.ts';
 
 /** The store operation timeout: longer than a leader election, but shorter than Confluent's client timeouts. */
 const TIMEOUT_MS = 20_000;
@@ -89,7 +90,7 @@ export class SchemaStore {
         if (decision === undefined) continue;
         const { records, result } = decision;
         if (records.length === 0) return result;
-        if (copy === undefined) await retrying(() => createTopic(cluster, topic));
+        if (copy === undefined) await retrying(() => createSchemasTopic(cluster, topic));
         else {
           copy.isChecked ||= await retrying(() => checkCompacted(cluster, topic));
           if (offset === 0) await awaitTopicPropagation(cluster, topic);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { inParallel } from '../../../src/broker/log/in-parallel.ts';
+import { inParallel } from '../../../src/common/async/in-parallel.ts';
 
 test('inParallel() rejects with the first error, but only after the other items have finished', async () => {
   const ended: string[] = [];

@@ -1,0 +1,49 @@
+/** Reads the ACLs of one cluster, and adds them to another. */
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { createAcls, describeAcls } from '../acls.ts';
+
+const ALL_ACLS = {
+  resourceTypeFilter: ResourceType.ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: PatternType.ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: AclOperation.ANY,
+  permissionType: AclPermission.ANY,
+};
+
+const ACLS_PER_REQUEST = 1000;
+
+/** Null if the cluster has no authorizer, or the user may not describe ACLs. */
+export function readAcls(cluster: Cluster): Promise<Acl[] | null> {
+  return allAcls(cluster).catch((failure: unknown) => {
+    const isUnavailable = (error: string) => error === 'SECURITY_DISABLED' || error === 'CLUSTER_AUTHORIZATION_FAILED';
+    if (failure instanceof KafkaError && isUnavailable(failure.error)) return null;
+    throw failure;
+  });
+}
+
+/** Creates the ACLs that the cluster lacks, and returns them. Rejects with SECURITY_DISABLED without an authorizer. */
+export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<Acl[]> {
+  if (acls.length === 0) return [];
+  const existing = new Set((await allAcls(cluster)).map(keyOf));
+  // DENY rules go first, so that an interruption never grants more than the source did.
+  const missing = acls.filter((acl) => !existing.has(keyOf(acl))).sort((a, b) => a.permissionType - b.permissionType);
+  for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST) {
+    const creations = missing
+      .slice(at, at + ACLS_PER_REQUEST)
+      .map(({ patternType, ...acl }) => ({ ...acl, resourcePatternType: patternType }));
+    await cluster.retrying(() => createAcls(cluster, creations));
+  }
+  return missing;
+}
+
+function allAcls(cluster: Cluster): Promise<Acl[]> {
+  return cluster.retrying(() => describeAcls(cluster, ALL_ACLS));
+}
+
+function keyOf({ resourceType, resourceName, patternType, principal, host, operation, permissionType }: Acl): string {
+  return JSON.stringify([resourceType, resourceName, patternType, principal, host, operation, permissionType]);
+}

@@ -1,0 +1,136 @@
+/** Copies a schema registry's records between clusters. Schemas keep their IDs, which messages refer to. */
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { existing, listOffsets } from '../../client/offsets.ts';
+import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
+import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
+
+/** Keeps a batch below the default `max.message.bytes`, even if every character needs three bytes. */
+const BATCH_CHARS = 256 * 1024;
+
+/** The registry's records, oldest first. Empty if the topic does not exist or the user may not describe it. */
+export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Promise<SchemaRecord[]> {
+  return (await cluster.retrying(() => readTopic(cluster, topic)))?.records ?? [];
+}
+
+/**
+ * Applies the changes in `source` that the cluster lacks, and returns their number. Settings that were changed in this
+ * cluster are kept. Rejects with INVALID_REQUEST if an ID or a subject version stands for another schema here.
+ */
+export function addSchemas(cluster: Cluster, source: readonly SchemaRecord[], topic = SCHEMAS_TOPIC): Promise<number> {
+  let added = 0;
+  return cluster.retrying(async () => {
+    const found = await readTopic(cluster, topic);
+    const changes = missingRecords(source, found?.records ?? []);
+    if (changes.length === 0) return added;
+    if (found === undefined) await createSchemasTopic(cluster, topic);
+    let offset = found?.endOffset ?? 0;
+    for (const batch of inBatches(changes)) {
+      if (!(await appendAt(cluster, { topic, partition: 0 }, offset, batch))) {
+        throw new KafkaError('REQUEST_TIMED_OUT', `another client keeps writing to ${topic}; try again`);
+      }
+      offset += batch.length;
+      added += batch.length;
+    }
+    return added;
+  });
+}
+
+async function readTopic(cluster: Cluster, topic: string) {
+  const place = { topic, partition: 0 };
+  if ((await existing(cluster, [place])).length === 0) return undefined;
+  const offsetAt = async (timestamp: number) =>
+    (await listOffsets(cluster, [place], timestamp)).get(partitionName(place))!;
+  const records: SchemaRecord[] = [];
+  let offset = await offsetAt(EARLIEST_TIMESTAMP);
+  for (const end = await offsetAt(LATEST_TIMESTAMP); offset < end; ) {
+    const { messages, nextOffset } = await readFrom(cluster, place, offset);
+    if (nextOffset === offset) throw new KafkaError('OFFSET_NOT_AVAILABLE', `the leader of ${topic} is catching up`);
+    for (const { key, value } of messages) {
+      if (key !== null) records.push({ key: key.toString(), value: value?.toString() ?? null });
+    }
+    offset = nextOffset;
+  }
+  return { records, endOffset: offset };
+}
+
+function missingRecords(source: readonly SchemaRecord[], destination: readonly SchemaRecord[]): SchemaRecord[] {
+  const local = latestValues(destination);
+  const localIds = new Map([...local].flatMap(([key, value]) => schemaIn({ key, value }) ?? []).map(byId));
+  const history = new Set(source.map(({ key, value }) => `${key}\n${value}`));
+  const missing: SchemaRecord[] = [];
+  for (const [key, value] of latestValues(source)) {
+    const current = local.get(key) ?? null;
+    if (current === value) continue;
+    // A value that the source once had is an earlier copy, and may be replaced.
+    const isCopy = current === null || history.has(`${key}\n${current}`);
+    const schema = schemaIn({ key, value });
+    if (schema !== undefined) {
+      const sameVersion = schemaIn({ key, value: current });
+      if (!isCopy && (sameVersion?.id !== schema.id || sameVersion.content !== schema.content)) {
+        throw conflict(`version ${schema.version} of subject ${schema.subject}`);
+      }
+      if ((localIds.get(schema.id) ?? schema.content) !== schema.content) throw conflict(`schema ID ${schema.id}`);
+    }
+    if (isCopy || schema !== undefined) missing.push({ key, value });
+  }
+  return missing;
+}
+
+/** Each key's last value, in the order of the last writes, as compaction would leave them. */
+function latestValues(records: readonly SchemaRecord[]): Map<string, string | null> {
+  const values = new Map<string, string | null>();
+  for (const { key, value } of records) {
+    values.delete(key);
+    values.set(key, value);
+  }
+  return values;
+}
+
+interface Schema {
+  readonly subject: string;
+  readonly version: number;
+  /** Qualified by the context, since each context has its own IDs. */
+  readonly id: string;
+  readonly content: string;
+}
+
+/** Undefined for tombstones, other record types, and malformed records, which registries skip too. */
+function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
+  try {
+    const { keytype, subject, version } = JSON.parse(key);
+    if (keytype !== 'SCHEMA' || value === null) return undefined;
+    const { id, schemaType, schema, references } = JSON.parse(value);
+    const context = /^:\.[^:]+:/.exec(subject)?.[0] ?? '';
+    const content = JSON.stringify([schemaType ?? 'AVRO', schema, references ?? []]);
+    return { subject, version, id: `${context}${id}`, content };
+  } catch {
+    return undefined;
+  }
+}
+
+function byId({ id, content }: Schema): [string, string] {
+  return [id, content];
+}
+
+function conflict(what: string): KafkaError {
+  const advice = 'Copy schemas only into a registry that has none of its own';
+  return new KafkaError('INVALID_REQUEST', `${what} stands for a different schema in this cluster. ${advice}`);
+}
+
+function* inBatches(records: readonly SchemaRecord[]): Generator<SchemaRecord[]> {
+  let batch: SchemaRecord[] = [];
+  let chars = 0;
+  for (const record of records) {
+    const size = record.key.length + (record.value?.length ?? 0);
+    if (batch.length > 0 && chars + size > BATCH_CHARS) {
+      yield batch;
+      [batch, chars] = [[], 0];
+    }
+    batch.push(record);
+    chars += size;
+  }
+  yield batch;
+}

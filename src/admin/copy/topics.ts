@@ -1,0 +1,81 @@
+/** Reads the definitions of a cluster's topics, so that they can be created in another cluster. */
+import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { DescribedConfig } from '../../client/configs.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
+import { globMatcher } from '../topic-patterns.ts';
+
+export interface TopicDefinition {
+  readonly name: string;
+  readonly topicId: string;
+  readonly partitions: number;
+  /** The topic's overrides, and the `INHERITED_KEYS` that its brokers have changed from the default. */
+  readonly configs: Readonly<Record<string, string>>;
+}
+
+/** These decide which records a topic keeps or accepts, so the destination's defaults must not replace them. */
+const INHERITED_KEYS: ReadonlySet<string> = new Set([
+  'cleanup.policy',
+  'delete.retention.ms',
+  'max.message.bytes',
+  'message.timestamp.type',
+  'retention.bytes',
+  'retention.ms',
+]);
+
+const TOPICS_PER_REQUEST = 200;
+
+/** Matches any of the names or globs. Without patterns, matches every name. */
+export function topicMatcher(patterns: readonly string[]): (name: string) => boolean {
+  const matchers = patterns.map(globMatcher);
+  return (name) => matchers.length === 0 || matchers.some((matches) => matches(name));
+}
+
+/**
+ * The matching topics that the user may describe, sorted by name. Rejects if the user may not describe their configs.
+ * @param systemTopics the system topics to consider; all others are left out
+ */
+export function readTopics(
+  cluster: Cluster,
+  matches: (name: string) => boolean,
+  systemTopics: readonly string[] = [],
+): Promise<TopicDefinition[]> {
+  const system = new SystemTopics(SCHEMAS_TOPIC);
+  return cluster.retrying(async () => {
+    const topics = (await cluster.metadata(null)).topics
+      .map((topic) => ({ ...topic, name: topic.name ?? '' }))
+      .filter(({ name, isInternal }) => systemTopics.includes(name) || !(isInternal || system.has(name)))
+      .filter(({ name }) => matches(name))
+      .sort((a, b) => (a.name < b.name ? -1 : 1));
+    for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
+    const configs = new Map<string, Record<string, string>>();
+    for (let at = 0; at < topics.length; at += TOPICS_PER_REQUEST) {
+      const resources = topics
+        .slice(at, at + TOPICS_PER_REQUEST)
+        .map(({ name }) => ({ resourceType: ConfigResourceType.TOPIC, resourceName: name, configurationKeys: null }));
+      for (const result of (await (await cluster.any()).send(DESCRIBE_CONFIGS, { resources })).results) {
+        // The topic has just been deleted.
+        if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
+        throwIfFailed({ errorCode: result.errorCode }, `DescribeConfigs for topic ${result.resourceName}`);
+        configs.set(result.resourceName, valuesOf(result.configs.filter(isCopied)));
+      }
+    }
+    return topics.flatMap(({ name, topicId, partitions }) => {
+      const found = configs.get(name);
+      return found === undefined ? [] : [{ name, topicId, partitions: partitions.length, configs: found }];
+    });
+  });
+}
+
+function isCopied({ name, configSource }: DescribedConfig): boolean {
+  if (configSource === ConfigSource.TOPIC_CONFIG) return true;
+  return INHERITED_KEYS.has(name) && configSource !== ConfigSource.DEFAULT_CONFIG;
+}
+
+/** Omits sensitive configs, whose values brokers never return. */
+export function valuesOf(configs: readonly DescribedConfig[]): Record<string, string> {
+  return Object.fromEntries(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
+}
