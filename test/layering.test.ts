@@ -52,6 +52,7 @@ const folderRules: ImportRules = {
   'common/net': ['protocol/wire', ...runtime],
   'common/config': ['protocol', 'common/collections'],
   'common/security': configured,
+  'common/storage': base,
 
   'broker/network': ['protocol/wire', ...runtime, 'common/net'],
   'broker/log': base,
@@ -61,7 +62,7 @@ const folderRules: ImportRules = {
   'broker/security': [...configured, 'common/security', 'broker/config', 'broker/metadata'],
   'broker/replication': withMetadata,
   'broker/coordinator': withMetadata,
-  'broker/tier': [...withMetadata, 'broker/replication'],
+  'broker/tier': [...withMetadata, 'common/storage', 'broker/replication'],
   'broker/share': [...withMetadata, 'broker/replication', 'broker/coordinator'],
   'broker/handlers': [
     ...withMetadata,

@@ -3,9 +3,9 @@
  * a seed.
  */
 
-import { missingObject, piecesOf, type Store, StoreError } from '../../src/broker/tier/stores/store.ts';
 import type { Clock } from '../../src/common/platform/clock.ts';
 import type { Random } from '../../src/common/platform/random.ts';
+import { missingObject, piecesOf, type Store, StoreError } from '../../src/common/storage/store.ts';
 
 export interface StoreFaults {
   /** The one-way latency, applied to both the request and the response. */

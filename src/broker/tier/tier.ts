@@ -13,6 +13,8 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Random } from '../../common/platform/random.ts';
+import { openStore, type StorePorts } from '../../common/storage/open-store.ts';
+import { type Store, StoreError } from '../../common/storage/store.ts';
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { Throttle } from '../log/throttle.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -29,8 +31,6 @@ import type { TierPorts } from './ports.ts';
 import { RemoteReads } from './remote-reads.ts';
 import { Rounds } from './rounds.ts';
 import { SegmentDeletion } from './segment-deletion.ts';
-import { openStore, type StorePorts } from './stores/open-store.ts';
-import { type Store, StoreError } from './stores/store.ts';
 
 export interface TierOptions
   extends MetadataTopicPorts,

@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
-import { openStore, type StorePorts, type StoreSettings } from '../../../src/broker/tier/stores/open-store.ts';
-import type { Store } from '../../../src/broker/tier/stores/store.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
+import { openStore, type StorePorts, type StoreSettings } from '../../../src/common/storage/open-store.ts';
+import type { Store } from '../../../src/common/storage/store.ts';
 
 export type Serve = (request: IncomingMessage, response: ServerResponse) => unknown;
 

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { RemoteSegment } from '../../../src/broker/tier/metadata/records.ts';
-import { INDEX_TYPES } from '../../../src/broker/tier/objects/manifest.ts';
 import { SegmentStorage } from '../../../src/broker/tier/objects/segment-storage.ts';
-import { bytesSource } from '../../../src/broker/tier/stores/store.ts';
 import { BufferPool } from '../../../src/common/collections/buffer-pool.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { INDEX_TYPES } from '../../../src/common/storage/manifest.ts';
+import { bytesSource } from '../../../src/common/storage/store.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 import { SimulatedStore } from '../../support/simulated-store.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';

@@ -4,12 +4,12 @@
  */
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { bytesSource, type Source, type Store } from '../../../src/broker/tier/stores/store.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { temporaryDirectory } from '../../../src/common/platform/files/temporary-directory.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
+import { bytesSource, type Source, type Store } from '../../../src/common/storage/store.ts';
 import { SimulatedStore } from '../../support/simulated-store.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 import { fakeS3, listen, open } from './fake-s3.ts';

@@ -13,6 +13,7 @@ import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import { DecodeError } from '../../../../protocol/wire/decode-error.ts';
 import { murmur2 } from '../../../common/collections/java-hash.ts';
 import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
+import type { SegmentDescription } from '../../../common/storage/manifest.ts';
 import { openFrame, writeFrame } from '../../metadata/image/record-frame.ts';
 
 /** A state's index in this array is its ID in records. */
@@ -38,16 +39,8 @@ export interface SegmentUpdate extends SegmentId, Event {
   readonly state: SegmentState;
 }
 
-export interface RemoteSegment extends SegmentUpdate {
-  readonly startOffset: number;
-  /** The segment's last offset (inclusive). */
-  readonly endOffset: number;
-  readonly maxTimestampMs: number;
+export interface RemoteSegment extends SegmentUpdate, SegmentDescription {
   readonly sizeBytes: number;
-  /** The first offset of each leader epoch within this segment, ascending. */
-  readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly offset: number }[];
-  /** True if no transaction was aborted in this segment. False can also mean unknown. */
-  readonly txnIndexEmpty: boolean;
 }
 
 export interface PartitionDeletion extends TopicIdPartition, Event {

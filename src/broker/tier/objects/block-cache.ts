@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { LRUCache } from 'lru-cache';
 import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { fill } from '../stores/store.ts';
+import { fill } from '../../../common/storage/store.ts';
 
 export const CACHE_FILE = 'remote-log-cache';
 /** The maximum bytes per system call. On a machine with few cores, a longer call starves the event loop of CPU. */

@@ -3,7 +3,7 @@
  * Kafka's tagged fields and skips unknown tags, so the checksums are one field with a tag of their own (ADR 0088).
  */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
-import { INDEX_TYPES, type IndexType, type SegmentIndexes } from './manifest.ts';
+import { INDEX_TYPES, type IndexType, type SegmentIndexes } from '../../../common/storage/manifest.ts';
 
 const TAG = 83;
 const CRC_BYTES = 4;

@@ -6,11 +6,6 @@ import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
-import type { RemoteSegment } from '../metadata/records.ts';
-import { type ByteRange, bytesSource, type PutOptions, type Source, type Store, StoreError } from '../stores/store.ts';
-import { BlockCache, type BlockCacheOptions } from './block-cache.ts';
-import { Downloads } from './downloads.ts';
-import { formatIndexChecksums, matchesChecksum } from './index-checksums.ts';
 import {
   folderOf,
   formatManifest,
@@ -23,7 +18,19 @@ import {
   type SegmentName,
   SUFFIXES,
   segmentOfKey,
-} from './manifest.ts';
+} from '../../../common/storage/manifest.ts';
+import {
+  type ByteRange,
+  bytesSource,
+  type PutOptions,
+  type Source,
+  type Store,
+  StoreError,
+} from '../../../common/storage/store.ts';
+import type { RemoteSegment } from '../metadata/records.ts';
+import { BlockCache, type BlockCacheOptions } from './block-cache.ts';
+import { Downloads } from './downloads.ts';
+import { formatIndexChecksums, matchesChecksum } from './index-checksums.ts';
 import { MemoryCache } from './memory-cache.ts';
 
 export type { IndexType };

@@ -1,6 +1,7 @@
 /** Locates and reads a replica's records in remote storage, on both leaders and followers. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
+import { StoreError } from '../../../common/storage/store.ts';
 import type { FetchData, ReadLimits } from '../../log/log.ts';
 import type { LocalStart, PendingRead, RemotePart, TieredLeader } from '../../log/remote-part.ts';
 import { abortedBetween } from '../../log/segments/transaction-index.ts';
@@ -8,7 +9,6 @@ import type { Partition } from '../../replication/partition.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 import { TierCounts, type TierPorts } from '../ports.ts';
 import type { ReadSource } from '../remote-reads.ts';
-import { StoreError } from '../stores/store.ts';
 import { Lineage } from './lineage.ts';
 import { StoredSegment } from './stored-segment.ts';
 

@@ -1,7 +1,7 @@
 /** A store backed by a directory, such as an NFS share mounted by all brokers. Each object is a file. */
 import { dirname, join } from 'node:path';
-import { codeOf } from '../../../common/platform/failure.ts';
-import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
+import { codeOf } from '../platform/failure.ts';
+import { type FileSystem, isFileSystemError } from '../platform/files/file-system.ts';
 import {
   type ByteRange,
   fill,

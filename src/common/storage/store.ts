@@ -3,8 +3,8 @@
  * confirmed its content, so the local copy may be deleted. A failed operation may still have taken effect. Operations
  * reject with a `StoreError`, the error from their source, or their signal's abort reason.
  */
-import { crc32c } from '../../../../protocol/records/crc32c.ts';
-import { type File, PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
+import { crc32c } from '../../../protocol/records/crc32c.ts';
+import { type File, PIECE_BYTES } from '../platform/files/file-system.ts';
 
 /** The content of an object that is being written. */
 export interface Source {

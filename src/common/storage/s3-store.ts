@@ -20,10 +20,10 @@ import {
   S3Client,
   UploadPartCommand,
 } from '@aws-sdk/client-s3';
-import { retry } from '../../../common/async/retry.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
-import { PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
-import { HttpClient } from '../../../common/platform/network/http-client.ts';
+import { retry } from '../async/retry.ts';
+import type { Clock } from '../platform/clock.ts';
+import { PIECE_BYTES } from '../platform/files/file-system.ts';
+import { HttpClient } from '../platform/network/http-client.ts';
 import { credentialsFailure, NOT_S3, requestFailure, responseOf } from './s3-errors.ts';
 import { requestHandler, type SendOptions } from './s3-transport.ts';
 import {

@@ -2,10 +2,9 @@
  * A segment's object names and manifest, in the format of Aiven's plugin for Apache Kafka (`ObjectKeyFactory`,
  * `SegmentManifestV1`; ADR 0060).
  */
-import { decompress } from '../../../../protocol/records/compression.ts';
-import type { TopicIdPartition } from '../../../../protocol/topic-partition.ts';
-import type { RemoteSegment, SegmentId } from '../metadata/records.ts';
-import { type ByteRange, StoreError } from '../stores/store.ts';
+import { decompress } from '../../../protocol/records/compression.ts';
+import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { type ByteRange, StoreError } from './store.ts';
 
 /** The index types, in their order in the `.indexes` object. */
 export const INDEX_TYPES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
@@ -19,8 +18,22 @@ export type SegmentIndexes = Readonly<Record<Exclude<IndexType, 'transaction'>, 
 /** The suffixes of a segment's objects, in upload order. */
 export const SUFFIXES = ['log', 'indexes', 'rsm-manifest'] as const;
 
-export interface SegmentName extends SegmentId {
+export interface SegmentName extends TopicIdPartition {
+  /** A UUID that identifies one attempt to upload the segment. */
+  readonly id: string;
   readonly startOffset: number;
+}
+
+export interface SegmentDescription extends SegmentName {
+  /** The segment's last offset (inclusive). */
+  readonly endOffset: number;
+  readonly maxTimestampMs: number;
+  /** The first offset of each leader epoch within this segment, ascending. */
+  readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly offset: number }[];
+  /** True if no transaction was aborted in this segment. False can also mean unknown. */
+  readonly txnIndexEmpty: boolean;
+  readonly brokerId: number;
+  readonly eventTimestampMs: number;
 }
 
 export interface Manifest {
@@ -56,7 +69,7 @@ export function segmentOfKey({ topic, topicId, partition }: TopicIdPartition, ke
  * Formats the manifest of an uncompressed, unencrypted segment. It duplicates the segment's metadata, in case the
  * metadata topic is lost.
  */
-export function formatManifest(segment: RemoteSegment, sizeBytes: number, indexes: SegmentIndexes): Buffer {
+export function formatManifest(segment: SegmentDescription, sizeBytes: number, indexes: SegmentIndexes): Buffer {
   let position = 0;
   const segmentIndexes = INDEX_TYPES.map((type) => {
     const size = indexes[type]?.length;

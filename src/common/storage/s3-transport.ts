@@ -3,8 +3,8 @@
  * buffers without garbage (ADR 0060).
  */
 import { Readable } from 'node:stream';
-import { PIECE_BYTES } from '../../../common/platform/files/file-system.ts';
-import { type HttpClient, HttpFailure } from '../../../common/platform/network/http-client.ts';
+import { PIECE_BYTES } from '../platform/files/file-system.ts';
+import { type HttpClient, HttpFailure } from '../platform/network/http-client.ts';
 
 /** The parts of the SDK's `HttpRequest` that S3 and STS use. */
 interface SdkRequest {

@@ -1,21 +1,20 @@
 /** Opens the store configured by `samsa.remote.storage`. The S3 code is loaded only on demand. */
 import { fileURLToPath } from 'node:url';
-import type { Clock } from '../../../common/platform/clock.ts';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
-import type { BrokerConfig } from '../../config/broker-config.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { FileSystem } from '../platform/files/file-system.ts';
 import { DirectoryStore } from './directory-store.ts';
 import { type Store, StoreError } from './store.ts';
 
-export type StoreSettings = Pick<
-  BrokerConfig,
-  | 'samsaRemoteStorage'
-  | 'samsaRemoteStorageS3Endpoint'
-  | 'samsaRemoteStorageS3Region'
-  | 'samsaRemoteStorageS3PathStyle'
-  | 'samsaRemoteStorageS3AccessKeyId'
-  | 'samsaRemoteStorageS3SecretAccessKey'
-  | 'samsaRemoteStorageTimeoutMs'
->;
+/** The broker configs `samsa.remote.storage*`. */
+export interface StoreSettings {
+  readonly samsaRemoteStorage: string | null;
+  readonly samsaRemoteStorageS3Endpoint?: string | null;
+  readonly samsaRemoteStorageS3Region?: string | null;
+  readonly samsaRemoteStorageS3PathStyle?: boolean | null;
+  readonly samsaRemoteStorageS3AccessKeyId?: string | null;
+  readonly samsaRemoteStorageS3SecretAccessKey?: string | null;
+  readonly samsaRemoteStorageTimeoutMs: number;
+}
 
 export interface StorePorts {
   readonly fs: FileSystem;

@@ -1,5 +1,5 @@
 /** Turns the errors of the AWS SDK into a `StoreError` with advice. */
-import { HttpFailure } from '../../../common/platform/network/http-client.ts';
+import { HttpFailure } from '../platform/network/http-client.ts';
 import { StoreError, type StoreErrorKind } from './store.ts';
 
 /** The fields that the SDK adds to the error of a request that got a response. */
