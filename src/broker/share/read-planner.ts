@@ -33,7 +33,7 @@ export function isolationOf({ isReadCommitted }: ShareGroupSettings): Isolation 
  */
 export async function firstOffsetOf(
   partition: Partition,
-  { offsetReset }: ShareGroupSettings,
+  { offsetReset }: Pick<ShareGroupSettings, 'offsetReset'>,
   nowMs: number,
 ): Promise<number> {
   const { log } = partition;

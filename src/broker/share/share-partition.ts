@@ -4,6 +4,7 @@
  */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { retryTopicOf } from '../../../protocol/scheduling.ts';
 import type { Timer } from '../../common/platform/clock.ts';
 import { redeliveryDelayMs } from '../config/share-group-config.ts';
 import { type SharePartitionKey, UNINITIALIZED } from '../coordinator/share/persister.ts';
@@ -135,7 +136,10 @@ export class SharePartition {
     const { stateEpoch, startOffset, stateBatches } = await persister.read(this.#key, this.#leaderEpoch);
     const isNew = startOffset === UNINITIALIZED;
     if (this.#failure !== undefined || (stateEpoch === this.#stateEpoch && !isNew)) return;
-    const first = isNew ? await firstOffsetOf(this.partition, this.group.settings(), clock.now()) : startOffset;
+    // A retry topic is created by its first record, so the group must never skip what it holds.
+    const isRetryTopic = this.partition.topicPartition.topic === retryTopicOf(this.group.id);
+    const settings = isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
+    const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now()) : startOffset;
     if (this.#failure !== undefined) return;
     this.#window = new Window(first, stateBatches);
     this.#stateEpoch = stateEpoch;

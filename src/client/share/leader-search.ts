@@ -1,6 +1,6 @@
 import { ErrorCode, type KafkaError } from '../../../protocol/errors.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
-import type { Cluster } from '../cluster.ts';
+import type { Cluster, TopicMetadata } from '../cluster.ts';
 import { errorOf } from '../errors.ts';
 import { isFinal } from './share-member.ts';
 
@@ -18,16 +18,34 @@ export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
+  /** Undefined once the user is known to lack permission for it. */
+  #retryTopic: string | undefined;
+  #hasRetryTopic = false;
   /** The most recent known leader of each partition, keyed by `partitionKey`. */
   #newest = new Map<string, { readonly leaderId: number; readonly leaderEpoch: number }>();
   /** The brokers not yet queried in this round. */
   #nextIds: number[] = [];
   #allIds: readonly number[] = [];
 
-  constructor(cluster: Cluster, topics: readonly string[], createsTopics: boolean) {
+  constructor(cluster: Cluster, topics: readonly string[], retryTopic: string, createsTopics: boolean) {
     this.#cluster = cluster;
     this.#topics = topics;
+    this.#retryTopic = topics.includes(retryTopic) ? undefined : retryTopic;
     this.#createsTopics = createsTopics;
+  }
+
+  /** The topics to subscribe to. They include the queue's retry topic while it exists. */
+  get topics(): readonly string[] {
+    return this.#hasRetryTopic ? this.#withRetryTopic : this.#topics;
+  }
+
+  get #withRetryTopic(): readonly string[] {
+    return this.#retryTopic === undefined ? this.#topics : [...this.#topics, this.#retryTopic];
+  }
+
+  /** Stops looking up the retry topic, because brokers log every denied request. */
+  ignoreRetryTopic(): void {
+    this.#retryTopic = undefined;
   }
 
   /**
@@ -44,6 +62,11 @@ export class LeaderSearch {
     for (const { name, topicId, partitions, errorCode } of topics) {
       const topic = name ?? '';
       const error = errorOf({ errorCode }, `topic ${topic}`);
+      if (!this.#topics.includes(topic)) {
+        if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.ignoreRetryTopic();
+        this.#hasRetryTopic = error === null && this.#retryTopic !== undefined;
+        if (!this.#hasRetryTopic) continue;
+      }
       if (error !== null && isFinal(error)) throw error;
       missing ??= error;
       for (const reported of partitions) {
@@ -66,7 +89,15 @@ export class LeaderSearch {
   /** Falls back to any broker if the next one in the rotation fails, since all broker addresses may have changed. */
   async #metadata() {
     if (this.#nextIds.length === 0) this.#nextIds = [...this.#allIds];
-    const ask = (nodeId?: number) => this.#cluster.metadata(this.#topics, this.#createsTopics, nodeId);
+    const ask = async (nodeId?: number) => {
+      const found = await this.#cluster.metadata(this.#withRetryTopic, false, nodeId);
+      const isOwn = ({ name }: TopicMetadata): boolean => this.#topics.includes(name ?? '');
+      const isMissing = (topic: TopicMetadata): boolean => topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+      if (!this.#createsTopics || !found.topics.filter(isOwn).some(isMissing)) return found;
+      // The retry topic is created only by the first retry.
+      const created = await this.#cluster.metadata(this.#topics, true, nodeId);
+      return { ...created, topics: [...created.topics, ...found.topics.filter((topic) => !isOwn(topic))] };
+    };
     const nodeId = this.#nextIds.shift();
     return nodeId === undefined ? ask() : ask(nodeId).catch(() => ask());
   }

@@ -10,6 +10,7 @@ import { LeaderSearch } from './leader-search.ts';
 import type { Delivery } from './lock.ts';
 import { prepareQueue, type QueueSettings } from './queue-settings.ts';
 import { type ReceiveOptions, Receivers } from './receivers.ts';
+import { fromRetry, retryTopicOf } from './retry-topic.ts';
 import { isFinal, ShareMember } from './share-member.ts';
 import { ShareSession } from './share-session.ts';
 
@@ -106,13 +107,13 @@ export class ShareConsumer {
     this.#options = options;
     this.#receivers = new Receivers(this.#clock);
     this.#backoff = new Backoff(this.#clock, cluster.config.retryBackoffMaxMs);
-    this.#search = new LeaderSearch(this.#cluster, topics, createsTopics);
+    this.#search = new LeaderSearch(this.#cluster, topics, retryTopicOf(groupId), createsTopics);
     this.#started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
     });
     this.#member = new ShareMember(this.#cluster, {
       groupId,
-      topics,
+      topics: () => this.#search.topics,
       beforeJoin: async () => {
         // Fail before joining if a codec cannot be loaded, so that no delivery attempts are wasted.
         loadDecompressors();
@@ -291,7 +292,7 @@ export class ShareConsumer {
       leader.hasMessages = !isEmpty;
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
       else if (errors.length === 0) for (const { asked } of receivers) asked.add(nodeId);
-      this.#receivers.deliver(deliveries, receivers);
+      this.#receivers.deliver(deliveries.map(original), receivers);
       for (const [partition, error] of errors) this.#partitionFailed(leader, partition, error, startedMs);
     } finally {
       leader.isFetching = false;
@@ -303,6 +304,11 @@ export class ShareConsumer {
   /** Stops fetching the partition until the next leader lookup. */
   #partitionFailed(leader: Leader, partition: TopicIdPartition, error: KafkaError, startedMs: number): void {
     leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
+    if (error.error === 'TOPIC_AUTHORIZATION_FAILED' && !this.#options.topics.includes(partition.topic)) {
+      this.#search.ignoreRetryTopic();
+      this.#trouble(new KafkaError(error.error, `this worker gets no retries: it lacks Read for ${partition.topic}`));
+      return;
+    }
     // The topic may have been recreated, or the group may not have initialized a new partition's state yet.
     if (!this.#isResting) this.#member.hurry();
     if (error instanceof CorruptBatchError) this.#trouble(error);
@@ -330,8 +336,10 @@ export class ShareConsumer {
     this.#isResting = false;
     this.#lookUpAfter(LOOK_UP_MS);
     try {
+      const subscribed = this.#search.topics.length;
       const { byLeader, missing } = await this.#search.find();
       if (this.hasEnded) return;
+      if (this.#search.topics.length > subscribed) this.#member.hurry();
       if (missing !== undefined) this.#failed(missing, startedMs, false);
       if (!this.#isStarted && this.#member.assignment.size === 0) return;
       for (const nodeId of byLeader.keys()) if (!this.#leaders.has(nodeId)) this.#addLeader(nodeId);
@@ -360,6 +368,13 @@ export class ShareConsumer {
     });
     this.#leaders.set(nodeId, new Leader(nodeId, session));
   }
+}
+
+/** Presents a message from the retry topic as another delivery of its original. */
+function original(delivery: Delivery): Delivery {
+  const { message, deliveries } = fromRetry(delivery.message);
+  if (message === delivery.message) return delivery;
+  return { ...delivery, message, deliveryCount: deliveries + delivery.deliveryCount };
 }
 
 function notStarted(groupId: string): KafkaError {

@@ -26,7 +26,7 @@ const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
 
 export interface ShareMemberOptions {
   readonly groupId: string;
-  readonly topics: readonly string[];
+  readonly topics: () => readonly string[];
   /** Runs before each join. Its errors are treated as heartbeat errors. */
   readonly beforeJoin: () => Promise<void>;
   /** Called after each heartbeat response. */
@@ -131,7 +131,7 @@ export class ShareMember {
     if (memberEpoch === JOIN_GROUP_MEMBER_EPOCH) await beforeJoin();
     if (this.#isStopped) return 0;
     // Always send the topics, so that every response includes the assignment and a lost response is harmless.
-    const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics] };
+    const body = { groupId, memberId: this.memberId, memberEpoch, subscribedTopicNames: [...topics()] };
     const response = await coordinator.send(SHARE_GROUP_HEARTBEAT, body);
     const error = errorOf(response, `group ${groupId}`);
     if (error !== null && memberEpoch !== JOIN_GROUP_MEMBER_EPOCH && FORGOTTEN.includes(error.error)) {

@@ -1,0 +1,52 @@
+/**
+ * Samsa's extensions for delayed messages and queue retries (ADR 0098). They use only Kafka's wire formats: record
+ * headers, a reserved base offset and a reserved ListOffsets timestamp.
+ */
+
+/** Delivers the record this many milliseconds after the broker accepts it. The value is a decimal integer. */
+export const DELAY_HEADER = 'samsa-delay-ms';
+/** Delivers the record at this time: milliseconds since the epoch, or ISO 8601 with a time zone. */
+export const DELIVER_AT_HEADER = 'samsa-deliver-at';
+/** Cancels the scheduled message with this number. Valid only in a scheduler request. */
+export const CANCEL_HEADER = 'samsa-cancel';
+
+export function isScheduleHeader({ key }: { readonly key: string }): boolean {
+  return key === DELAY_HEADER || key === DELIVER_AT_HEADER;
+}
+
+/**
+ * The base offset that marks a produced batch as a scheduler request: its records are all scheduled, or it is one
+ * cancellation. Such a batch uses no offsets in the partition. The base offset of the response is the number of the
+ * first scheduled message, or the count of cancelled messages. Apache Kafka rejects any base offset other than 0, so it
+ * can never deliver these records early.
+ */
+export const SCHEDULER_REQUEST_OFFSET = 0x53_43_48_45_44;
+
+/** Asks ListOffsets for a partition's count of scheduled messages. Apache Kafka responds with UNSUPPORTED_VERSION. */
+export const SCHEDULED_COUNT_TIMESTAMP = -10_000;
+
+/** The headers of a record in a retry topic: where the original was, and how often it has been delivered. */
+export const RETRY_HEADERS = {
+  topic: 'samsa-retry-topic',
+  partition: 'samsa-retry-partition',
+  offset: 'samsa-retry-offset',
+  timestamp: 'samsa-retry-timestamp',
+  deliveries: 'samsa-retry-deliveries',
+} as const;
+
+export const RETRY_TOPIC_PREFIX = 'samsa.retry.';
+/** Leaves room for the prefix and the hash within the 249 characters of a topic name. */
+const MAX_NAME_LENGTH = 200;
+
+/**
+ * The topic that only this queue reads. A name that is not valid in a topic, or that could collide with another (Kafka
+ * treats `_` like `.`), gets a hash.
+ */
+export function retryTopicOf(queue: string): string {
+  const name = queue.replace(/[^a-zA-Z0-9.-]/g, '_').slice(0, MAX_NAME_LENGTH);
+  if (name === queue && !name.includes('_')) return RETRY_TOPIC_PREFIX + name;
+  // 64-bit FNV-1a.
+  let hash = 0xcbf29ce484222325n;
+  for (const byte of Buffer.from(queue)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
+  return `${RETRY_TOPIC_PREFIX}${name}_${hash.toString(16)}`;
+}

@@ -1,0 +1,54 @@
+/** A queue's retry topic holds the messages that only this queue receives again (ADR 0098). */
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { isScheduleHeader, RETRY_HEADERS, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
+import type { Cluster } from '../cluster.ts';
+import { throwIfFailed } from '../errors.ts';
+import type { ConsumedMessage, Message } from '../messages.ts';
+import { createTopics } from '../topics.ts';
+
+export { retryTopicOf };
+
+const HEADER_KEYS = Object.values(RETRY_HEADERS);
+
+/** Creates the retry topic if it is missing. Resolves when the brokers report it. */
+export async function ensureRetryTopic(cluster: Cluster, queue: string): Promise<void> {
+  const name = retryTopicOf(queue);
+  await cluster.retrying(async () => {
+    const { topics } = await cluster.metadata([name]);
+    if (topics[0]!.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      return throwIfFailed(topics[0]!, `topic ${name}`);
+    const link = await cluster.any();
+    const [created] = await createTopics(
+      (api, maxVersion, body) => link.send(api, body, { maxVersion }),
+      // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
+      [{ name, numPartitions: 1, configs: { 'cleanup.policy': 'delete' } }],
+    );
+    if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `topic ${name}`);
+    throwIfFailed((await cluster.metadata([name])).topics[0]!, `topic ${name}`);
+  });
+}
+
+/**
+ * The copy of a message for the retry topic.
+ * @param deliveries how often the message has been delivered; 0 gives it all attempts again
+ */
+export function toRetry(message: ConsumedMessage, deliveries: number): Message {
+  const { topic, partition, offset, timestamp, key, value, headers } = message;
+  const origin = [topic, partition, offset, timestamp, deliveries];
+  const added = HEADER_KEYS.map((key, at) => ({ key, value: String(origin[at]) }));
+  return { key, value, headers: [...headers.filter((header) => !isScheduleHeader(header)), ...added] };
+}
+
+/** Restores the original of a message from a retry topic. Returns any other message unchanged, with 0 deliveries. */
+export function fromRetry(message: ConsumedMessage): { message: ConsumedMessage; deliveries: number } {
+  const unchanged = { message, deliveries: 0 };
+  if (!message.topic.startsWith(RETRY_TOPIC_PREFIX)) return unchanged;
+  const added = message.headers.slice(-HEADER_KEYS.length);
+  if (!HEADER_KEYS.every((key, at) => added[at]?.key === key)) return unchanged;
+  const [topic = '', ...texts] = added.map(({ value }) => String(value));
+  const numbers = texts.map(Number);
+  if (!numbers.every(Number.isInteger)) return unchanged;
+  const [partition = 0, offset = 0, timestamp = 0, deliveries = 0] = numbers;
+  const headers = message.headers.slice(0, -HEADER_KEYS.length);
+  return { message: { ...message, topic, partition, offset, timestamp, headers }, deliveries };
+}
