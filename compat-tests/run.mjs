@@ -112,9 +112,9 @@ async function runSuite(name, suite) {
 }
 
 /** Runs a suite from `suites.mjs`. */
-async function runPrograms(name, { programs, short }) {
+async function runPrograms(name, { programs, short, args: full = '' }) {
   const isShort = short !== undefined && !options.full;
-  const { environment, args } = parsed(isShort ? short : '');
+  const { environment, args } = parsed(isShort ? short : full);
   const how = {
     env: { ...environment, ...clientEnvironment },
     limitMs: isShort ? shortLimitMs : 0,

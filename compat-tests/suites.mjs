@@ -6,6 +6,7 @@
  * - `programs`: run in sequence; each prints `ok …` or `not ok …` per scenario, or is a single scenario itself
  * - `short`: environment variables and arguments for CI. A suite without it is too slow or needs an idle machine, and
  *   runs only when named. `--full` runs the programs with their defaults.
+ * - `args`: environment variables and arguments for the full run
  * - `isAlone`: the suite takes measurements, so no other suite runs concurrently
  */
 export const suites = {
@@ -39,6 +40,11 @@ export const suites = {
     does: 'group members using four clients join, leave and die, and the coordinating broker is killed; each partition has one owner at any time',
     programs: ['groups/groups.mjs'],
     short: '--only mixed --short',
+  },
+  faults: {
+    does: 'Java and librdkafka clients see no anomalies in kills, pauses, partitions, clock jumps, full disks, bit rot and power cuts; needs root; `-- --minutes N`',
+    programs: ['faults/faults.mjs'],
+    short: '--short',
   },
   artefacts: {
     does: 'release artefacts: the package with npx, the single files, the image and the Helm chart; needs root',
@@ -205,6 +211,31 @@ export const suites = {
     does: 'HTTP requests generated from the OpenAPI document',
     programs: ['http/fuzz.mjs'],
     short: 'EXAMPLES=10 SEED=1',
+  },
+  'faults-single': {
+    does: 'the fault suite on one node, without power cuts and bit rot',
+    programs: ['faults/faults.mjs'],
+    args: '--nodes 1',
+  },
+  'faults-durable': {
+    does: 'the fault suite with 100 power cuts of one durable node',
+    programs: ['faults/faults.mjs'],
+    args: '--nodes 1 --durable --faults power-cut --steps 100',
+  },
+  'faults-durable-cluster': {
+    does: 'the fault suite on three durable nodes, which may all lose power at once',
+    programs: ['faults/faults.mjs'],
+    args: '--durable',
+  },
+  'faults-loss': {
+    does: 'the fault suite detects the records that a node loses in power cuts if it is not durable',
+    programs: ['faults/faults.mjs'],
+    args: '--nodes 1 --faults power-cut --steps 2 --expect-loss',
+  },
+  'faults-kafka': {
+    does: 'the fault suite on Apache Kafka, as the control',
+    programs: ['faults/faults.mjs'],
+    args: '--kind kafka',
   },
   'slow-link': {
     does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',

@@ -9,11 +9,12 @@ import { batches } from '../../dist/protocol/index.js';
 /**
  * Compares the replicas of every replicated partition, and returns the batch count. The metadata log may still be
  * growing, so only its common prefix is compared. All other logs must be idle.
+ * @param prefix selects partitions by name
  */
-export function compareReplicas(nodes) {
+export function compareReplicas(nodes, prefix = '') {
   const replicas = new Map();
   for (const node of nodes) {
-    for (const name of readdirSync(node.data).filter((each) => /-\d+$/.test(each))) {
+    for (const name of readdirSync(node.data).filter((each) => each.startsWith(prefix) && /-\d+$/.test(each))) {
       replicas.set(name, [...(replicas.get(name) ?? []), node]);
     }
   }

@@ -35,6 +35,10 @@ export function namespaces() {
     ip('link', 'set', port(id), 'master', bridge, 'up');
     ip(...inside, 'address', 'add', `${host(id)}/24`, 'dev', 'eth0');
     for (const device of ['lo', 'eth0']) ip(...inside, 'link', 'set', device, 'up');
+    // Routing table 100 discards packets silently, by way of a gateway that does not exist. A blackhole route would
+    // report an error to the sender.
+    ip(...inside, 'neighbour', 'add', host(253), 'lladdr', '02:00:00:00:00:01', 'dev', 'eth0');
+    ip(...inside, 'route', 'add', 'default', 'via', host(253), 'table', '100');
     made.add(id);
   };
 
@@ -46,6 +50,15 @@ export function namespaces() {
     },
     silence: ({ id }) => ip('link', 'set', port(id), 'nomaster'),
     restore: ({ id }) => ip('link', 'set', port(id), 'master', bridge),
+    /**
+     * Drops the packets from one node to another, but not the reverse. Returns a function that undoes it.
+     * @param ports a range such as `9092-9093`, to drop only packets for these destination ports
+     */
+    block(from, to, ports) {
+      const rule = ['to', host(to.id), ...(ports === undefined ? [] : ['dport', ports]), 'table', '100'];
+      ip('-n', port(from.id), 'rule', 'add', ...rule);
+      return () => ip('-n', port(from.id), 'rule', 'del', ...rule);
+    },
     end() {
       for (const id of made) {
         ip('link', 'del', port(id));

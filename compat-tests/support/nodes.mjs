@@ -36,6 +36,7 @@ export class Cluster {
   #release;
   #knownAhead;
   #network;
+  #dataOf;
   /** Contains the nodes' data, configuration files and logs. */
   folder;
 
@@ -48,6 +49,7 @@ export class Cluster {
    * @param java JVM options for Apache Kafka
    * @param under parent of the cluster's temporary folder
    * @param network assigns node addresses and isolates nodes; see support/namespaces.mjs for an alternative
+   * @param dataOf returns the log directory for a node ID. By default it is in the cluster's folder
    */
   constructor({
     tools,
@@ -58,6 +60,7 @@ export class Cluster {
     java = quickJvm,
     under = inMemory,
     network = loopback(),
+    dataOf = (id) => join(this.folder, `${id}`, 'data'),
   } = {}) {
     this.folder = mkdtempSync(join(under, 'cluster-'));
     process.once('exit', this.#abandon);
@@ -72,6 +75,7 @@ export class Cluster {
     this.#hasStaticVoters = hasStaticVoters;
     this.#release = release;
     this.#network = network;
+    this.#dataOf = dataOf;
   }
 
   /** Formats and starts the first nodes, concurrently. */
@@ -149,6 +153,7 @@ export class Cluster {
       kind,
       roles: role ?? 'broker,controller',
       home,
+      data: this.#dataOf(id),
       java: this.#java,
       network: this.#network,
     });
@@ -186,7 +191,7 @@ class Node {
   /** Whether the process was deliberately stopped. */
   #isEnding = false;
 
-  constructor({ id, kind, roles, home, java, network }) {
+  constructor({ id, kind, roles, home, data, java, network }) {
     const host = network.host(id);
     this.id = id;
     this.kind = kind;
@@ -195,7 +200,7 @@ class Node {
     this.isController = roles.includes('controller');
     this.address = `${host}:${clientPort}`;
     this.controllerAddress = `${host}:${controllerPort}`;
-    this.data = join(home, 'data');
+    this.data = data;
     this.properties = join(home, 'server.properties');
     this.logFile = join(home, 'log');
     this.#java = java;

@@ -180,6 +180,11 @@ export function clusterClassPath() {
   return compiledJava('java-cluster', [folder('java', 'Commands.java'), ...sources]);
 }
 
+/** Kafka's jars, plus the clients of the fault suite. */
+export function faultsClassPath() {
+  return compiledJava('java-faults', [folder('java', 'Commands.java'), folder('faults', 'Workload.java')]);
+}
+
 /** The Kafka Streams jars, plus the test application. */
 export function streamsClassPath() {
   const sources = ['WordCount.java', 'Words.java'].map((file) => folder('transactions', file));

@@ -1,0 +1,329 @@
+/**
+ * Runs Java and librdkafka clients against real brokers while faults are injected, in the manner of Jepsen's Kafka
+ * workload: `npm run test:compat -- faults --full`. See FINDINGS.md and docs/guarantees.md.
+ *
+ *   --kind KIND      `samsa`, `kafka`, or one per node: `samsa,kafka,samsa`
+ *   --nodes N        3, or 1
+ *   --durable        flushes before acknowledging, so any number of nodes may lose power
+ *   --faults NAME,…  by default all that the setup promises to survive
+ *   --minutes N      starts no new step after this time (5)
+ *   --steps N        runs this many steps instead
+ *   --seed N         determines the faults, their targets and their durations (1)
+ *   --short          injects each fault once, briefly, into three nodes
+ *   --expect-loss    passes only if the checker finds a lost write
+ */
+import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
+import { cpSync, mkdtempSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { importBundled } from '../support/bundle.mjs';
+import { namespaces } from '../support/namespaces.mjs';
+import { Cluster } from '../support/nodes.mjs';
+import { randomFrom } from '../support/random.mjs';
+import { faultsClassPath, pythonWith, run, toolsClassPath } from '../support/tools.mjs';
+import { Clients } from './clients.mjs';
+import { Clock, clockLibrary, cutPower, Disk, enterSandbox, scratch } from './machines.mjs';
+
+/** Faults that destroy nothing, and may overlap any other. */
+const TRANSIENT = ['kill', 'pause', 'partition', 'clock'];
+/** Faults that may destroy one copy of a record. They start only when all replicas are in sync. */
+const DESTRUCTIVE = ['full-disk', 'bit-rot', 'power-cut'];
+const SHORT_STEPS = [
+  ['full-disk', 'clock', 'pause'],
+  ['bit-rot', 'partition'],
+  ['power-cut', 'kill'],
+];
+const STEPS_PER_ROUND = 10;
+/** Only detects a cluster that is stuck. Recovery normally takes seconds. */
+const STALL_TIMEOUT_MS = 180_000;
+
+const { values: options } = parseArgs({
+  options: {
+    kind: { type: 'string', default: 'samsa' },
+    nodes: { type: 'string', default: '3' },
+    durable: { type: 'boolean', default: false },
+    faults: { type: 'string' },
+    minutes: { type: 'string', default: '5' },
+    steps: { type: 'string' },
+    seed: { type: 'string', default: '1' },
+    short: { type: 'boolean', default: false },
+    'expect-loss': { type: 'boolean', default: false },
+  },
+});
+const size = Number(options.nodes);
+const kinds = options.kind.split(',');
+const survivable =
+  size > 1
+    ? [...TRANSIENT, ...DESTRUCTIVE]
+    : ['kill', 'pause', 'clock', 'full-disk', ...(options.durable ? ['power-cut'] : [])];
+const faults = options.faults?.split(',') ?? survivable;
+for (const fault of faults) assert.ok([...TRANSIENT, ...DESTRUCTIVE].includes(fault), `unknown fault ${fault}`);
+const maxSteps = options.short ? SHORT_STEPS.length : Number(options.steps ?? Infinity);
+const minInSync = Math.min(size, 2);
+const brokerSettings = [
+  ...['offsets.topic', 'transaction.state.log'].flatMap((topic) => [
+    `${topic}.num.partitions=3`,
+    `${topic}.replication.factor=${size}`,
+  ]),
+  `min.insync.replicas=${minInSync}`,
+  `transaction.state.log.min.isr=${minInSync}`,
+  'auto.create.topics.enable=false',
+  // Timeouts are shorter than the longest faults, so that those cause elections, ISR changes and rebalances.
+  'broker.session.timeout.ms=4000',
+  'broker.heartbeat.interval.ms=500',
+  'replica.lag.time.max.ms=4000',
+  'leader.imbalance.check.interval.seconds=10',
+  'log.retention.check.interval.ms=2000',
+  ...['', 'min.'].flatMap((min) => [
+    `group.consumer.${min}session.timeout.ms=6000`,
+    `group.consumer.${min}heartbeat.interval.ms=500`,
+  ]),
+  ...(options.durable ? ['log.flush.interval.messages=1'] : []),
+];
+const topicConfigs = [
+  // A clock that jumps eight days ahead exceeds this retention. One that jumps back must not reject records.
+  `retention.ms=${7 * 86_400_000}`,
+  `message.timestamp.after.max.ms=${30 * 86_400_000}`,
+  'segment.ms=20000',
+];
+
+// The sandbox has no access to package registries.
+ensureInstalled();
+await ensureBuilt();
+faultsClassPath();
+pythonWith('librdkafka');
+clockLibrary();
+if (kinds.includes('kafka')) toolsClassPath();
+enterSandbox();
+
+const { Raw } = await import('../support/raw.mjs');
+const { compareReplicas } = await import('../cluster/replicas.mjs');
+const { Nemesis } = await import('./nemesis.mjs');
+const { faultsOf } = await importBundled('test/simulation/transactions/check-history.ts', 'check-history');
+
+const random = randomFrom(Number(options.seed));
+const machines = Array.from({ length: size }, (_, at) => ({ disk: new Disk(at + 1), clock: new Clock(at + 1) }));
+const machineOf = (id) => machines[id - 1];
+const network = namespaces();
+const cluster = new Cluster({
+  settings: brokerSettings,
+  under: scratch,
+  network: { ...network, command: (id, command) => network.command(id, machineOf(id).clock.command(command)) },
+  dataOf: (id) => join(machineOf(id).disk.path, 'data'),
+});
+const nemesis = new Nemesis({ nodes: cluster.nodes, network, machineOf, random, isDurable: options.durable });
+const totals = { steps: 0, records: 0, reads: 0, committed: 0, aborted: 0, unknown: 0, offsetCommits: 0 };
+const injected = Object.fromEntries(faults.map((fault) => [fault, 0]));
+/** The digest of each topic at the end of its round. */
+const digests = new Map();
+let clients;
+let endMs;
+
+try {
+  checkPowerCutGuard();
+  checkClock();
+  await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
+  clients = new Clients(cluster.address, cluster.folder);
+  endMs = options.short || options.steps ? Infinity : performance.now() + Number(options.minutes) * 60_000;
+  let anomalies = [];
+  for (let round = 1; anomalies.length === 0 && !isOver(); round++) anomalies = await runRound(round);
+  if (anomalies.length === 0) anomalies = await checkEarlierRounds();
+  const summary = JSON.stringify({ ...injected, ...totals });
+  if (options['expect-loss']) {
+    assert.ok(
+      anomalies.some((each) => each.startsWith('lost write:')),
+      `the checker found no lost write in ${summary}`,
+    );
+    console.log(`ok the checker detects the loss: ${describe(anomalies)}`);
+  } else {
+    assert.ok(anomalies.length === 0, describe(anomalies));
+    console.log(`ok nothing lost, duplicated, reordered or wrongly visible: ${summary}`);
+  }
+} catch (error) {
+  process.exitCode = 1;
+  console.log(`not ok seed ${options.seed}, step ${totals.steps}: ${error.message.replaceAll('\n', ' | ')}`);
+  console.log(error.stack);
+  await Promise.all(cluster.nodes.map((node) => node.end()));
+  const kept = mkdtempSync(join(tmpdir(), 'samsa-faults-'));
+  cpSync(cluster.folder, kept, { recursive: true });
+  for (const { id, data } of cluster.nodes) cpSync(data, join(kept, `${id}`, 'data'), { recursive: true });
+  console.log(`# the events, logs and data are in ${kept}`);
+}
+// Leaving the sandbox ends the clients.
+await cluster.end();
+process.exit();
+
+function isOver() {
+  return totals.steps >= maxSteps || performance.now() > endMs;
+}
+
+/** Both targets are inside the sandbox, so a broken guard does no harm here. */
+function checkPowerCutGuard() {
+  const { path, image } = machineOf(1).disk;
+  for (const disk of [
+    { path: scratch, image },
+    { path, image: `${image}.other` },
+  ]) {
+    assert.throws(() => cutPower([{ pid: 'none', disk }]), /refusing to shut down/);
+  }
+}
+
+/** Nothing else would notice a clock that does not move. */
+function checkClock() {
+  const { clock } = machineOf(1);
+  const [program, ...args] = clock.command([process.execPath, '-p', 'Date.now()']);
+  clock.setOffset(86_400);
+  assert.ok(Number(run(program, args)) > Date.now() + 43_200_000, 'the preloaded library did not shift the clock');
+  clock.setOffset(0);
+}
+
+/** Runs the workload on new topics while faults are injected, and returns the anomalies in its history. */
+async function runRound(round) {
+  const prefix = `round${round}-`;
+  const [input, output] = [`${prefix}input`, `${prefix}output`];
+  for (const topic of [input, output]) await eventually(() => clients.createTopic(topic, size, topicConfigs));
+  await eventually(expectInSync);
+  const groupProtocol = round % 2 === 0 ? 'consumer' : 'classic';
+  await clients.start({ input, output, groupProtocol, seed: Math.floor(random() * 2 ** 31) });
+  // A log accepts any sequence number from an unknown producer, so its first batches are not protected from reordering.
+  await awaitRecovery(6);
+  let isRecovered = true;
+  for (let step = 0; step < STEPS_PER_ROUND && !isOver(); step++) {
+    const [fault, ...overlapping] = nextFaults();
+    // Some faults strike while the cluster is still recovering from the previous ones.
+    const waits = random() < 0.6 || DESTRUCTIVE.includes(fault);
+    if (!isRecovered && waits) await awaitRecovery();
+    await sleep(random() * (options.short ? 200 : 1500));
+    nemesis.supervise();
+    for (const each of [fault, ...overlapping]) {
+      log(await nemesis.inject(each, prefix));
+      injected[each] += 1;
+    }
+    await sleep(random() * (options.short ? 1000 : size > 1 ? nemesis.pick([500, 8000, 12_000]) : 1000));
+    nemesis.heal();
+    log('healed');
+    isRecovered = false;
+    totals.steps += 1;
+  }
+  await awaitRecovery();
+  return checkRound(prefix, input, output);
+}
+
+function nextFaults() {
+  if (options.short) return SHORT_STEPS[totals.steps];
+  const first = nemesis.pick(faults);
+  const second = nemesis.pick(faults.filter((each) => each !== first && TRANSIENT.includes(each)));
+  return random() < 0.4 && second !== undefined ? [first, second] : [first];
+}
+
+/** Waits until every worker has completed more operations, and all replicas are in sync. */
+async function awaitRecovery(operations = 2) {
+  const before = await clients.progress();
+  await eventually(async () => {
+    const idle = [...(await clients.progress())].filter(([worker, count]) => count < before.get(worker) + operations);
+    assert.ok(idle.length === 0, `no progress: ${idle.map(([worker]) => worker).join(', ')}`);
+  });
+  await eventually(expectInSync);
+  nemesis.recovered();
+}
+
+/** Asks every node, because one that has not noticed a restart yet still reports a full ISR. */
+async function expectInSync() {
+  for (const { id, address } of cluster.nodes) {
+    const raw = await Raw.connect(address);
+    const { brokers, topics } = await raw.request('Metadata', 12, { topics: null }).finally(() => raw.close());
+    assert.equal(brokers?.length, size, `node ${id} reports ${brokers?.length} brokers`);
+    for (const { name, partitions } of topics) {
+      for (const { partitionIndex, leaderId, isrNodes } of partitions) {
+        const state = `node ${id} reports leader ${leaderId} and ISR [${isrNodes}] for ${name}-${partitionIndex}`;
+        assert.ok(leaderId >= 0 && isrNodes.length === size, state);
+      }
+    }
+  }
+}
+
+async function checkRound(prefix, input, output) {
+  await stopWorkers('produce', 'transact');
+  const originals = await eventually(() => clients.readAll(input));
+  await eventually(async () => {
+    const offsets = await clients.committedOffsets(output);
+    for (const { partition, next } of originals) {
+      assert.ok(offsets.get(partition) >= next, `${partition} is copied up to ${offsets.get(partition)} of ${next}`);
+    }
+  });
+  await stopWorkers('copy', 'read');
+  const copies = await eventually(() => clients.readAll(output));
+  digests.set(input, digestOf(originals)).set(output, digestOf(copies));
+
+  const { transactions, reads, commits } = clients.events(input);
+  const finalReads = [...originals, ...copies];
+  const copiedPartitions = originals.map(({ partition }) => partition);
+  const anomalies = faultsOf({ transactions, reads, finalReads, copiedPartitions });
+  for (const { group, partition, offset } of commits) {
+    const stored = (await eventually(() => clients.committedOffsets(group))).get(partition);
+    if (stored !== offset) anomalies.push(`lost offset commit: ${group} committed ${offset}, and has ${stored}`);
+  }
+  if (anomalies.length === 0) await eventually(() => compareReplicas(cluster.nodes, prefix));
+
+  for (const { outcome } of transactions) totals[outcome] += 1;
+  for (const { messages } of finalReads) totals.records += messages.length;
+  totals.reads += reads.length;
+  totals.offsetCommits += commits.length;
+  log(`checked ${prefix}*: ${anomalies.length} anomalies, ${JSON.stringify(totals)}`);
+  return anomalies;
+}
+
+async function stopWorkers(...workers) {
+  await clients.stop(workers);
+  await eventually(async () => {
+    const running = [...(await clients.progress()).keys()].filter((key) => workers.includes(key.split(' ').at(-1)));
+    assert.ok(running.length === 0, `still running: ${running.join(', ')}`);
+  });
+}
+
+/** Later faults must not change the topics of earlier rounds. */
+async function checkEarlierRounds() {
+  const anomalies = [];
+  for (const [topic, digest] of [...digests].slice(0, -2)) {
+    const now = digestOf(await eventually(() => clients.readAll(topic)));
+    if (now !== digest) anomalies.push(`changed topic: ${topic} differs from what it was at the end of its round`);
+  }
+  return anomalies;
+}
+
+function digestOf(reads) {
+  return createHash('sha256').update(JSON.stringify(reads)).digest('hex');
+}
+
+/** Repeats `attempt` until it succeeds. No faults are active meanwhile, so a timeout is a liveness failure. */
+async function eventually(attempt) {
+  const deadlineMs = performance.now() + STALL_TIMEOUT_MS;
+  for (let attempts = 1; ; attempts++) {
+    nemesis.supervise();
+    try {
+      return await attempt();
+    } catch (cause) {
+      if (performance.now() > deadlineMs)
+        throw new Error(`stalled for ${STALL_TIMEOUT_MS} ms: ${cause.message}`, { cause });
+      if (attempts % 50 === 0) log(`waiting: ${cause.message.split('\n')[0]}`);
+    }
+    await sleep(200);
+  }
+}
+
+/** The number of anomalies of each kind, with an example. */
+function describe(anomalies) {
+  const kindOf = (anomaly) => anomaly.split(':')[0];
+  return [...new Set(anomalies.map(kindOf))]
+    .map((kind) => anomalies.filter((each) => kindOf(each) === kind))
+    .map((same) => `${same.length} × ${same[0]}`)
+    .join('; ');
+}
+
+function log(text) {
+  console.log(`# ${new Date().toISOString().slice(11, 23)} ${text}`);
+}

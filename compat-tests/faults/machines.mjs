@@ -1,0 +1,97 @@
+/** The disk and the clock of each node, and the sandbox that contains them (ADR 0092). */
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, existsSync, mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { cache, folder, once, pythonWith, run } from '../support/tools.mjs';
+
+/** A tmpfs that exists only inside the sandbox. */
+export const scratch = '/run/samsa-faults';
+const DISK_BYTES = 1024 ** 3;
+
+/**
+ * Runs this program again in new network, mount and PID namespaces, and exits with its status. Returns only in that
+ * second run. However it ends, the kernel then removes its processes, bridges, mounts and loop devices.
+ */
+export function enterSandbox() {
+  if (process.pid === 1 && existsSync(scratch)) return;
+  if (process.getuid?.() !== 0 || !existsSync('/dev/loop-control')) {
+    throw new Error('the fault suite needs Linux, root and loop devices');
+  }
+  // `unshare` detaches the mounts from the host's. Sharing them again lets an unmount reach the copies that
+  // `ip netns exec` makes, which would otherwise keep a file system alive through a power cut.
+  const setup = `mount --make-rshared / && mount -t tmpfs none /run && mkdir ${scratch} && ip link set lo up && exec "$@"`;
+  const unshare = ['unshare', '--net', '--mount', '--propagation=private', '--pid', '--mount-proc', '--kill-child'];
+  const command = ['--pdeathsig=KILL', ...unshare, 'sh', '-c', setup, 'sh', ...process.argv];
+  const { status, error } = spawnSync('setpriv', command, { stdio: 'inherit' });
+  if (error !== undefined) throw error;
+  process.exit(status ?? 1);
+}
+
+/** An ext4 file system on a loop device. */
+export class Disk {
+  constructor(id) {
+    this.path = join(scratch, `disk-${id}`);
+    this.image = `${this.path}.img`;
+    this.filler = join(this.path, 'filler');
+    writeFileSync(this.image, '');
+    truncateSync(this.image, DISK_BYTES);
+    // No blocks are reserved for root, which the brokers run as.
+    run('mkfs.ext4', ['-q', '-m', '0', '-b', '4096', this.image]);
+    mkdirSync(this.path);
+    this.#mount();
+  }
+
+  #mount() {
+    run('mount', ['-t', 'ext4', '-o', 'loop,noinit_itable', this.image, this.path]);
+  }
+
+  /** Replays the ext4 journal, as a reboot would. */
+  remount() {
+    run('umount', [this.path]);
+    this.#mount();
+  }
+
+  fill() {
+    const { bavail, bsize } = statfsSync(this.path);
+    // This fails with ENOSPC, and keeps what it has allocated until then.
+    spawnSync('fallocate', ['--length', String(DISK_BYTES), this.filler]);
+    if (statfsSync(this.path).bavail * bsize > (bavail * bsize) / 10) throw new Error(`failed to fill ${this.path}`);
+  }
+
+  free() {
+    rmSync(this.filler);
+  }
+}
+
+/** Kills the processes, and discards everything that their disks have not flushed. Remount the disks afterwards. */
+export function cutPower(machines) {
+  const args = machines.flatMap(({ pid, disk }) => [String(pid), disk.path, disk.image]);
+  run(pythonWith('librdkafka'), [folder('faults', 'power-cut.py'), ...args]);
+}
+
+export function clockLibrary() {
+  const [source, library] = [folder('faults', 'clock.c'), join(cache, 'faults-clock.so')];
+  once('faults-clock', [source], library, () => run('cc', ['-shared', '-fPIC', '-O2', '-o', library, source, '-ldl']));
+  return library;
+}
+
+/** The wall clock of the processes that are started with `command`. */
+export class Clock {
+  #file;
+
+  constructor(id) {
+    this.#file = join(scratch, `clock-${id}`);
+    writeFileSync(this.#file, Buffer.alloc(8));
+    // LD_PRELOAD cannot name a path with a space, which the checkout may have.
+    copyFileSync(clockLibrary(), `${this.#file}.so`);
+  }
+
+  command(command) {
+    return ['env', `LD_PRELOAD=${this.#file}.so`, `CLOCK_OFFSET_FILE=${this.#file}`, ...command];
+  }
+
+  setOffset(seconds) {
+    // The file is mapped, so it must never be truncated.
+    writeFileSync(this.#file, BigInt64Array.of(BigInt(seconds)), { flag: 'r+' });
+  }
+}

@@ -1,0 +1,168 @@
+/** Injects faults, and heals them. All choices come from the seed; their timing relative to the clients does not. */
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { batches } from '../../dist/protocol/index.js';
+import { cutPower } from './machines.mjs';
+
+const DAY_SECONDS = 86_400;
+/** The position of the CRC in a batch. It covers everything after it. */
+const CRC_POSITION = 17;
+
+export class Nemesis {
+  #nodes;
+  #network;
+  #machineOf;
+  #random;
+  #isDurable;
+  #undo = [];
+  /** Nodes that may exit because their disk was full. */
+  #restartable = new Set();
+
+  /** @param machineOf returns the `disk` and the `clock` of a node ID */
+  constructor({ nodes, network, machineOf, random, isDurable }) {
+    this.#nodes = nodes;
+    this.#network = network;
+    this.#machineOf = machineOf;
+    this.#random = random;
+    this.#isDurable = isDurable;
+  }
+
+  /**
+   * Resolves with a description of the fault.
+   * @param prefix the prefix of the topics in use
+   */
+  inject(fault, prefix) {
+    const faults = {
+      kill: () => this.#kill(),
+      pause: () => this.#pause(),
+      partition: () => this.#partition(),
+      clock: () => this.#jumpClock(),
+      'full-disk': () => this.#fillDisk(),
+      'bit-rot': () => this.#flipBit(prefix),
+      'power-cut': () => this.#cutPower(),
+    };
+    return faults[fault]();
+  }
+
+  /** Undoes all faults. Nodes are started, but not awaited. */
+  heal() {
+    for (const undo of this.#undo.splice(0)) undo();
+    this.supervise();
+  }
+
+  /** Call when the cluster has recovered. From then on, no node may exit. */
+  recovered() {
+    this.#restartable.clear();
+  }
+
+  /** Restarts the nodes that a fault has stopped. Throws if any other node has exited. */
+  supervise() {
+    for (const node of this.#nodes) {
+      if (node.isRunning) continue;
+      if (!this.#restartable.has(node)) node.expectRunning();
+      node.launch();
+    }
+  }
+
+  async #kill() {
+    const nodes = this.#some();
+    await Promise.all(nodes.map((node) => (this.#restartable.has(node) ? node.end() : node.kill())));
+    return `kill ${idsOf(nodes)}`;
+  }
+
+  #pause() {
+    const nodes = this.#some();
+    for (const node of nodes) node.signal('SIGSTOP');
+    this.#undo.push(...nodes.map((node) => () => node.signal('SIGCONT')));
+    return `pause ${idsOf(nodes)}`;
+  }
+
+  /** As in Jepsen, clients still reach every node, so they can write to a deposed leader. */
+  #partition() {
+    const node = this.pick(this.#nodes);
+    const others = this.#nodes.filter((other) => other !== node);
+    const peers = this.pick([others, others, [this.pick(others)]]);
+    const direction = this.pick(['from', 'to', 'from and to']);
+    // Without a port range, no TCP connection works. With one, connections in the other direction do.
+    const ports = this.pick([undefined, '9092-9093', '9092', '9093']);
+    for (const peer of peers) {
+      if (direction !== 'to') this.#undo.push(this.#network.block(node, peer, ports));
+      if (direction !== 'from') this.#undo.push(this.#network.block(peer, node, ports));
+    }
+    return `drop packets ${direction} ${node.id} (peers ${idsOf(peers)}, ports ${ports ?? 'all'})`;
+  }
+
+  #jumpClock() {
+    const node = this.pick(this.#nodes);
+    // Apache Kafka expires records and producers as soon as its clock says so.
+    const far = node.kind === 'samsa' ? 8 * DAY_SECONDS : DAY_SECONDS / 2;
+    const seconds = this.pick([far, far, -far, 60, -60]);
+    const { clock } = this.#machineOf(node.id);
+    clock.setOffset(seconds);
+    this.#undo.push(() => clock.setOffset(0));
+    return `shift the clock of ${node.id} by ${seconds} s`;
+  }
+
+  #fillDisk() {
+    const node = this.pick(this.#nodes);
+    const { disk } = this.#machineOf(node.id);
+    disk.fill();
+    this.#restartable.add(node);
+    this.#undo.push(() => disk.free());
+    return `fill the disk of ${node.id}`;
+  }
+
+  /** Corrupts the last segment of a log while its broker is down. Startup verifies only those segments. */
+  async #flipBit(prefix) {
+    const node = this.pick(this.#nodes);
+    await node.kill();
+    const candidates = readdirSync(node.data)
+      .filter((name) => name.startsWith(prefix) || /^__(consumer_offsets|transaction_state)-/.test(name))
+      .sort()
+      .flatMap((name) => {
+        const last = readdirSync(join(node.data, name))
+          .filter((file) => file.endsWith('.log'))
+          .sort()
+          .at(-1);
+        const bytes = readFileSync(join(node.data, name, last));
+        return bytes.length === 0 ? [] : [{ file: join(name, last), bytes }];
+      });
+    const { file, bytes } = this.pick(candidates);
+    const { start, sizeInBytes, baseOffset } = this.pick(
+      Array.from(batches(bytes), ({ start, sizeInBytes, baseOffset }) => ({ start, sizeInBytes, baseOffset })),
+    );
+    const position = start + CRC_POSITION + Math.floor(this.#random() * (sizeInBytes - CRC_POSITION));
+    bytes[position] ^= 1 << Math.floor(this.#random() * 8);
+    writeFileSync(join(node.data, file), bytes, { flag: 'r+' });
+    return `flip a bit on ${node.id} in ${file} at offset ${baseOffset}`;
+  }
+
+  async #cutPower() {
+    // Without durable mode, an acknowledged record is only promised to be in the memory of two nodes.
+    const nodes = this.#isDurable ? this.#some() : [this.pick(this.#nodes)];
+    // A machine without power does not reset its connections. One that reboots quickly does.
+    const isSilent = this.#random() < 0.5 && this.#nodes.length > 1;
+    for (const node of nodes) node.expectRunning();
+    if (isSilent) for (const node of nodes) node.silence();
+    cutPower(nodes.map(({ id, pid }) => ({ pid, disk: this.#machineOf(id).disk })));
+    await Promise.all(nodes.map((node) => node.end()));
+    for (const node of nodes) this.#machineOf(node.id).disk.remount();
+    if (isSilent) this.#undo.push(...nodes.map((node) => () => node.restore()));
+    return `cut the power of ${idsOf(nodes)}${isSilent ? ' silently' : ''}`;
+  }
+
+  pick(items) {
+    return items[Math.floor(this.#random() * items.length)];
+  }
+
+  /** One node in half of the cases, otherwise all but one, or all. */
+  #some() {
+    const node = this.pick(this.#nodes);
+    const nodes = this.pick([[node], [node], this.#nodes.filter((other) => other !== node), this.#nodes]);
+    return nodes.length === 0 ? [node] : nodes;
+  }
+}
+
+function idsOf(nodes) {
+  return nodes.map(({ id }) => id).join(',');
+}
