@@ -1,0 +1,33 @@
+/** Checks that the tests and suites that docs/guarantees.md cites as evidence exist. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const root = join(import.meta.dirname, '..');
+const read = (path: string): string => readFileSync(join(root, path), 'utf8');
+const rows = read('docs/guarantees.md')
+  .split('| fault | promise | shown by |\n| --- | --- | --- |\n')
+  .slice(1)
+  .flatMap((rest) => rest.split('\n\n')[0]!.trim().split('\n'))
+  .map((row) => row.split('|').map((cell) => cell.trim()))
+  .map(([, fault, promise, evidence]) => ({ fault: fault!, promise: promise!, evidence: evidence! }));
+const cited = (pattern: RegExp): string[][] =>
+  rows.flatMap(({ evidence }) => Array.from(evidence.matchAll(pattern), (match) => match.slice(1)));
+
+test('each promise cites a test', () => {
+  const unproven = rows.filter(({ evidence }) => !/`|\.test\.ts\)/.test(evidence));
+  expect(unproven.map(({ promise }) => promise)).toEqual(['**Everything is lost.**', 'As for [one node](#one-node).']);
+});
+
+test('each cited title is in its test file', () => {
+  const links = cited(/\[([^\]]+)\]\(\.\.\/([^)]+)\)/g);
+  expect(links).not.toEqual([]);
+  expect(links.filter(([title, file]) => !read(file!).includes(title!))).toEqual([]);
+});
+
+test('each cited suite exists', () => {
+  const suites = Array.from(read('compat-tests/suites.mjs').matchAll(/^ {2}'?([\w-]+)'?: \{$/gm), ([, name]) => name);
+  const names = cited(/`([^`]+)`/g).flat();
+  expect(names).not.toEqual([]);
+  expect(names.filter((name) => !suites.includes(name))).toEqual([]);
+});
