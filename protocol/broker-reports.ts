@@ -17,6 +17,8 @@ export interface BrokerReports {
   readonly corruption: readonly Finding[];
   /** Null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
+  /** The mirrors that this broker works on. Only brokers that support mirror topics have this report. */
+  readonly mirrors: readonly object[];
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
   readonly history: object;
   /** This broker's entries for `GET /cluster/throttled`. The HTTP API validates them against its schema. */
@@ -31,6 +33,7 @@ export const REPORT_KEYS: Readonly<Record<ReportName, string>> = {
   dataSafety: 'samsa.report.data.safety',
   corruption: 'samsa.report.corruption',
   tier: 'samsa.report.tier',
+  mirrors: 'samsa.report.mirrors',
   history: 'samsa.report.history',
   throttled: 'samsa.report.throttled',
 };

@@ -215,6 +215,13 @@ export class BatchView {
     writeInt32(this.buffer, epoch, this.start + PARTITION_LEADER_EPOCH);
   }
 
+  /** @internal Overwrites the producer ID, and updates the CRC. */
+  setProducerId(producerId: number): void {
+    this.#requireMagic2();
+    writeInt64(this.buffer, producerId, this.start + PRODUCER_ID);
+    writeInt32(this.buffer, this.#computeChecksum(), this.start + CRC);
+  }
+
   /** Overwrites attributes and max timestamp, and updates the CRC. */
   setMaxTimestamp(type: TimestampType, timestamp: number | bigint): void {
     this.#requireMagic2();

@@ -6,6 +6,7 @@ import { brokerKeys } from '../../common/config/catalogue/broker.ts';
 import { CONFIG_TYPE_CODE, type ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
 import { topicSynonyms } from '../../common/config/catalogue/topic-synonyms.ts';
+import { mirrorTopicCatalogue } from '../../common/config/mirror-keys.ts';
 import { defaultText, findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
 import { parseValue } from '../../common/config/value.ts';
 import { ruleOf } from '../../common/config/value-rules.ts';
@@ -63,6 +64,11 @@ export function describeTopicConfigs(
     const isOwn = override !== undefined && !isStoredDefault(name, override);
     const own = isOwn ? [{ name, value, source: ConfigSource.TOPIC_CONFIG }] : [];
     entries.push(entry(name, key, value, [...own, ...inherited], false));
+  }
+  for (const [name, key] of mirrorTopicCatalogue) {
+    const value = overrides.get(name);
+    if (value === undefined) continue;
+    entries.push(entry(name, key, value, [{ name, value, source: ConfigSource.TOPIC_CONFIG }], true));
   }
   return entries;
 }

@@ -6,6 +6,7 @@ import type { ConfigKey } from '../../common/config/catalogue/key.ts';
 import { topicKeys } from '../../common/config/catalogue/topic.ts';
 import { topicSynonyms } from '../../common/config/catalogue/topic-synonyms.ts';
 import { InvalidValueError } from '../../common/config/config-error.ts';
+import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import { findTopicKey, inMilliseconds } from '../../common/config/topic-keys.ts';
 import { type ParsedValue, parseValue, splitList } from '../../common/config/value.ts';
@@ -87,6 +88,7 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
       follower: splitList(text('follower.replication.throttled.replicas')),
     },
     tiering,
+    mirror: mirrorTopicState(overrides),
   };
 }
 

@@ -2,6 +2,7 @@ import { closestName } from '../../common/collections/closest-name.ts';
 import { ACTED_ON } from '../../common/config/acted-on.ts';
 import { listenerBaseName, listenerOwnName } from '../../common/config/broker-synonyms.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { CAPPED_WHILE_UNSET } from '../../common/config/samsa-defaults.ts';
 import { brokerKeyNames, defaultText, findBrokerKey, type Settings } from '../../common/config/settings.ts';
 import { AUTHORIZER_KEYS } from './security/authorizer-config.ts';
@@ -107,7 +108,9 @@ export function requireKnownKey(file: string, keys: readonly string[]): void {
 
 /** Warnings about dynamic updates that have no effect. */
 export function warningsAboutAltered(keys: readonly string[]): string[] {
-  const idle = keys.filter((key) => !acted.has(key) && !DYNAMIC_ONLY_KEYS.has(key) && !isListenerKey(key));
+  const idle = keys.filter(
+    (key) => !acted.has(key) && !DYNAMIC_ONLY_KEYS.has(key) && !isListenerKey(key) && !isMirrorKey(key),
+  );
   const saslKeys = keys.filter((key) => isListenerKey(key) && !listenerBaseName(key)?.startsWith('ssl.'));
   return [
     ...(idle.length === 0 ? [] : [noEffectWarning(idle)]),

@@ -1,10 +1,11 @@
 /**
  * Produce (KIP-98, KIP-516). Kafka serves versions 3–13 but advertises 0–13 for librdkafka compatibility (KAFKA-18659).
- * Versions 0–2 fail with UNSUPPORTED_VERSION.
+ * Versions 0–2 fail with UNSUPPORTED_VERSION. Two reserved transactional IDs write to mirror partitions (ADR 0093).
  */
 
-import { AclOperation } from '../../../protocol/acls.ts';
+import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { type MirrorOperation, mirrorOperationOf } from '../../../protocol/mirror.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
@@ -15,7 +16,7 @@ import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import type { AppendInfo, AppendListener, TransactionRules } from '../log/log.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
-import { checkTopicAccess } from './access/access.ts';
+import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
@@ -79,7 +80,8 @@ export const produce = handler({
     if (request.acks < -1 || request.acks > 1) {
       throw new KafkaError('INVALID_REQUIRED_ACKS', `invalid acks value ${request.acks}: expected -1, 0 or 1`);
     }
-    checkTransaction(request, context, broker);
+    if (mirrorOperationOf(request.transactionalId) === undefined) checkTransaction(request, context, broker);
+    else if (!mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
     return new RunningProduce(request, context, broker).start();
   },
 
@@ -210,7 +212,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   }
 
   start(records: Buffer | null): void {
-    const { context, broker } = this.#produce;
+    const { request, context, broker } = this.#produce;
     try {
       const topic = this.#topicName();
       if (topic === undefined) {
@@ -222,6 +224,11 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
         throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
       }
       if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
+      const mirrorOperation = mirrorOperationOf(request.transactionalId);
+      if (mirrorOperation !== undefined) {
+        this.#append(this.#partition, records, undefined, mirrorOperation);
+        return;
+      }
       checkBatch(records, context.apiVersion);
       if (isTransactional(records)) this.#appendInTransaction(this.#partition, records);
       else this.#append(this.#partition, records);
@@ -241,7 +248,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     });
   }
 
-  #append(partition: Partition, records: Buffer, rules?: TransactionRules): void {
+  #append(partition: Partition, records: Buffer, rules?: TransactionRules, mirrorOperation?: MirrorOperation): void {
     try {
       this.#reachedLog = true;
       partition.traffic.produces++;
@@ -249,7 +256,8 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
         this.#leader = partition.leader;
         this.#leader.checkEnoughInSync();
       }
-      partition.startAppend(records, 'client', this, rules);
+      if (mirrorOperation === undefined) partition.startAppend(records, 'client', this, rules);
+      else partition.startMirrorOperation(mirrorOperation, records, this);
     } catch (thrown) {
       this.refused(thrown);
     }

@@ -1,10 +1,11 @@
 /** CreateTopics (KIP-464 defaults, KIP-525 configs in the response). Topics are usable once the response is sent. */
 
-import { AclOperation } from '../../../protocol/acls.ts';
+import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
+import { isMirrorKey } from '../../common/config/mirror-keys.ts';
 import { createTopics as decide } from '../metadata/control/topic-control.ts';
 import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
@@ -25,11 +26,14 @@ export const createTopics = handler({
     const mayCreateAll = mayDoToCluster(broker, context, AclOperation.CREATE);
     const times = new Map<string, number>();
     for (const { name } of request.topics) times.set(name, (times.get(name) ?? 0) + 1);
+    const configsOf = new Map(request.topics.map(({ name, configs }) => [name, configs]));
     const rejection = (name: string): KafkaError | undefined => {
       if (times.get(name) !== 1) return new KafkaError('INVALID_REQUEST', 'Duplicate topic name.');
       if (name === METADATA_TOPIC) {
         return new KafkaError('INVALID_REQUEST', `Creation of internal topic ${name} is prohibited.`);
       }
+      const isMirror = configsOf.get(name)!.some((config) => isMirrorKey(config.name));
+      if (isMirror && !mayDoToCluster(broker, context, AclOperation.ALTER)) return clusterForbidden();
       if (mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name)) return undefined;
       return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Authorization failed.');
     };
@@ -39,7 +43,6 @@ export const createTopics = handler({
       decide(state, ports, { topics: accepted, validateOnly: request.validateOnly }, admit),
     );
     const byName = new Map(created.map((topic) => [topic.name, topic]));
-    const configsOf = new Map(request.topics.map(({ name, configs }) => [name, configs]));
     const topics = [...times.keys()].map((name) => {
       const refused = rejection(name);
       if (refused !== undefined) return failure(name, refused);

@@ -9,7 +9,7 @@ import { DELETE_RECORDS } from '../../../protocol/schema/21-delete-records.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isInternalTopic, REMOTE_METADATA_TOPIC } from '../../common/config/system-topics.ts';
 import type { Partition } from '../replication/partition.ts';
-import { checkTopicAccess } from './access/access.ts';
+import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
@@ -78,6 +78,9 @@ function begin(
     }
     const partition = broker.replicas.get({ topic, partition: partitionIndex });
     partition.checkLeader(-1);
+    if (partition.log.config.mirror !== null && !mayDoToCluster(broker, context, AclOperation.ALTER)) {
+      throw new KafkaError('POLICY_VIOLATION', `${topic} is a read-only mirror topic`);
+    }
     const offset = partition.deleteRecordsBefore(wanted);
     const { lowWatermark } = partition.leader;
     return { partitionIndex, errorCode: ErrorCode.REQUEST_TIMED_OUT, lowWatermark, partition, offset };

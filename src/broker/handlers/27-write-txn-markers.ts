@@ -92,6 +92,11 @@ async function write(marker: Marker, { topic, partition }: TopicPartition, broke
     await broker.groups.endTransaction({ ...end, partition, committed, transactionVersion });
     return;
   }
+  // A local transaction cannot have written to a mirror partition, and its marker would take an offset of the source.
+  if (found.log.config.mirror !== null) {
+    found.checkLeader(-1);
+    return;
+  }
   const batch = buildEndTxnMarker({ ...end, type: committed ? 'commit' : 'abort', timestamp: broker.clock.now() });
   await appendCommitted(found, batch, { transactionVersion }, broker);
 }

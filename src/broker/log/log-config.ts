@@ -1,3 +1,4 @@
+import type { MirrorTopicState } from '../../../protocol/mirror.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 
 /** The log config of a topic. Times are in ms, sizes in bytes. */
@@ -58,6 +59,8 @@ export interface LogConfig {
   readonly throttledReplicas: Readonly<Record<'leader' | 'follower', readonly string[]>>;
   /** Null unless `remote.storage.enable` is set. */
   readonly tiering: TieringConfig | null;
+  /** Null unless the topic is a mirror topic, which producers cannot write to. */
+  readonly mirror: MirrorTopicState | null;
 }
 
 /** Tiered storage settings (KIP-405). Values that defer to another config are already resolved. −1 means no limit. */
@@ -113,6 +116,7 @@ export const defaultLogConfig: LogConfig = {
   minInsyncReplicas: 1,
   throttledReplicas: { leader: [], follower: [] },
   tiering: null,
+  mirror: null,
 };
 
 /**

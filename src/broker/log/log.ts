@@ -3,6 +3,7 @@
  * level, truncation and retention. It never advances its own high watermark and knows nothing about requests.
  */
 
+import type { MirrorOperation } from '../../../protocol/mirror.ts';
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { WriteBatch } from '../../common/platform/files/write-batch.ts';
 import {
@@ -10,7 +11,6 @@ import {
   type AppendInfo,
   type AppendListener,
   type AppendOrigin,
-  type FollowerAppend,
   type LeaderAppend,
   type PendingAppend,
 } from './appends/appender.ts';
@@ -227,19 +227,35 @@ export class Log {
     return new Promise((appended, refused) => this.#append(records, source, { appended, refused }));
   }
 
+  /**
+   * As the leader of a mirror partition, appends a source's batches at their own offsets, or aborts the open
+   * transactions for promotion. The log takes ownership of `records`.
+   * @param listener receives the errors of `mirrorBatches`
+   */
+  startMirrorOperation(
+    operation: MirrorOperation,
+    records: Buffer,
+    leaderEpoch: number,
+    listener: AppendListener,
+  ): void {
+    this.#append(records, { leaderEpoch, origin: 'mirror', operation }, listener);
+  }
+
   /** Resolves when all appends and other operations queued so far have completed. */
   settled(): Promise<void> {
     return new Promise((resolve) => this.#queue.step(resolve));
   }
 
-  #append(records: Buffer, source: LeaderAppend | FollowerAppend, listener: AppendListener): void {
+  #append(records: Buffer, source: PendingAppend['source'], listener: AppendListener): void {
     if (this.#successor !== undefined) {
       this.#successor.#append(records, source, listener);
       return;
     }
     const isOpen = this.#state.life === 'open';
     const preparation =
-      source.origin === 'replication' || !isOpen ? undefined : this.#prepare(records, source.origin, listener);
+      source.origin === 'replication' || source.origin === 'mirror' || !isOpen
+        ? undefined
+        : this.#prepare(records, source.origin, listener);
     this.#enqueue({ records, source, preparation, listener });
   }
 

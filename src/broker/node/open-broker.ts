@@ -72,6 +72,7 @@ export async function openBroker({ intercept, tracing, makeTier, ...options }: B
   running.add('clients', () => stopClients(node, parts, localClients));
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
   await node.unlessAborted(parts.life.unfence());
+  node.ports.view.report('mirrors', () => []);
   startServing(node, parts, apis);
   await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
   return { node, parts, apis, localClients, running, readyMs: node.ports.clock.monotonic() - node.startedMs };

@@ -1,4 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
+import type { MirrorOperation } from '../../../protocol/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type {
   AppendInfo,
@@ -342,6 +343,12 @@ export class Partition {
     this.#log.startAppend(records, { leaderEpoch: this.leaderEpoch, origin, ...rules }, listener);
   }
 
+  /** Like `startAppend`, for batches that keep their offsets. See `Log.startMirrorOperation`. */
+  startMirrorOperation(operation: MirrorOperation, records: Buffer, listener: AppendListener): void {
+    this.checkLeader(-1);
+    this.#log.startMirrorOperation(operation, records, this.leaderEpoch, listener);
+  }
+
   /** The promise-based version of `startAppend`. */
   append(records: Buffer, origin: AppendOrigin, rules?: TransactionRules): Promise<AppendInfo> {
     return new Promise((appended, refused) => this.startAppend(records, origin, { appended, refused }, rules));
@@ -416,7 +423,8 @@ export class Partition {
 
   /** Advances the log start offset for DeleteRecords; −1 means the high watermark. Returns the new log start offset. */
   deleteRecordsBefore(offset: number): number {
-    if (!this.log.config.cleanupPolicy.has('delete')) {
+    // A mirror partition takes the log start offset of its source, whatever the cleanup policy.
+    if (!this.log.config.cleanupPolicy.has('delete') && this.log.config.mirror === null) {
       throw new KafkaError(
         'POLICY_VIOLATION',
         `records of ${this.name} cannot be deleted because its cleanup.policy is compact`,
@@ -434,7 +442,7 @@ export class Partition {
   }
 
   /** Like `Log.incrementLogStartOffset`, but also wakes parked follower fetches. */
-  moveLogStart(offset: number, reason: 'DeleteRecords' | 'remote retention'): void {
+  moveLogStart(offset: number, reason: 'DeleteRecords' | 'remote retention' | 'the mirror'): void {
     const { logStartOffset: before } = this.log;
     this.log.incrementLogStartOffset(offset);
     if (offset > before) {

@@ -2,8 +2,12 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { didYouMean } from '../collections/closest-name.ts';
 import type { ConfigKey } from './catalogue/key.ts';
 import { topicKeys } from './catalogue/topic.ts';
+import { mirrorTopicCatalogue } from './mirror-keys.ts';
 
-const catalogue: ReadonlyMap<string, ConfigKey> = new Map(Object.entries(topicKeys));
+const catalogue: ReadonlyMap<string, ConfigKey> = new Map<string, ConfigKey>([
+  ...Object.entries(topicKeys),
+  ...mirrorTopicCatalogue,
+]);
 
 const MS_PER_UNIT: readonly (readonly [suffix: string, ms: number])[] = [
   ['.hours', 3_600_000],

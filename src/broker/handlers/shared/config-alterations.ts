@@ -6,6 +6,7 @@
 import { AclOperation, clusterForbidden } from '../../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
 import type { PatternMatcher } from '../../../common/patterns/pattern-matcher.ts';
 import { validateMatchPatterns } from '../../config/client-metrics-config.ts';
@@ -186,7 +187,8 @@ function preprocess<R extends Resource>(
     const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
     const reassigns = resourceType === ConfigResourceType.BROKER && configs.some(({ name }) => BALANCING.test(name));
-    if (reassigns && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
+    const changesMirror = configs.some(({ name }) => isMirrorKey(name));
+    if ((reassigns || changesMirror) && !mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
     if (listenerType === 'broker' && resourceType === ConfigResourceType.BROKER) {
       if (resourceName !== '') checkNodeId(resourceName, config.nodeId);
       for (const each of configs) checkIsList(each);

@@ -2,7 +2,9 @@
  * Appends to a log: validates all pending batches, assigns their offsets, updates the log state, and writes them in a
  * single call. Synchronous unless it has to wait for the disk or a segment roll.
  */
+
 import { KafkaError } from '../../../../protocol/errors.ts';
+import type { MirrorOperation } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
@@ -10,6 +12,7 @@ import type { LogState } from '../log-state.ts';
 import type { Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
+import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
 import type { Preparation } from './preparation.ts';
 import { prepare } from './prepare.ts';
 import type { TransactionRules } from './producer-checks.ts';
@@ -48,9 +51,16 @@ export interface FollowerAppend {
   readonly origin: 'replication';
 }
 
+/** An append by the leader of a mirror partition: the source has assigned the offsets. */
+interface MirrorAppend {
+  readonly leaderEpoch: number;
+  readonly origin: 'mirror';
+  readonly operation: MirrorOperation;
+}
+
 export interface PendingAppend {
   readonly records: Buffer;
-  readonly source: LeaderAppend | FollowerAppend;
+  readonly source: LeaderAppend | FollowerAppend | MirrorAppend;
   /** Work that must finish before the append is staged; `undefined` if the batches need none. */
   readonly preparation: Preparation | undefined;
   readonly listener: AppendListener;
@@ -65,6 +75,11 @@ interface StagedAppend {
 }
 
 const MAX_WRITE_BYTES = 1024 ** 2;
+/**
+ * An append that spans more offsets is not cached. A read from the cache can cross segments, and a follower must be able
+ * to put all that it fetches into one segment, whose offsets have 31 bits.
+ */
+const MAX_CACHED_OFFSETS = 2 ** 18;
 
 export class Appender {
   readonly #log: LogState;
@@ -136,6 +151,7 @@ export class Appender {
       const { source } = pending;
       this.#checkEpoch(source.leaderEpoch);
       this.#diskSpace?.take(pending.records.length, source.origin === 'coordinator');
+      if (source.origin === 'mirror') return this.#stageMirror(pending, source, nowMs);
       return source.origin === 'replication'
         ? this.#stageFollower(pending, source, nowMs)
         : this.#stageLeader(pending, source, nowMs);
@@ -158,6 +174,12 @@ export class Appender {
   #stageLeader(pending: PendingAppend, leader: LeaderAppend, nowMs: number): StagedAppend | 'roll' {
     const { config, name } = this.#log;
     const { origin } = leader;
+    if (config.mirror !== null) {
+      throw new KafkaError(
+        'POLICY_VIOLATION',
+        `${name} is read-only until its mirror is promoted: samsa mirror promote ${config.mirror.mirror}`,
+      );
+    }
     const sent = validateForLeader(pending.records, origin, config, name);
     const records =
       pending.preparation?.outcome(config) ?? prepare(pending.records, sent, { origin, config, nowMs, name });
@@ -241,6 +263,23 @@ export class Appender {
     };
   }
 
+  #stageMirror(pending: PendingAppend, { leaderEpoch, operation }: MirrorAppend, nowMs: number): StagedAppend | 'roll' {
+    const { nextOffset: baseOffset, logStartOffset } = this.#log;
+    const found = mirrorBatches(this.#log, operation, pending.records, nowMs);
+    const last = found.at(-1);
+    const lastOffset = last?.lastOffset ?? baseOffset - 1;
+    const info = { baseOffset, lastOffset, logAppendTimeMs: -1, logStartOffset, isDuplicate: false };
+    if (last === undefined) return { pending, info, bytes: null };
+    if (this.#needsRoll(found, last.buffer.length, undefined, false, nowMs)) return 'roll';
+    this.#log.epochs.assign(leaderEpoch, baseOffset);
+    for (const batch of found) {
+      adoptBatch(batch, leaderEpoch);
+      this.#book(batch);
+    }
+    this.#log.stageUntil(last.nextOffset);
+    return { pending, info, bytes: last.buffer };
+  }
+
   #book(batch: BatchView): void {
     const { sizeInBytes, lastOffset, maxTimestamp } = batch;
     this.#log.active.stage(sizeInBytes, lastOffset, maxTimestamp, this.#log.config.indexIntervalBytes);
@@ -308,7 +347,9 @@ export class Appender {
     segment.publish();
     for (const { bytes: appended, info, pending } of staged) {
       if (appended === null) continue;
-      this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
+      if (info.lastOffset - info.baseOffset > MAX_CACHED_OFFSETS) this.#log.tail.clear();
+      else
+        this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
     }
     const messages = this.#log.publishStaged();
     if (this.#log.logEndOffset - this.#log.recoveryPoint < this.#log.config.flushMessages) {

@@ -1,12 +1,15 @@
 /** Dynamic configs of topics, brokers, groups and client metrics subscriptions, with Kafka's checks. */
+
 import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
+import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { AlterConfigsResource, AlteredConfigs, LegacyAlterConfigsResource } from '../controller-requests.ts';
 import { type Configs, configKey, type MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
+import { checkMirrorTransition } from './mirror-control.ts';
 import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
 import { invalidTopicName } from './topic-names.ts';
 
@@ -37,7 +40,8 @@ export function alterConfigs(
     if (missing.length > 0) throw nullValues(missing);
     const changes = new Map(configs.map(({ name, value }) => [name, value]));
     for (const name of state.configs(resource.resourceType, resource.resourceName).keys()) {
-      if (!changes.has(name)) changes.set(name, null);
+      // Tools that replace all configs do not know about mirrors, and cannot read a mirror's credentials.
+      if (!changes.has(name) && !isMirrorKey(name)) changes.set(name, null);
     }
     return alterResource(state, config, { ...resource, changes, isNew: false });
   });
@@ -183,6 +187,9 @@ export function alterResource(
     if (stored !== null) for (const configs of [changes, after]) configs.set(key, stored);
   }
   config.validateConfigs(resourceType, resourceName, after, current);
+  if (resourceType === ConfigResourceType.TOPIC && [...changes.keys()].some(isMirrorKey)) {
+    checkMirrorTransition(resourceName, isNew ? null : current, after);
+  }
   for (const [key, value] of changes) checkMinIsr(state, resourceType, resourceName, key, value);
   if (!isNew) checkExists(state, resourceType, resourceName);
 

@@ -1,0 +1,102 @@
+/**
+ * How batches reach a mirror partition at their original offsets (ADR 0093). A Produce request with one of the
+ * transactional IDs below carries stored batches, which must start exactly at the log end offset.
+ */
+import type { BatchView } from './records/batch.ts';
+import { buildBatch } from './records/builder.ts';
+
+/** The mirror configs of a topic. */
+export interface MirrorTopicState {
+  readonly mirror: string;
+  readonly source: string;
+  readonly isStopping: boolean;
+  readonly error: string | null;
+}
+
+export type MirrorOperation = 'append' | 'stop';
+
+/**
+ * The transactional ID that selects each operation. `append` without records only returns the committed log end offset,
+ * as the base offset. `stop` aborts the open transactions of a topic that is being promoted.
+ */
+export const MIRROR_TRANSACTIONAL_IDS: Readonly<Record<MirrorOperation, string>> = {
+  append: '__samsa_mirror_append',
+  stop: '__samsa_mirror_stop',
+};
+
+export function mirrorOperationOf(transactionalId: string | null): MirrorOperation | undefined {
+  if (transactionalId === MIRROR_TRANSACTIONAL_IDS.append) return 'append';
+  return transactionalId === MIRROR_TRANSACTIONAL_IDS.stop ? 'stop' : undefined;
+}
+
+/** A cluster assigns producer IDs in sequence from 0, and never gets this far. */
+const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
+
+/** The producer ID that a mirrored batch is stored with. Idempotent, so mirrors can be chained. */
+export function mirroredProducerId(producerId: number): number {
+  return producerId < 0 ? producerId : FIRST_MIRRORED_PRODUCER_ID + (producerId % FIRST_MIRRORED_PRODUCER_ID);
+}
+
+/** A segment addresses its offsets with 31 bits, and one append never spans two segments. */
+export const MAX_APPEND_OFFSETS = 2 ** 31 - 1;
+/** The minimum of `segment.bytes`. Only a single larger batch exceeds it. */
+const MAX_APPEND_BYTES = 1024 ** 2;
+
+export interface MirrorAppend {
+  readonly records: Buffer;
+  readonly baseOffset: number;
+  readonly nextOffset: number;
+}
+
+/**
+ * Groups ascending batches into appends that continue a log without a gap. Missing offsets are covered by empty batches,
+ * like those that compaction leaves.
+ * @param endOffset the log end offset; no batch may start below it
+ * @param skipTo extends the log to this offset, if the batches end earlier
+ */
+export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, skipTo = 0): Generator<MirrorAppend> {
+  let parts: Buffer[] = [];
+  let bytes = 0;
+  let [baseOffset, nextOffset] = [endOffset, endOffset];
+  for (const part of withoutGaps(batches, endOffset, skipTo)) {
+    const isFull = bytes + part.records.length > MAX_APPEND_BYTES || part.nextOffset - baseOffset > MAX_APPEND_OFFSETS;
+    if (isFull && parts.length > 0) {
+      yield { records: join(parts, bytes), baseOffset, nextOffset };
+      [parts, bytes, baseOffset] = [[], 0, nextOffset];
+    }
+    parts.push(part.records);
+    bytes += part.records.length;
+    ({ nextOffset } = part);
+  }
+  if (parts.length > 0) yield { records: join(parts, bytes), baseOffset, nextOffset };
+}
+
+function* withoutGaps(batches: Iterable<BatchView>, endOffset: number, skipTo: number): Generator<MirrorAppend> {
+  let offset = endOffset;
+  for (const batch of batches) {
+    const { baseOffset, nextOffset } = batch;
+    if (baseOffset > offset) yield* emptyBatches(offset, baseOffset);
+    yield { records: batch.bytes(), baseOffset, nextOffset };
+    offset = nextOffset;
+  }
+  yield* emptyBatches(offset, skipTo);
+}
+
+function* emptyBatches(from: number, to: number): Generator<MirrorAppend> {
+  for (let baseOffset = from; baseOffset < to; baseOffset += MAX_APPEND_OFFSETS) {
+    const nextOffset = Math.min(to, baseOffset + MAX_APPEND_OFFSETS);
+    const records = buildBatch([], { baseOffset, lastOffsetDelta: nextOffset - baseOffset - 1 });
+    yield { records, baseOffset, nextOffset };
+  }
+}
+
+/** Like `Buffer.concat`, but does not copy parts that are already adjacent in memory. */
+function join(parts: readonly Buffer[], bytes: number): Buffer {
+  const { buffer, byteOffset } = parts[0]!;
+  let end = byteOffset;
+  for (const part of parts) {
+    if (part.buffer !== buffer || part.byteOffset !== end) return Buffer.concat(parts, bytes);
+    end += part.length;
+  }
+  return Buffer.from(buffer, byteOffset, bytes);
+}

@@ -1,0 +1,140 @@
+/** Creates, lists and promotes mirror topics: read-only topics that are filled at a source's offsets (ADR 0093). */
+
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { MirrorTopicState } from '../../../protocol/mirror.ts';
+import { DESCRIBE_CONFIGS } from '../../../protocol/schema/32-describe-configs.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { alterConfigs, type ConfigChange } from '../../client/configs.ts';
+import type { BrokerLink } from '../../client/connection-pool.ts';
+import { errorOf, throwIfFailed } from '../../client/errors.ts';
+import { readReport } from '../../client/reports.ts';
+import { createTopics } from '../../client/topics.ts';
+import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
+import { findTopicKey } from '../../common/config/topic-keys.ts';
+import { sendMirrorOperation } from './partition-writer.ts';
+
+/** Configs that describe the source's brokers and storage rather than the topic. */
+const CLUSTER_SPECIFIC =
+  /^(?:min\.insync\.replicas$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|local\.retention\.)/;
+
+export interface NewMirrorTopic {
+  readonly name: string;
+  readonly partitions: number;
+  /** The source's configs. Those that are not portable are left out. */
+  readonly configs: ReadonlyMap<string, string>;
+  readonly mirror: string;
+  /** Identifies what is being copied, such as the source's topic ID. */
+  readonly source: string;
+  /** Default: that of the cluster. */
+  readonly replicationFactor?: number | undefined;
+}
+
+export interface MirrorTopic extends MirrorTopicState {
+  readonly name: string;
+  readonly partitions: number;
+}
+
+/** Whether a topic config means the same in another cluster. */
+export function isPortableConfig(name: string): boolean {
+  return findTopicKey(name) !== undefined && !isMirrorKey(name) && !CLUSTER_SPECIFIC.test(name);
+}
+
+/** Rejects if a live broker does not know mirror topics. It would accept writes to the partitions that it leads. */
+export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
+  await cluster.retrying(async () => {
+    for (const { nodeId } of (await cluster.metadata([])).brokers) {
+      if ((await readReport(cluster, nodeId, 'mirrors')) !== null) continue;
+      throw new KafkaError(
+        'UNSUPPORTED_VERSION',
+        `broker ${nodeId} does not support mirror topics; every broker of the destination must run a current version of Samsa`,
+      );
+    }
+  });
+}
+
+/** Rejects with TOPIC_ALREADY_EXISTS if the name is taken. */
+export async function createMirrorTopic(
+  cluster: Cluster,
+  { name, partitions, configs, mirror, source, replicationFactor = -1 }: NewMirrorTopic,
+  { validateOnly = false } = {},
+): Promise<void> {
+  const topic = {
+    name,
+    numPartitions: partitions,
+    replicationFactor,
+    configs: {
+      ...Object.fromEntries([...configs].filter(([key]) => isPortableConfig(key))),
+      [MIRROR_TOPIC_KEYS.name]: mirror,
+      [MIRROR_TOPIC_KEYS.source]: source,
+    },
+  };
+  const link = await cluster.any();
+  const created = await createTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [topic], {
+    validateOnly,
+  });
+  throwIfFailed(created[0]!, `topic ${name}`);
+}
+
+/**
+ * The mirror topics, sorted by name.
+ * @param names the topics to consider; null for all
+ */
+export function listMirrorTopics(cluster: Cluster, names: readonly string[] | null = null): Promise<MirrorTopic[]> {
+  return cluster.retrying(async () => {
+    const { topics } = await cluster.metadata(names);
+    const counts = new Map(topics.map(({ name, partitions }) => [name!, partitions.length]));
+    const states = await readStates(await cluster.any(), [...counts.keys()].sort());
+    return Array.from(states, ([name, state]) => ({ name, partitions: counts.get(name)!, ...state }));
+  });
+}
+
+async function readStates(link: BrokerLink, names: readonly string[]): Promise<Map<string, MirrorTopicState>> {
+  const configurationKeys = Object.values(MIRROR_TOPIC_KEYS);
+  const resourceType = ConfigResourceType.TOPIC;
+  const resources = names.map((resourceName) => ({ resourceType, resourceName, configurationKeys }));
+  const states = new Map<string, MirrorTopicState>();
+  for (const result of (await link.send(DESCRIBE_CONFIGS, { resources })).results) {
+    const error = errorOf(result, `DescribeConfigs for ${result.resourceName}`);
+    if (error !== null && error.error !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
+    const state = mirrorTopicState(new Map(result.configs.map(({ name, value }) => [name, value ?? ''])));
+    if (state !== null) states.set(result.resourceName, state);
+  }
+  return states;
+}
+
+/**
+ * Makes mirror topics writable: stops copying, aborts the transactions that the source left open, and removes the mirror
+ * configs. Resolves once every live broker accepts writes. Call it again to resume; writable topics are skipped.
+ */
+export async function promoteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
+  const { SET, DELETE } = AlterConfigOp;
+  const alter = (name: string, changes: readonly ConfigChange[]) =>
+    cluster.retrying(() => alterConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, changes));
+  const topics = await listMirrorTopics(cluster, names);
+  for (const { name } of topics) {
+    await alter(name, [{ name: MIRROR_TOPIC_KEYS.stopping, value: 'true', configOperation: SET }]).catch(
+      async (failure) => {
+        // An earlier attempt has finished in the meantime.
+        if ((await listMirrorTopics(cluster, [name])).length > 0) throw failure;
+      },
+    );
+  }
+  const removals = Object.values(MIRROR_TOPIC_KEYS).map((name) => ({ name, value: null, configOperation: DELETE }));
+  for (const { name: topic } of topics) {
+    const { partitions } = await cluster.topic(topic);
+    await Promise.all(
+      partitions.map(({ partitionIndex: partition }) =>
+        cluster.retrying(() => sendMirrorOperation(cluster, { topic, partition }, 'stop')),
+      ),
+    );
+    await alter(topic, removals);
+  }
+  await cluster.retrying(async () => {
+    for (const { nodeId } of (await cluster.metadata([])).brokers) {
+      const [topic] = (await readStates(await cluster.broker(nodeId), names)).keys();
+      if (topic === undefined) continue;
+      throw new KafkaError('REQUEST_TIMED_OUT', `broker ${nodeId} has not yet applied the promotion of ${topic}`);
+    }
+  });
+}

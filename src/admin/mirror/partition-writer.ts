@@ -1,0 +1,104 @@
+/** Appends stored batches to a mirror partition at their original offsets, from outside the brokers (ADR 0093). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { MIRROR_TRANSACTIONAL_IDS, type MirrorOperation, mirrorAppends } from '../../../protocol/mirror.ts';
+import { PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
+import { allBatches, type BatchView } from '../../../protocol/records/batch.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { groupByLeader } from '../../client/offsets.ts';
+import { deleteRecords } from '../partitions.ts';
+
+/** Requires ALTER on the cluster. Wait for each call before making the next. */
+export class MirrorPartitionWriter {
+  readonly #cluster: Cluster;
+  readonly #partition: TopicPartition;
+  #endOffset: number;
+
+  static async open(cluster: Cluster, partition: TopicPartition): Promise<MirrorPartitionWriter> {
+    const endOffset = await cluster.retrying(() => sendMirrorOperation(cluster, partition, 'append'));
+    return new MirrorPartitionWriter(cluster, partition, endOffset);
+  }
+
+  private constructor(cluster: Cluster, partition: TopicPartition, endOffset: number) {
+    this.#cluster = cluster;
+    this.#partition = partition;
+    this.#endOffset = endOffset;
+  }
+
+  /** The committed log end offset. An interrupted copy resumes from here. */
+  get endOffset(): number {
+    return this.#endOffset;
+  }
+
+  /** Resolves once the batches are committed. Skips those below `endOffset`, and preserves gaps between them. */
+  append(batches: Buffer): Promise<void> {
+    return this.#write(allBatches(batches), 0);
+  }
+
+  /** Extends the log to `offset` without adding records. */
+  skipTo(offset: number): Promise<void> {
+    return this.#write([], offset);
+  }
+
+  /** Advances the log start offset, even in a compacted topic. */
+  async deleteBefore(offset: number): Promise<void> {
+    await this.skipTo(offset);
+    await this.#cluster.retrying(() =>
+      deleteRecords(this.#cluster, [this.#partition], offset).catch((failure) => {
+        this.#cluster.forgetLeader(this.#partition.topic, this.#partition.partition);
+        // The offset is committed, but a new leader's high watermark may not have reached it yet.
+        if (isOutOfRange(failure)) throw new KafkaError('OFFSET_NOT_AVAILABLE', failure.message, { cause: failure });
+        throw failure;
+      }),
+    );
+  }
+
+  async #write(batches: readonly BatchView[], skipTo: number): Promise<void> {
+    const missing = batches.filter(({ nextOffset }) => nextOffset > this.#endOffset);
+    for (const { records, baseOffset, nextOffset } of mirrorAppends(missing, this.#endOffset, skipTo)) {
+      await this.#cluster.retrying(async () => {
+        try {
+          await sendMirrorOperation(this.#cluster, this.#partition, 'append', records);
+        } catch (failure) {
+          if (!isOutOfRange(failure)) throw failure;
+          // An attempt whose response was lost may have been appended, or in part after a leader change.
+          await this.#complete(records, baseOffset, nextOffset, failure);
+        }
+      });
+      this.#endOffset = nextOffset;
+    }
+  }
+
+  async #complete(records: Buffer, baseOffset: number, nextOffset: number, refusal: KafkaError): Promise<void> {
+    const endOffset = await sendMirrorOperation(this.#cluster, this.#partition, 'append');
+    if (endOffset === nextOffset) return;
+    const first = allBatches(records).find((batch) => batch.baseOffset === endOffset);
+    if (first === undefined || endOffset < baseOffset) throw refusal;
+    await sendMirrorOperation(this.#cluster, this.#partition, 'append', records.subarray(first.start));
+  }
+}
+
+function isOutOfRange(failure: unknown): failure is KafkaError {
+  return failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE';
+}
+
+/** Sends one operation to the partition leader with acks=all, and returns the offset at which it took effect. */
+export async function sendMirrorOperation(
+  cluster: Cluster,
+  partition: TopicPartition,
+  operation: MirrorOperation,
+  records: Buffer = Buffer.alloc(0),
+): Promise<number> {
+  const { byLeader, leaderless } = await groupByLeader(cluster, [partition]);
+  for (const error of leaderless.values()) throw error;
+  const [leader] = byLeader.keys();
+  const [response] = await produce(
+    (api, body) => cluster.toLeader(leader!, [partition], api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
+    { name: partition.topic, partitionData: [{ index: partition.partition, records }] },
+    { transactionalId: MIRROR_TRANSACTIONAL_IDS[operation] },
+  );
+  if (response!.errorCode !== 0) cluster.forgetLeader(partition.topic, partition.partition);
+  throwIfFailed(response!, `mirroring into ${partitionName(partition)}`);
+  return response!.baseOffset;
+}

@@ -1,0 +1,69 @@
+/** Decides what the leader of a mirror partition appends (ADR 0093). */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { MAX_APPEND_OFFSETS, type MirrorOperation, mirroredProducerId } from '../../../../protocol/mirror.ts';
+import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
+import type { LogState } from '../log-state.ts';
+import { validateForFollower } from './batch-validator.ts';
+import { readMarker } from './producer-checks.ts';
+import type { ProducerEntry } from './producer-entry.ts';
+
+/**
+ * The batches to append for a mirror operation, all in one buffer. They start at the log end offset and have no gaps.
+ * @throws OFFSET_OUT_OF_RANGE if `records` start elsewhere, POLICY_VIOLATION if the topic does not accept them
+ */
+export function mirrorBatches(log: LogState, operation: MirrorOperation, records: Buffer, nowMs: number): BatchView[] {
+  const { name, nextOffset } = log;
+  const { mirror } = log.config;
+  if (operation === 'stop') {
+    // Already promoted. Open transactions now belong to local producers.
+    if (mirror === null) return [];
+    if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers.entries(), nextOffset, nowMs)));
+    throw new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} has not seen the promotion of its topic yet`);
+  }
+  if (mirror === null || mirror.isStopping) {
+    throw new KafkaError('POLICY_VIOLATION', `${name} is not a mirror partition, or has been promoted`);
+  }
+  const found = validateForFollower(records, name);
+  let [offset, bytes] = [nextOffset, 0];
+  for (const batch of found) {
+    if (batch.baseOffset !== offset || batch.nextOffset <= offset) {
+      const message = `cannot mirror offsets ${batch.baseOffset} to ${batch.lastOffset} into ${name}: expected offset ${offset}`;
+      throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
+    }
+    // Producer state is updated from the marker, which must not fail once the append has begun.
+    if (batch.isControl && batch.producerId >= 0) readMarker(batch);
+    offset = batch.nextOffset;
+    bytes += batch.sizeInBytes;
+  }
+  if (bytes !== records.length) throw new KafkaError('INVALID_RECORD', `the last batch for ${name} is incomplete`);
+  if (offset - nextOffset > MAX_APPEND_OFFSETS) {
+    throw new KafkaError('INVALID_RECORD', `one append to ${name} cannot span ${offset - nextOffset} offsets`);
+  }
+  return found;
+}
+
+/** Gives a source's batch this cluster's leader epoch, and a producer ID that no local producer can have. */
+export function adoptBatch(batch: BatchView, leaderEpoch: number): void {
+  // Messages from before Kafka 0.11 have neither field.
+  if (batch.magic < 2) return;
+  batch.setPartitionLeaderEpoch(leaderEpoch);
+  const producerId = mirroredProducerId(batch.producerId);
+  if (producerId !== batch.producerId) batch.setProducerId(producerId);
+}
+
+/** One abort marker per open transaction, at consecutive offsets. */
+export function abortMarkers(producers: Iterable<ProducerEntry>, baseOffset: number, timestamp: number): Buffer[] {
+  return [...producers]
+    .filter(({ currentTransactionFirstOffset }) => currentTransactionFirstOffset >= 0)
+    .map(({ producerId, producerEpoch, coordinatorEpoch }, at) =>
+      buildEndTxnMarker({
+        type: 'abort',
+        producerId,
+        producerEpoch,
+        timestamp,
+        coordinatorEpoch: Math.max(coordinatorEpoch, 0),
+        baseOffset: baseOffset + at,
+      }),
+    );
+}
