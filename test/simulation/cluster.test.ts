@@ -109,9 +109,9 @@ it('a restarted broker does not write under the leader epochs that it held befor
     await world.finish(producer.init());
     await world.finish(producer.send({ topic: 'orders', partition: 0 }, ['open']));
   }
-  machine.losePower();
   const states = () => [0, 1].map((partition) => bytesOf(machine.disk, `__transaction_state-${partition}`)?.length);
   const before = states();
+  machine.losePower();
   expect(before.some((length) => length !== undefined && length > 0)).toBe(true);
   // The broker cannot register until the session of its previous incarnation expires.
   world.start(machine);

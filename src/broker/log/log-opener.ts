@@ -4,6 +4,7 @@
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -14,6 +15,7 @@ import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-
 import type { LogDirectory } from './directories/log-directory.ts';
 import { contentOf } from './directories/log-files.ts';
 import type { LogManagerOptions } from './directories/log-manager-options.ts';
+import { Journal } from './journal/journal.ts';
 import { Log } from './log.ts';
 import { IndexCache } from './segments/index-cache.ts';
 import { OpenFiles } from './segments/open-files.ts';
@@ -52,6 +54,7 @@ export class LogOpener {
   readonly #indexCache = new IndexCache();
   readonly #openFiles: OpenFiles;
   readonly #writes = new Map<LogDirectory, DiskWrites>();
+  readonly #journals = new Map<LogDirectory, Journal>();
 
   constructor(options: LogOpenerOptions) {
     this.#options = options;
@@ -128,7 +131,8 @@ export class LogOpener {
       tailBudget: this.#tailBudget,
       indexCache: this.#indexCache,
       openFiles: this.#openFiles,
-      writes: this.#writesTo(home),
+      writes: getOrInsert(this.#writes, home, () => new DiskWrites(clock)),
+      journal: this.journalOf(home),
       diskSpace: diskSpaces?.get(home.path),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
@@ -141,12 +145,15 @@ export class LogOpener {
     return log;
   }
 
-  #writesTo(home: LogDirectory): DiskWrites {
-    const known = this.#writes.get(home);
-    if (known !== undefined) return known;
-    const created = new DiskWrites(this.#options.clock);
-    this.#writes.set(home, created);
-    return created;
+  /** The journal has no file until a log with `flush.messages=1` is written. */
+  journalOf(home: LogDirectory): Journal {
+    const { fs, random, diskSpaces, onStorageFailure } = this.#options;
+    const onFailure = (cause: unknown): void => {
+      const message = `cannot write or free the journal of ${home.path}: ${cause instanceof Error ? cause.message : cause}`;
+      onStorageFailure(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
+    };
+    const options = { directory: home.path, fs, random, diskSpace: diskSpaces?.get(home.path), onFailure };
+    return getOrInsert(this.#journals, home, () => new Journal(options));
   }
 }
 

@@ -7,6 +7,7 @@ import type { Random } from '../../common/platform/random.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { DiskWrites } from './appends/disk-writes.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
+import type { Journal } from './journal/journal.ts';
 import type { LogConfig } from './log-config.ts';
 import type { IndexCache } from './segments/index-cache.ts';
 import type { OpenFiles } from './segments/open-files.ts';
@@ -56,6 +57,8 @@ export interface LogOptions {
   readonly indexCache?: IndexCache;
   readonly openFiles?: OpenFiles;
   readonly writes?: DiskWrites;
+  /** Shares the flushes of `flush.messages=1` with other logs. Default: each append flushes its segment. */
+  readonly journal?: Journal;
   /** Rejects appends when the disk is nearly full. Default: the log may fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
   /** Called once when the disk fails. The log then rejects all operations. */

@@ -110,6 +110,7 @@ export class LogShortener {
     log.markTruncation();
     try {
       await log.backgroundDone();
+      await log.leaveJournal();
       await log.betweenFlushes(async () => {
         // The recovery point must be below the end of the new last segment, whose index files will contain stale
         // entries.

@@ -3,7 +3,7 @@
  * persists it. Only `Log` and those components use it, and they change it only through its methods.
  */
 import { setMaxListeners } from 'node:events';
-import { dirname } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -13,6 +13,7 @@ import { systemRandom } from '../../common/platform/random.ts';
 import { encodeProducerSnapshot } from './appends/producer-snapshot.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { offsetOfKept, segmentFileName } from './directories/file-names.ts';
+import { JournaledSegment } from './journal/journaled-segment.ts';
 import { LeaderEpochCheckpoint } from './leader-epoch-checkpoint.ts';
 import type { LeaderEpochs } from './leader-epochs.ts';
 import type { LogConfig } from './log-config.ts';
@@ -65,6 +66,10 @@ export class LogState {
    */
   #isDirectoryDirty = true;
   #isNameSynced = false;
+  /** Set while the journal may have entries for the active segment. */
+  #journaled: JournaledSegment | undefined;
+  /** Whether `release` has closed the files. */
+  #isReleased = false;
 
   constructor(options: LogOptions, loaded: LoadedLog) {
     const { storage } = loaded;
@@ -138,7 +143,7 @@ export class LogState {
     return this.#logStartOffset;
   }
 
-  /** The offset after the last written record. */
+  /** The offset after the last record that is written, and also flushed if `flush.messages` requires it. */
   get logEndOffset(): number {
     return this.#logEndOffset;
   }
@@ -253,6 +258,7 @@ export class LogState {
       createdMs: this.#options.clock.now(),
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
+    await this.leaveJournal();
     // Flush now. After a crash, a lost tail of this segment would be indistinguishable from a gap left by compaction.
     if (this.#config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true)
       await this.flushTo(baseOffset);
@@ -426,7 +432,57 @@ export class LogState {
   }
 
   flushTo(offset: number): Promise<void> {
-    return this.#flushes.run(() => this.#flushNow(offset));
+    // The log may be truncated before the flush starts.
+    return this.#flushes.run(() => this.#flushNow(Math.min(offset, this.#logEndOffset)));
+  }
+
+  /**
+   * Makes the staged batches durable, through the journal if possible.
+   * @param writing their write to the active segment, unless it has completed
+   */
+  persistStaged(buffers: readonly Buffer[], writing?: Promise<void>): Promise<void> {
+    return this.#journaled?.append(buffers, writing) ?? this.#flushStaged(writing);
+  }
+
+  /**
+   * A segment joins the journal only after such a flush, because replay needs its earlier bytes, its name and the topic
+   * ID on disk.
+   */
+  async #flushStaged(writing: Promise<void> | undefined): Promise<void> {
+    await writing;
+    const journal = this.#config.flushMessages === 1 ? this.#options.journal : undefined;
+    await journal?.open();
+    await this.#flushes.run(() => this.#flushNow(this.#nextOffset));
+    if (journal === undefined) return;
+    const segment = this.#active;
+    const { topicId } = this.metadataFile;
+    const key = { topicId, directory: basename(this.storage.directory), baseOffset: segment.baseOffset };
+    const journaled: JournaledSegment =
+      this.#journaled ??
+      new JournaledSegment(journal, segment, key, () =>
+        this.#flushes.run(async () => {
+          if (this.#journaled === journaled) await this.#syncForJournal(segment);
+        }),
+      );
+    journaled.markFlushed();
+    this.#journaled = journaled;
+  }
+
+  /** A checkpoint of the journal may run during shutdown, after this log was closed without a flush. */
+  async #syncForJournal(segment: Segment): Promise<void> {
+    await segment.sync().catch((error: unknown) => {
+      throw this.fail(error, 'flush');
+    });
+    if (this.#isReleased) await segment.close();
+  }
+
+  /** Call this before any change to the active segment or its path, other than an append. */
+  async leaveJournal(): Promise<void> {
+    const journaled = this.#journaled;
+    if (journaled === undefined) return;
+    await this.flushTo(this.#logEndOffset);
+    this.#journaled = undefined;
+    await journaled.release();
   }
 
   /** Runs a truncation while no flush is in progress. Otherwise the flush would report removed records as durable. */
@@ -434,17 +490,15 @@ export class LogState {
     return this.#flushes.run(cut);
   }
 
-  async #flushNow(offset: number): Promise<void> {
+  async #flushNow(end: number): Promise<void> {
     if (this.#life === 'failed') throw this.refusal();
-    // The log may have been truncated since the flush was requested.
-    const end = Math.min(offset, this.#logEndOffset);
     try {
       if (end > this.#recoveryPoint) {
         const from = this.#segments.floor(this.#recoveryPoint)?.[0];
         for (const segment of [...this.#segments.values(from, end)]) await segment.sync();
       }
       await this.#syncNames();
-      await this.#epochCheckpoint.write(this.#logEndOffset);
+      await this.#epochCheckpoint.write(Math.max(end, this.#logEndOffset));
     } catch (error) {
       throw this.fail(error, 'flush');
     }
@@ -502,6 +556,7 @@ export class LogState {
   }
 
   async release(): Promise<void> {
+    this.#isReleased = true;
     for (const timer of this.#removals) timer.cancel();
     this.#removals.clear();
     this.tail.clear();

@@ -116,7 +116,7 @@ export class Log {
     return this.#state.lastStableOffset;
   }
 
-  /** All records below this offset are flushed and survive a machine failure. */
+  /** All records below this offset are flushed to their segments. Later ones may be durable in the journal. */
   get recoveryPoint(): number {
     return this.#state.recoveryPoint;
   }
@@ -450,6 +450,7 @@ export class Log {
   moveAway(directory: string): Promise<void> {
     return this.#alone('delete', async () => {
       this.#state.markDeleted();
+      await this.#state.leaveJournal();
       await this.#state.settle();
       await renameDirectory(this.#state.storage, directory);
     });
@@ -458,6 +459,7 @@ export class Log {
   /** Renames the log's directory. The log stays in use. */
   rename(directory: string): Promise<void> {
     return this.#alone('rename', async () => {
+      await this.#state.leaveJournal();
       await this.#state.backgroundDone();
       await renameDirectory(this.#state.storage, directory);
     });

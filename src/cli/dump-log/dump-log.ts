@@ -17,13 +17,14 @@ export interface DumpStreams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-/** Broker files that hold no data: the lock file, markers and the disk space reserve. */
+/** Broker files that cannot be dumped: the lock file, markers, the journal and the disk space reserve. */
 const NON_DATA_FILES: ReadonlySet<string> = new Set([
   '.lock',
   '.disk-session',
   '.catching-up',
   '.samsa-reserve',
   '.samsa-clock',
+  '.samsa-journal',
 ]);
 
 /** Resolves to the exit code once all output has been written or standard output has been closed. */

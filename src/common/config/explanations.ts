@@ -14,7 +14,7 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'errors.deadletterqueue.group.enable': 'Whether share groups may use this topic as a dead-letter queue.',
   'file.delete.delay.ms': 'How long the files of a deleted segment stay on disk.',
   'flush.messages':
-    'Flushes the log to disk after this many messages. Replication is usually a cheaper way to get durability.',
+    'Flushes the log to disk after this many messages. With 1, acknowledged messages survive a power failure.',
   'flush.ms': 'Flushes the log to disk at this interval. Replication is usually a cheaper way to get durability.',
   'follower.replication.throttled.replicas': 'The replicas whose replication is throttled on the follower side.',
   'index.interval.bytes': 'The number of log bytes between offset index entries.',

@@ -210,6 +210,9 @@ describe('a move to another log directory', () => {
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
     for (const value of ['first', 'second', 'third']) await append(log, batch([value]));
+    // Remove the journal, whose replay would repair the record.
+    await lives.logs.close();
+    await lives.begin();
     const path = `/a/orders-0/${'0'.repeat(20)}.log`;
     const bytes = await lives.fs.readFile(path);
     bytes.write('wrong', bytes.indexOf('second'));

@@ -63,13 +63,15 @@ it.each([
   await produce(world);
   await world.run(100);
   for (const machine of world.machines) {
-    world.crash(machine, losesPower);
     const kept = intactBatches(machine.disk, PARTITION).slice(0, -1);
+    world.crash(machine, losesPower);
     const segment = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
     // Work on a copy, because the disk of a stopped machine does not respond.
     const copy = new MemoryFileSystem({ now: () => 0 });
     copy.copyFrom(machine.disk);
     await copy.writeFile(segment, Buffer.concat(kept.map((batch) => batch.bytes())));
+    // Its replay would restore the record.
+    await copy.remove(`${LOG_DIR}/.samsa-journal`);
     machine.disk.copyFrom(copy);
   }
   await expect(recovered(world)).rejects.toThrow('without offsets 29 to 29, and they were not lost in a power failure');

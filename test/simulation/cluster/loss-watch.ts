@@ -28,6 +28,8 @@ export interface Loss {
 
 export class LossWatch {
   readonly excused: Loss[] = [];
+  /** Set for durable brokers, which must not lose a committed record even if they all lose power. */
+  excusesNothing = false;
   /**
    * The high watermark reached in each leader epoch, by partition name. Topic names are never reused in a simulation.
    */
@@ -49,10 +51,13 @@ export class LossWatch {
       .flatMap(({ name, isDirectory }) => (isDirectory && name !== METADATA_LOG ? [name] : []));
     const before = new Map(names.map((name) => [name, intactBatches(disk, name)]));
     cutPower();
+    const journal = disk.startup.readFile(`${LOG_DIR}/.samsa-journal`);
     for (const [name, had] of before) {
       const left = intactBatches(disk, name);
+      const isKept = (bytes: Buffer): boolean =>
+        left.some((each) => each.bytes().equals(bytes)) || journal?.includes(bytes) === true;
       // A log cannot have a gap, so everything after the first missing batch is lost, too.
-      const first = had.findIndex((batch) => !left.some((each) => each.bytes().equals(batch.bytes())));
+      const first = had.findIndex((batch) => !isKept(batch.bytes()));
       if (first < 0) continue;
       this.#unflushed.set(name, [...(this.#unflushed.get(name) ?? []), ...had.slice(first)]);
     }
@@ -114,6 +119,7 @@ export class LossWatch {
 
   #excuse(node: Node, { name, leaderEpoch, topicId, topicPartition }: Partition, from: number, to: number): Loss {
     const lost = `lost commit: broker ${node.id} leads epoch ${leaderEpoch} of ${name} without offsets ${from} to ${to - 1}`;
+    if (this.excusesNothing) throw new Violation(`${lost}, although all brokers are durable`);
     const committedLog = this.#leaderLogs.get(name)?.log;
     const isLost = ({ baseOffset, partitionLeaderEpoch }: BatchView): boolean =>
       from <= baseOffset && baseOffset < to && partitionLeaderEpoch === committedLog?.epochForOffset(baseOffset);

@@ -321,29 +321,32 @@ export class Appender {
     const buffers: Buffer[] = [];
     for (const { bytes } of staged) if (bytes !== null) buffers.push(bytes);
     const position = segment.sizeInBytes;
-    if (this.#writes.mayBlock(stagedBytes)) {
-      let isWritten: boolean;
-      try {
-        isWritten = this.#writes.timed(() => segment.writeSync(buffers, position));
-      } catch (error) {
-        this.#rejectStaged(staged, error);
-        return undefined;
-      }
-      if (isWritten) return this.#written(staged, stagedBytes, segment);
+    let writing: Promise<void> | undefined;
+    try {
+      const isWritten =
+        this.#writes.mayBlock(stagedBytes) && this.#writes.timed(() => segment.writeSync(buffers, position));
+      if (!isWritten) writing = this.#writes.inParallel(() => segment.write(buffers, position));
+    } catch (error) {
+      this.#rejectStaged(staged, error);
+      return undefined;
     }
-    return this.#writes
-      .inParallel(() => segment.write(buffers, position))
-      .then(
-        () => this.#written(staged, stagedBytes, segment),
-        (error) => this.#rejectStaged(staged, error),
-      );
+    const mustFlush = this.#log.nextOffset - this.#log.recoveryPoint >= this.#log.config.flushMessages;
+    const pending = mustFlush ? this.#log.persistStaged(buffers, writing) : writing;
+    if (pending === undefined) {
+      this.#written(staged, stagedBytes, segment);
+      return undefined;
+    }
+    return pending.then(
+      () => this.#written(staged, stagedBytes, segment),
+      (error) => this.#rejectStaged(staged, error),
+    );
   }
 
   /**
-   * Runs once the staged batches are written: publishes them to readers, flushes if `flush.messages` requires it, and
-   * acknowledges them.
+   * Publishes and acknowledges the staged batches once they are written, and flushed if `flush.messages` requires it.
+   * Until then the log end offset excludes them, and so do the high watermark and a follower's fetch offset.
    */
-  #written(staged: StagedAppend[], bytes: number, segment: Segment): Promise<void> | undefined {
+  #written(staged: StagedAppend[], bytes: number, segment: Segment): void {
     segment.publish();
     for (const { bytes: appended, info, pending } of staged) {
       if (appended === null) continue;
@@ -352,21 +355,7 @@ export class Appender {
         this.#log.tail.append(info.baseOffset, info.lastOffset + 1, appended, pending.source.origin === 'coordinator');
     }
     const messages = this.#log.publishStaged();
-    if (this.#log.logEndOffset - this.#log.recoveryPoint < this.#log.config.flushMessages) {
-      this.#committed(staged, bytes, messages);
-      return undefined;
-    }
-    return this.#log.flushTo(this.#log.logEndOffset).then(
-      () => this.#committed(staged, bytes, messages),
-      (error) => this.#rejectStaged(staged, error),
-    );
-  }
-
-  /**
-   * Notifies the append watcher once for the whole write, so that the high watermark advances before the first
-   * acknowledgement.
-   */
-  #committed(staged: readonly StagedAppend[], bytes: number, messages: number): void {
+    // Notify the watcher once for the whole write, so that the high watermark advances before the first acknowledgement.
     try {
       this.#onAppended(bytes, messages);
     } catch (error) {

@@ -2,6 +2,7 @@
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { JOURNAL_FILE } from '../journal/format.ts';
 import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH, parseCleanShutdown } from './clean-shutdown.ts';
 import { epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
@@ -14,7 +15,12 @@ const CLEANER_OFFSETS = 'cleaner-offset-checkpoint';
 const CHECKPOINTS = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS] as const;
 type CheckpointName = (typeof CHECKPOINTS)[number];
 /** Files in the log directory that are always replaced atomically. */
-const REPLACED: ReadonlySet<string | undefined> = new Set([...CHECKPOINTS, CLEAN_SHUTDOWN, 'meta.properties']);
+const REPLACED: ReadonlySet<string | undefined> = new Set([
+  ...CHECKPOINTS,
+  CLEAN_SHUTDOWN,
+  JOURNAL_FILE,
+  'meta.properties',
+]);
 /** A log directory that a broker has used contains at least one of these files. */
 export const LOG_DIR_CHECKPOINTS: ReadonlySet<string> = new Set(CHECKPOINTS);
 

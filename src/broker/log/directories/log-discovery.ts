@@ -9,6 +9,7 @@ import type { BackgroundTasks } from '../../../common/async/background-tasks.ts'
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { replayJournal } from '../journal/replay.ts';
 import type { Log } from '../log.ts';
 import { type HeldLog, type LogOpener, pathOf } from '../log-opener.ts';
 import { recordSession } from './disk-session.ts';
@@ -60,6 +61,7 @@ export class LogDiscovery {
 
   async #loadHome(home: LogDirectory): Promise<void> {
     const { tasks, fs, logger, parallelism } = this.#options;
+    await replayJournal({ directory: home.path, fs, logger });
     const { logs, leftovers } = await home.open();
     for (const directory of leftovers)
       tasks.start('removing a deleted log', () => removeLogFiles(fs, directory, logger));

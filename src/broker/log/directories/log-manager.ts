@@ -84,6 +84,7 @@ export class LogManager {
       ...options,
       onFailure: (home, error) => {
         for (const log of this.#logsIn(home)) log.takeOffline();
+        this.#opener.journalOf(home).fail(error);
         void home.forgetEpoch();
         options.onDirectoryFailure?.(home.path, error);
       },
@@ -366,6 +367,8 @@ export class LogManager {
     await this.#tasks.settled();
     await this.#remover.close(DEFAULT_PARALLELISM);
     await closeLogs(this.#everyLog(), { fs: this.#fs, logger: this.#logger });
+    for (const home of this.#directories.all) await this.#opener.journalOf(home).close();
+    await this.#directories.forEachOnline((home) => this.#opener.journalOf(home).remove());
     await this.checkpointOffsets();
     await this.checkpointHighWatermarks();
     await this.#directories.forEachOnline((home) => home.markCleanlyClosed(brokerEpoch));

@@ -133,15 +133,26 @@ export interface KeptBytes {
   readonly suffix: KeptSuffix;
 }
 
+/** A path for a new file that preserves the records from `offset`. */
+export async function unusedKeptPath(
+  fs: FileSystem,
+  directory: string,
+  offset: number,
+  suffix: KeptSuffix,
+): Promise<string> {
+  const first = `${directory}/${segmentFileName(offset, '.log')}${suffix}`;
+  let path = first;
+  for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
+  return path;
+}
+
 /** Copies part of a segment to a separate file, and returns its path. */
 export async function keepBytes(
   segment: Segment,
   { fs, directory }: LogStorage,
   { position, end, offset, suffix }: KeptBytes,
 ): Promise<string> {
-  const first = `${directory}/${segmentFileName(offset, '.log')}${suffix}`;
-  let path = first;
-  for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
+  const path = await unusedKeptPath(fs, directory, offset, suffix);
   await writing(fs, path, (target) =>
     segment.use((source) => copy(source, target, { from: position, to: end, at: 0 })),
   ).catch(async (error: unknown) => {

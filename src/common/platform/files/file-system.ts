@@ -11,6 +11,8 @@ export interface OpenOptions {
   readonly create?: boolean;
   /** Opens the file read-only, which works without write permission. */
   readonly readOnly?: boolean;
+  /** Makes `File.write` resolve only once its bytes are flushed. Not for `writeSync`. */
+  readonly durable?: boolean;
 }
 
 export interface FileSystem {

@@ -16,6 +16,7 @@ import type {
   File,
   FileStat,
   FileSystem,
+  OpenOptions,
   SealedFile,
   StartupReads,
 } from './file-system.ts';
@@ -168,13 +169,13 @@ export class MemoryFileSystem implements FileSystem {
 
   // The file system
 
-  async open(path: string, options: { readonly create?: boolean } = {}): Promise<File> {
+  async open(path: string, options: OpenOptions = {}): Promise<File> {
     await this.#begin('open', path);
     let node = this.#names.get(path);
     if (node === undefined && options.create === true) node = this.#create(path);
     if (node === undefined) throw failure('ENOENT', path);
     if (node === null) throw failure('EISDIR', path);
-    return this.#file(path, node);
+    return this.#file(path, node, options.durable === true);
   }
 
   async readFile(path: string): Promise<Buffer> {
@@ -293,7 +294,7 @@ export class MemoryFileSystem implements FileSystem {
     };
   }
 
-  #file(path: string, node: MemoryFile): File {
+  #file(path: string, node: MemoryFile, isDurable: boolean): File {
     const life = this.#life;
     let isClosed = false;
     const check = (operation: FileOperation): void => {
@@ -327,6 +328,7 @@ export class MemoryFileSystem implements FileSystem {
       write: async (buffers, position) => {
         await this.#takeTime?.('write');
         write(buffers, position);
+        if (isDurable) await file.sync();
       },
       writeSync: write,
       truncate: async (size) => {

@@ -53,13 +53,17 @@ export class NodeFileSystem implements FileSystem {
     this.#descriptors.onShortage(closeIdle);
   }
 
-  async open(path: string, { create = false, readOnly = false }: OpenOptions = {}): Promise<File> {
-    const { O_RDONLY, O_RDWR, O_CREAT } = fs.constants;
-    return this.#openFile(path, (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0));
+  async open(path: string, { create = false, readOnly = false, durable = false }: OpenOptions = {}): Promise<File> {
+    const { O_RDONLY, O_RDWR, O_CREAT, O_DSYNC } = fs.constants;
+    const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0);
+    // O_DSYNC is a write and an fdatasync in one trip to the thread pool. On macOS it would not flush the drive's cache.
+    if (durable && process.platform === 'linux') return this.#openFile(path, flags | O_DSYNC);
+    return this.#openFile(path, flags, durable);
   }
 
-  async #openFile(path: string, flags: number): Promise<NodeFile> {
-    return new NodeFile(path, await this.#descriptors.run(() => openDescriptor(path, flags)), this.#pageCache);
+  async #openFile(path: string, flags: number, syncsWrites = false): Promise<NodeFile> {
+    const descriptor = await this.#descriptors.run(() => openDescriptor(path, flags));
+    return new NodeFile(path, descriptor, this.#pageCache, syncsWrites);
   }
 
   readFile(path: string): Promise<Buffer> {
@@ -242,9 +246,11 @@ class NodeFile implements File {
   readonly #pageCache: PageCache;
   /** The device that holds the file; null while the lookup is in progress. */
   #device: Device | null | undefined;
+  readonly #syncsWrites: boolean;
   #isClosed = false;
 
-  constructor(path: string, descriptor: number, pageCache: PageCache) {
+  constructor(path: string, descriptor: number, pageCache: PageCache, syncsWrites: boolean) {
+    this.#syncsWrites = syncsWrites;
     this.path = path;
     this.#descriptor = descriptor;
     this.#pageCache = pageCache;
@@ -318,6 +324,7 @@ class NodeFile implements File {
       at += written;
       rest = after(rest, written);
     }
+    if (this.#syncsWrites) await this.sync();
   }
 
   #writeOnce(buffers: Buffer[], position: number): Promise<number> {

@@ -1,0 +1,244 @@
+/**
+ * Shares flushes among the logs of one log directory (ADR 0090). With `flush.messages=1`, an append is written to its
+ * segment as usual, and also to this journal. One durable write of the journal covers all appends that are waiting.
+ * When the journal is half full, a checkpoint flushes the segments in the background and frees their entries.
+ */
+
+import { inParallel } from '../../../common/async/in-parallel.ts';
+import { Ring } from '../../../common/collections/ring.ts';
+import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Random } from '../../../common/platform/random.ts';
+import type { DiskSpace } from '../directories/disk-space.ts';
+import {
+  alignToPage,
+  BLOCK_HEADER_BYTES,
+  type Entry,
+  encodeBlock,
+  encodeHeader,
+  JOURNAL_FILE,
+  PAGE_BYTES,
+  RING_AT,
+  SALT_BYTES,
+  sizeOfEntry,
+} from './format.ts';
+
+export interface JournalOptions {
+  readonly directory: string;
+  readonly fs: FileSystem;
+  readonly random: Random;
+  readonly diskSpace: DiskSpace | undefined;
+  /** Called once if the journal cannot be written or freed. It then rejects everything. */
+  readonly onFailure: (error: unknown) => void;
+}
+
+/** An active segment whose appends go to the journal. */
+export interface JournalClient {
+  /** See `encodeKey`. */
+  readonly key: Buffer;
+  /** Flushes everything that was passed to `Journal.append` so far. */
+  flush(): Promise<void>;
+}
+
+/** The entries that will share a flush. */
+class Round {
+  readonly entries: Entry[] = [];
+  readonly segments: JournalClient[] = [];
+  sizeInBytes = BLOCK_HEADER_BYTES;
+  resolve!: () => void;
+  reject!: (error: unknown) => void;
+  readonly flushed = new Promise<void>((resolve, reject) => {
+    this.resolve = resolve;
+    this.reject = reject;
+  });
+}
+
+const MAX_CAPACITY_BYTES = 128 * 1024 ** 2;
+/** The capacity on very small disks, and in memory, where checkpoints cost nothing. */
+const MIN_CAPACITY_BYTES = 256 * 1024;
+const MAX_PART_OF_DISK = 1 / 50;
+/** A block of this size always fits into an empty ring, even if it must skip the end of the file. */
+const MAX_BLOCK_PART = 1 / 4;
+/**
+ * The file is extended with zeros in steps of up to this size. A write to allocated blocks needs no commit of the file
+ * system's own journal.
+ */
+const MAX_GROWTH_BYTES = 1024 ** 2;
+/** Leaves room in Node's four-thread pool for the journal's own writes and for reads. */
+const CHECKPOINT_PARALLELISM = 2;
+const PADDING = Buffer.alloc(PAGE_BYTES);
+const NO_BYTES = Buffer.alloc(0);
+
+export class Journal {
+  readonly #options: JournalOptions;
+  readonly #path: string;
+  readonly #rounds = new Ring<Round>();
+  #file: Promise<File> | undefined;
+  #salt: Buffer = NO_BYTES;
+  #capacityBytes = 0;
+  #allocatedBytes = 0;
+  /** The ring positions between which blocks are still needed. */
+  #start = 0;
+  #end = 0;
+  /** The segments with entries that the next checkpoint will free. */
+  #unflushed = new Set<JournalClient>();
+  #writing: Promise<void> | undefined;
+  #checkpointing: Promise<void> | undefined;
+  #failure: { readonly error: unknown } | undefined;
+
+  constructor(options: JournalOptions) {
+    this.#options = options;
+    this.#path = `${options.directory}/${JOURNAL_FILE}`;
+  }
+
+  /** Creates the file on the first call, unless the disk is nearly full. */
+  async open(): Promise<void> {
+    if (this.#hasSpace) this.#file ??= this.#create();
+    await this.#file;
+  }
+
+  async #create(): Promise<File> {
+    const { fs, directory, random } = this.#options;
+    const { totalBytes } = await fs.space(directory);
+    const shareBytes = totalBytes === Number.MAX_SAFE_INTEGER ? 0 : alignToPage(totalBytes * MAX_PART_OF_DISK);
+    const capacityBytes = Math.min(Math.max(shareBytes, MIN_CAPACITY_BYTES), MAX_CAPACITY_BYTES);
+    this.#salt = random.bytes(SALT_BYTES);
+    await fs.replaceFile(this.#path, encodeHeader({ salt: this.#salt, capacityBytes, start: 0 }));
+    const file = await fs.open(this.#path, { durable: true });
+    this.#capacityBytes = capacityBytes;
+    return file;
+  }
+
+  /** The journal must not grow into the disk's reserve. */
+  get #hasSpace(): boolean {
+    const isAllocated = this.#capacityBytes > 0 && this.#allocatedBytes === this.#capacityBytes;
+    return isAllocated || this.#options.diskSpace?.hasSpaceFor(MAX_GROWTH_BYTES) !== false;
+  }
+
+  /**
+   * Resolves once the batches would survive a power failure. The buffers must not change until then.
+   * @param position where the batches are in the segment, whose earlier bytes must all be flushed or in the journal
+   * @returns undefined if the journal cannot take them, so that the caller must flush the segment
+   */
+  append(segment: JournalClient, position: number, buffers: readonly Buffer[]): Promise<void> | undefined {
+    const { key } = segment;
+    let sizeInBytes = 0;
+    for (const { length } of buffers) sizeInBytes += sizeOfEntry(key, length);
+    if (BLOCK_HEADER_BYTES + sizeInBytes > this.#maxBlockBytes || !this.#hasSpace) return undefined;
+    const round = this.#roundFor(sizeInBytes);
+    let at = position;
+    for (const bytes of buffers) {
+      round.entries.push({ key, position: at, bytes });
+      at += bytes.length;
+    }
+    round.segments.push(segment);
+    return round.flushed;
+  }
+
+  /**
+   * Durably cancels the entries of a segment that has been flushed. Its file may then be truncated, replaced, renamed
+   * or deleted.
+   */
+  release({ key }: JournalClient): Promise<void> {
+    const round = this.#roundFor(sizeOfEntry(key, 0));
+    round.entries.push({ key, position: 0, bytes: NO_BYTES });
+    return round.flushed;
+  }
+
+  /** Closes the file. Call this after the logs are closed. */
+  async close(): Promise<void> {
+    await this.#writing;
+    await this.#checkpointing;
+    const file = await this.#file?.catch(() => undefined);
+    // Every write is already durable or has failed.
+    await file?.close().catch(() => {});
+  }
+
+  /** Call this only once all segments are flushed. */
+  async remove(): Promise<void> {
+    if (this.#file !== undefined) await this.#options.fs.remove(this.#path);
+  }
+
+  get #maxBlockBytes(): number {
+    return this.#capacityBytes * MAX_BLOCK_PART;
+  }
+
+  #roundFor(sizeInBytes: number): Round {
+    let round = this.#rounds.length > 0 ? this.#rounds.at(this.#rounds.length - 1) : undefined;
+    if (round === undefined || round.sizeInBytes + sizeInBytes > this.#maxBlockBytes) {
+      round = new Round();
+      this.#rounds.push(round);
+      this.#writing ??= this.#writeRounds();
+    }
+    round.sizeInBytes += sizeInBytes;
+    return round;
+  }
+
+  async #writeRounds(): Promise<void> {
+    // This also lets the other appends of the current event loop turn join the first round.
+    const file = await this.#file!;
+    while (this.#rounds.length > 0) {
+      const round = this.#rounds.shift()!;
+      try {
+        await this.#write(file, round);
+        round.resolve();
+      } catch (error) {
+        round.reject(error);
+        this.fail(error);
+      }
+    }
+    this.#writing = undefined;
+  }
+
+  async #write(file: File, { entries, segments, sizeInBytes }: Round): Promise<void> {
+    const capacityBytes = this.#capacityBytes;
+    const blockBytes = alignToPage(sizeInBytes);
+    const restOfLap = capacityBytes - (this.#end % capacityBytes);
+    const position = blockBytes <= restOfLap ? this.#end : this.#end + restOfLap;
+    const end = position + blockBytes;
+    while (end - this.#start > capacityBytes && this.#failure === undefined) await this.#checkpoint(file);
+    if (this.#failure !== undefined) throw this.#failure.error;
+    const offset = position % capacityBytes;
+    const buffers = encodeBlock(this.#salt, position, this.#end, entries);
+    if (blockBytes > sizeInBytes) buffers.push(PADDING.subarray(sizeInBytes - blockBytes));
+    if (offset + blockBytes > this.#allocatedBytes) buffers.push(this.#growPast(offset + blockBytes));
+    await file.write(buffers, RING_AT + offset);
+    this.#end = end;
+    for (const segment of segments) this.#unflushed.add(segment);
+    if (end - this.#start >= capacityBytes / 2) void this.#checkpoint(file);
+  }
+
+  /** Returns the zeros to write after a block that extends the file. */
+  #growPast(offset: number): Buffer {
+    const allocatedBytes = Math.min(offset + Math.min(offset, MAX_GROWTH_BYTES), this.#capacityBytes);
+    this.#options.diskSpace?.spend(allocatedBytes - this.#allocatedBytes);
+    this.#allocatedBytes = allocatedBytes;
+    return Buffer.alloc(allocatedBytes - offset);
+  }
+
+  /** Starts a checkpoint, or joins the one in progress. Never rejects. */
+  #checkpoint(file: File): Promise<void> {
+    this.#checkpointing ??= this.#free(file)
+      .catch((error: unknown) => this.fail(error))
+      .finally(() => {
+        this.#checkpointing = undefined;
+      });
+    return this.#checkpointing;
+  }
+
+  async #free(file: File): Promise<void> {
+    const start = this.#end;
+    const segments = [...this.#unflushed];
+    this.#unflushed = new Set();
+    await inParallel(segments, CHECKPOINT_PARALLELISM, (segment) => segment.flush());
+    if (this.#failure !== undefined) return;
+    await file.write([encodeHeader({ salt: this.#salt, capacityBytes: this.#capacityBytes, start })], 0);
+    this.#start = start;
+  }
+
+  /** Stops all writes and checkpoints, so that the next startup finds every entry. */
+  fail(error: unknown): void {
+    if (this.#failure !== undefined) return;
+    this.#failure = { error };
+    this.#options.onFailure(error);
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Sends the appends of a log's active segment to the journal. The log must `release` the segment before it rolls,
+ * truncates or renames it. So only active segments have live entries, and compaction, retention, tiering and repair
+ * need not know about the journal.
+ */
+import type { Segment } from '../segments/segment.ts';
+import { encodeKey, type SegmentKey } from './format.ts';
+import type { Journal, JournalClient } from './journal.ts';
+
+export class JournaledSegment implements JournalClient {
+  readonly key: Buffer;
+  readonly #journal: Journal;
+  readonly #segment: Segment;
+  readonly #sync: () => Promise<void>;
+  /** The segment is flushed or in the journal up to this position. */
+  #durableBytes = 0;
+  /** The segment write that runs concurrently with the latest journal entry. */
+  #writing: Promise<void> | undefined;
+
+  /** @param sync flushes the segment's file */
+  constructor(journal: Journal, segment: Segment, key: SegmentKey, sync: () => Promise<void>) {
+    this.key = encodeKey(key);
+    this.#journal = journal;
+    this.#segment = segment;
+    this.#sync = sync;
+  }
+
+  /** Call this when the log has flushed the segment itself, including the staged batches. */
+  markFlushed(): void {
+    this.#durableBytes = this.#segment.stagedBytes;
+  }
+
+  /**
+   * Resolves when the staged batches are written and durable. Returns undefined if the log must flush them itself.
+   * @param writing their write to the segment, unless it has completed
+   */
+  append(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
+    const { sizeInBytes, stagedBytes } = this.#segment;
+    // Appends were not flushed while `flush.messages` had another value.
+    if (sizeInBytes !== this.#durableBytes) return undefined;
+    const flushed = this.#journal.append(this, sizeInBytes, buffers);
+    if (flushed === undefined) return undefined;
+    this.#durableBytes = stagedBytes;
+    this.#writing = writing;
+    if (writing === undefined) return flushed;
+    // Wait for both even if one fails, because the buffers are reused afterwards.
+    return Promise.allSettled([writing, flushed]).then(() => writing.then(() => flushed));
+  }
+
+  async flush(): Promise<void> {
+    await this.#writing;
+    await this.#sync();
+  }
+
+  /** The segment must be flushed. */
+  release(): Promise<void> {
+    return this.#journal.release(this);
+  }
+}

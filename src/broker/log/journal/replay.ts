@@ -1,0 +1,153 @@
+/**
+ * Copies the entries of a journal that a crash left behind into their segments, and then removes the journal. Runs
+ * before the logs are loaded, so that their recovery finds every acknowledged batch.
+ *
+ * Apache Kafka ignores the journal, and may have used the directory since the crash. So replay only completes the last
+ * segment of a log, and never overwrites another valid batch.
+ */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BatchView, batches } from '../../../../protocol/records/batch.ts';
+import { inParallel } from '../../../common/async/in-parallel.ts';
+import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
+import type { File, FileSystem } from '../../../common/platform/files/file-system.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { CLEAN_SHUTDOWN } from '../directories/clean-shutdown.ts';
+import { offsetOfFile, segmentFileName } from '../directories/file-names.ts';
+import { topicIdIn } from '../directories/found-logs.ts';
+import { unusedKeptPath } from '../recovery/damage.ts';
+import { batchSizeAt, hasHeaderAt, MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
+import { decodeBlock, decodeHeader, decodeKey, JOURNAL_FILE, PAGE_BYTES, type SegmentKey } from './format.ts';
+
+export interface ReplayOptions {
+  readonly directory: string;
+  readonly fs: FileSystem;
+  readonly logger: Logger;
+}
+
+/** Adjacent entries of one segment. */
+interface Run {
+  readonly position: number;
+  end: number;
+  readonly parts: Buffer[];
+}
+
+const PARALLELISM = 4;
+
+export async function replayJournal(options: ReplayOptions): Promise<void> {
+  const { directory, fs, logger } = options;
+  const path = `${directory}/${JOURNAL_FILE}`;
+  if (!(await fs.exists(path))) return;
+  const segments = readRuns(await fs.readFile(path), path, logger);
+  await inParallel([...segments], PARALLELISM, ([key, runs]) => replaySegment(decodeKey(key), runs, options));
+  // Recovery may truncate or rewrite segments, after which the entries must not be applied again.
+  await fs.remove(path);
+  await fs.syncDirectory(directory);
+  logger.info({ directory, segments: segments.size }, 'replayed the journal');
+}
+
+/** The entries that are neither freed nor cancelled, by segment key. */
+function readRuns(file: Buffer, path: string, logger: Logger): Map<string, Run[]> {
+  const header = decodeHeader(file);
+  if (header === undefined) {
+    throw new KafkaError(
+      'KAFKA_STORAGE_ERROR',
+      `${path} is corrupt, or is not a journal of this Samsa version. Move it out of the log directory and restart; ` +
+        'after a power failure, the most recently acknowledged records may then be missing from this broker',
+    );
+  }
+  const segments = new Map<string, Run[]>();
+  let end = header.start;
+  for (let at = end; at < header.start + header.capacityBytes; at = Math.max(at + PAGE_BYTES, end)) {
+    const block = decodeBlock(file, header, at);
+    if (block === undefined) continue;
+    // Blocks are flushed one after another, so only the last one can be torn.
+    if (block.previousEnd !== end) {
+      logger.error({ path }, 'part of the journal is corrupt; after a power failure, acknowledged records may be lost');
+    }
+    end = block.end;
+    for (const { key, position, bytes } of block.entries) {
+      const name = key.toString();
+      if (bytes.length === 0) {
+        segments.delete(name);
+        continue;
+      }
+      const runs = getOrInsert(segments, name, () => []);
+      if (runs.at(-1)?.end !== position) runs.push({ position, end: position, parts: [] });
+      const run = runs.at(-1)!;
+      run.parts.push(bytes);
+      run.end += bytes.length;
+    }
+  }
+  return segments;
+}
+
+async function replaySegment(key: SegmentKey, runs: readonly Run[], options: ReplayOptions): Promise<void> {
+  const { fs, logger } = options;
+  const directory = `${options.directory}/${key.directory}`;
+  const path = `${directory}/${segmentFileName(key.baseOffset, '.log')}`;
+  if (!(await fs.exists(path))) {
+    logger.warn({ segment: path }, 'ignored the journal entries of a segment that was deleted after the crash');
+    return;
+  }
+  const { topicId = key.topicId } = topicIdIn(fs, directory);
+  const isLast = fs.startup.list(directory).every(({ name }) => (offsetOfFile(name, '.log') ?? 0) <= key.baseOffset);
+  // Samsa removes its journal before it writes the marker, so if both exist, another broker has run since.
+  const wasCleanlyClosed = await fs.exists(`${options.directory}/${CLEAN_SHUTDOWN}`);
+  let mayWrite = !wasCleanlyClosed && isLast && topicId === key.topicId;
+  const unapplied: Buffer[] = [];
+  const file = await fs.open(path);
+  try {
+    for (const { position, parts } of runs) {
+      const bytes = Buffer.concat(parts);
+      const { sameBytes, isConflict } = await compare(file, position, bytes);
+      mayWrite &&= !isConflict;
+      // Write even if the bytes match: after a failed flush, they may exist only in the page cache.
+      if (mayWrite) await file.write([bytes], position);
+      else if (sameBytes < bytes.length) unapplied.push(bytes.subarray(sameBytes));
+    }
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+  if (unapplied.length === 0) return;
+  const kept = await unusedKeptPath(fs, directory, new BatchView(unapplied[0]!).baseOffset, '.lost');
+  await fs.writeFile(kept, Buffer.concat(unapplied), { sync: true });
+  await fs.syncDirectory(directory);
+  logger.warn(
+    { segment: path, kept },
+    `records in the journal were not restored, because ${key.directory} was changed after the crash, for example by ` +
+      `Apache Kafka; read them with: samsa dump-log --print-data-log ${kept}`,
+  );
+}
+
+/**
+ * Finds the first of the batches that the segment lacks. A lost write leaves zeros or the end of the file there. It is
+ * a conflict if the segment has another valid batch instead, or ends before `position`.
+ */
+async function compare(
+  file: File,
+  position: number,
+  bytes: Buffer,
+): Promise<{ readonly sameBytes: number; readonly isConflict: boolean }> {
+  const size = await file.size();
+  if (size < position) return { sameBytes: 0, isConflict: true };
+  const read = async (at: number, length: number): Promise<Buffer> => {
+    const buffer = Buffer.alloc(Math.min(length, size - at));
+    await file.read(buffer, 0, buffer.length, at);
+    return buffer;
+  };
+  const found = await read(position, bytes.length);
+  for (const batch of batches(bytes)) {
+    const { start, sizeInBytes } = batch;
+    if (batch.bytes().equals(found.subarray(start, start + sizeInBytes))) continue;
+    const otherBytes = hasHeaderAt(found, start) ? batchSizeAt(found, start) : 0;
+    if (otherBytes < MIN_BATCH_BYTES || position + start + otherBytes > size) {
+      return { sameBytes: start, isConflict: false };
+    }
+    const other = await read(position + start, otherBytes);
+    // The checksum does not cover the offset and the epoch, so a batch is still valid if they were zeroed.
+    const isTorn = other.every((byte, at) => byte === 0 || byte === bytes[start + at]);
+    return { sameBytes: start, isConflict: !isTorn && new BatchView(other).isValid() };
+  }
+  return { sameBytes: bytes.length, isConflict: false };
+}

@@ -1,0 +1,355 @@
+/** The journal of `flush.messages=1` (ADR 0090). `power-loss.test.ts` also crashes it at every disk operation. */
+import { readdirSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { batches } from '../../../protocol/records/batch.ts';
+import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
+import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
+import type { Log } from '../../../src/broker/log/log.ts';
+import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
+import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
+import { seededRandom } from '../../../src/common/platform/random.ts';
+import { linesLogger } from '../../support/lines-logger.ts';
+import { SimulatedClock } from '../../support/simulated-clock.ts';
+import { append, batch, NOW, readAll, TOPIC_ID, values } from './fixture.ts';
+import { HeldFileSystem } from './held-writes.ts';
+
+const TP = { topic: 'orders', partition: 0 };
+const OTHER = { topic: 'orders', partition: 1 };
+const JOURNAL = '/data/.samsa-journal';
+const SEGMENT = '/data/orders-0/00000000000000000000.log';
+const PAGE = 4096;
+
+/** A machine whose power failures lose every unflushed write, but keep all directory changes. */
+class Machine {
+  readonly clock = new SimulatedClock(NOW);
+  readonly fs = new HeldFileSystem({ tracksDurability: true, random: { ...seededRandom(1), float: () => 0.999 } });
+  readonly lines: string[] = [];
+  readonly failures: string[] = [];
+  readonly #config: LogConfig;
+  logs!: LogManager;
+
+  constructor(config: Partial<LogConfig> = {}) {
+    this.#config = { ...defaultLogConfig, flushMessages: 1, ...config };
+  }
+
+  async start(options: Partial<LogManagerOptions> = {}): Promise<Log> {
+    this.logs = await LogManager.open({
+      dirs: ['/data'],
+      fs: this.fs,
+      clock: this.clock,
+      logger: linesLogger(this.lines),
+      configFor: () => this.#config,
+      onDirectoryFailure: (directory) => this.failures.push(directory),
+      ...options,
+    });
+    return this.logs.get(TP) ?? this.logs.getOrCreate(TP, TOPIC_ID);
+  }
+
+  /** Cuts the power, and returns the values in `TP` after the restart. */
+  async reboot(whileOff: () => Promise<unknown> = async () => {}): Promise<string[]> {
+    this.fs.crash();
+    await whileOff();
+    return valuesIn(await this.start());
+  }
+
+  async overwrite(path: string, position: number, bytes: Buffer): Promise<void> {
+    const file = await this.fs.open(path);
+    await file.write([bytes], position);
+    await file.sync();
+    await file.close();
+  }
+
+  /** The position of a record's value in the journal. */
+  async find(value: string): Promise<number> {
+    return (await this.fs.readFile(JOURNAL)).indexOf(value);
+  }
+}
+
+async function valuesIn(log: Log): Promise<string[]> {
+  return (await readAll(log)).map(([, value]) => value);
+}
+
+/** Appends one batch at a time. The first append to a segment flushes the segment, and the others use the journal. */
+async function write(log: Log, ...all: string[]): Promise<void> {
+  for (const value of all) await append(log, batch([value]));
+}
+
+describe('with flush.messages=1, a power failure', () => {
+  it('loses no acknowledged record, although the segment was not flushed', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b', 'c');
+    const found = await machine.reboot(async () => {
+      expect([...batches(await machine.fs.readFile(SEGMENT))]).toHaveLength(1);
+    });
+    expect(found).toEqual(['a', 'b', 'c']);
+    expect(await machine.fs.exists(JOURNAL)).toBe(false);
+    expect(await machine.reboot()).toEqual(['a', 'b', 'c']);
+  });
+
+  it.each([30, 70, 200])('loses nothing after %i appends that reuse a journal of bounded size', async (count) => {
+    const machine = new Machine();
+    const log = await machine.start();
+    // A log that is no longer written must not lose its entries when they are overwritten.
+    await write(await machine.logs.getOrCreate(OTHER, TOPIC_ID), 'idle0', 'idle1');
+    const written = values('v', count).map((value, index) => value.padEnd((index % 5) * 1500));
+    await write(log, ...written);
+    expect((await machine.fs.stat(JOURNAL)).size).toBeLessThanOrEqual(256 * 1024 + 2 * PAGE);
+    expect(await machine.reboot()).toEqual(written);
+    expect(await valuesIn(machine.logs.get(OTHER)!)).toEqual(['idle0', 'idle1']);
+    expect(machine.lines.join()).not.toMatch(/corrupt|not restored/);
+  });
+
+  it('loses nothing if appends had to wait for a slow checkpoint', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'first');
+    const held = machine.fs.hold('sync', /\.log$/);
+    const writing = write(log, ...values('v', 100));
+    await held;
+    while (log.logEndOffset < 65) await machine.clock.advance(1);
+    for (let turn = 0; turn < 10; turn++) await machine.clock.advance(1);
+    // The journal has 64 pages.
+    expect(log.logEndOffset).toBe(65);
+    machine.fs.release();
+    await writing;
+    expect(await machine.reboot()).toEqual(['first', ...values('v', 100)]);
+  });
+
+  it('loses no batch that is too large for the journal', async () => {
+    const machine = new Machine();
+    const written = ['a', 'b', 'x'.repeat(200_000), 'c'];
+    await write(await machine.start(), ...written);
+    expect(await machine.reboot()).toEqual(written);
+  });
+
+  it('keeps records that were appended while flush.messages was off, once a later one is acknowledged', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    const { config } = log;
+    await write(log, 'a', 'b');
+    log.updateConfig(defaultLogConfig);
+    await write(log, 'c');
+    log.updateConfig(config);
+    await write(log, 'd', 'e');
+    expect(await machine.reboot()).toEqual(['a', 'b', 'c', 'd', 'e']);
+  });
+
+  it('does not undo a truncation', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'a', 'b', 'c');
+    await log.truncateTo(1);
+    expect(await machine.reboot()).toEqual(['a']);
+  });
+
+  it('keeps the records that replaced truncated ones', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'a', 'b', 'c', 'd');
+    await log.truncateTo(1);
+    await write(log, 'x', 'y');
+    expect(await machine.reboot()).toEqual(['a', 'x', 'y']);
+  });
+
+  it.each([
+    ['a re-created topic', 'AAAAAAAAAAAAAAAAAAAAAQ'],
+    ['a replica that was removed and added again', TOPIC_ID],
+  ])('does not give %s the records of its predecessor', async (_, topicId) => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b', 'c', 'd');
+    await machine.logs.delete([TP]);
+    await write(await machine.logs.getOrCreate(TP, topicId), 'x', 'y');
+    expect(await machine.reboot()).toEqual(['x', 'y']);
+    expect(machine.lines.join()).not.toMatch(/not restored/);
+  });
+
+  it('keeps the records of a log that was moved from another directory', async () => {
+    const machine = new Machine();
+    const dirs = ['/old', '/data'];
+    await write(await machine.start({ dirs }), 'a', 'b');
+    const future = (await machine.logs.futures.begin(TP, '/data'))!;
+    await write(future, 'a', 'b');
+    await machine.logs.futures.swap(TP, { catchUp: async () => {}, assign: async () => {}, onSwapped: () => {} });
+    await write(future, 'c', 'd');
+    machine.fs.crash();
+    expect(await valuesIn(await machine.start({ dirs }))).toEqual(['a', 'b', 'c', 'd']);
+    expect(machine.lines.join()).not.toMatch(/ignored the journal/);
+  });
+
+  it('does not undo compaction, and keeps the records of rolled segments', async () => {
+    const machine = new Machine({ cleanupPolicy: new Set(['compact']), segmentBytes: 250 });
+    const log = await machine.start();
+    await write(log, 'a', 'a', 'a', 'a', 'b', 'a', 'c', 'd');
+    log.updateHighWatermark(log.logEndOffset);
+    expect(await machine.logs.compact()).toBe(true);
+    expect(await machine.reboot()).toEqual(['b', 'a', 'c', 'd']);
+    expect(machine.lines.join()).not.toMatch(/not restored|ignored the journal/);
+  });
+});
+
+describe('an append with flush.messages=1', () => {
+  it.each([
+    ['the segment', 'sync', /\.log$/, []],
+    ['the journal', 'write', /journal$/, ['a']],
+  ] as const)('is not visible or replicated while %s is being flushed', async (_, operation, path, earlier) => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, ...earlier);
+    const held = machine.fs.hold(operation, path);
+    const appended = log.appendAsFollower(batch(['b'], { baseOffset: earlier.length }));
+    await held;
+    log.updateHighWatermark(100);
+    expect([log.logEndOffset, log.highWatermark]).toEqual([earlier.length, earlier.length]);
+    expect(await valuesIn(log)).toEqual(earlier);
+    machine.fs.release();
+    await appended;
+    expect(await valuesIn(log)).toEqual([...earlier, 'b']);
+  });
+
+  it.each(['write', 'sync'] as const)('fails the directory if the %s of the journal fails', async (operation) => {
+    const machine = new Machine();
+    const log = await machine.start();
+    const other = await machine.logs.getOrCreate(OTHER, TOPIC_ID);
+    await write(log, 'a', 'b');
+    machine.fs.inject({ operation, path: /journal$/, code: 'EIO', times: 1 });
+    await expect(write(log, 'c')).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    expect([machine.failures, other.isOffline]).toEqual([['/data'], true]);
+    await machine.logs.close();
+    expect(await machine.reboot()).toEqual(['a', 'b']);
+  });
+
+  it('fails the directory, and keeps the journal, if a checkpoint cannot flush a segment', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'first');
+    machine.fs.inject({ operation: 'sync', path: /\.log$/, code: 'EIO', times: 1 });
+    await expect(write(log, ...values('v', 100))).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
+    expect(machine.failures).toEqual(['/data']);
+    const acknowledged = log.logEndOffset;
+    await machine.logs.close();
+    expect((await machine.reboot()).length).toBeGreaterThanOrEqual(acknowledged);
+  });
+
+  it('flushes its segment instead of creating a journal on a nearly full disk', async () => {
+    const machine = new Machine();
+    const { fs, clock } = machine;
+    fs.capacityBytes = 1024 ** 2;
+    await fs.makeDirectory('/data');
+    const space = await DiskSpace.open('/data', { reserveBytes: 1024, fs, clock, logger: silentLogger });
+    await write(await machine.start({ diskSpaces: new Map([['/data', space]]) }), 'a', 'b');
+    expect(await fs.exists(JOURNAL)).toBe(false);
+    expect(await machine.reboot()).toEqual(['a', 'b']);
+  });
+});
+
+describe('the journal file', () => {
+  it.each([defaultLogConfig.flushMessages, 2])('does not exist with flush.messages=%d', async (flushMessages) => {
+    const machine = new Machine({ flushMessages });
+    await write(await machine.start(), ...values('v', 6));
+    expect(await machine.fs.exists(JOURNAL)).toBe(false);
+  });
+
+  it.each([1, 60])('is removed by a graceful shutdown, once all %i logs are flushed', async (count) => {
+    const machine = new Machine();
+    await machine.start();
+    for (let partition = 0; partition < count; partition++) {
+      await write(await machine.logs.getOrCreate({ ...TP, partition }, TOPIC_ID), 'a', 'b');
+    }
+    await machine.logs.close();
+    expect(machine.fs.openPaths).toEqual([]);
+    await machine.reboot(async () => expect(await machine.fs.exists(JOURNAL)).toBe(false));
+    for (const log of machine.logs.all()) expect(await valuesIn(log)).toEqual(['a', 'b']);
+  });
+
+  it('restores a segment on a real disk', async () => {
+    const directory = await mkdtemp(join(tmpdir(), 'samsa-journal-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true }));
+    const fs = new NodeFileSystem();
+    const machine = new Machine();
+    const log = await machine.start({ fs, dirs: [directory] });
+    await write(log, 'a');
+    const flushedBytes = log.sizeInBytes;
+    await write(log, 'b', 'c');
+    const journal = await fs.readFile(join(directory, '.samsa-journal'));
+    await machine.logs.close();
+    expect(readdirSync(directory)).not.toContain('.samsa-journal');
+    await fs.writeFile(join(directory, '.samsa-journal'), journal);
+    await fs.remove(join(directory, '.kafka_cleanshutdown'));
+    const segment = await fs.open(join(log.directory, '00000000000000000000.log'));
+    await segment.truncate(flushedBytes).finally(() => segment.close());
+    expect(await valuesIn(await machine.start({ fs, dirs: [directory] }))).toEqual(['a', 'b', 'c']);
+    await machine.logs.close();
+  });
+});
+
+describe('replay', () => {
+  it('ignores a torn last block', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b', 'torn');
+    const tear = async () => machine.overwrite(JOURNAL, await machine.find('torn'), Buffer.alloc(4));
+    expect(await machine.reboot(tear)).toEqual(['a', 'b']);
+    expect(machine.lines.join()).not.toMatch(/corrupt/);
+  });
+
+  it('reports a corrupt block that precedes valid ones, and saves the records after the gap', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'rotten', 'after');
+    const rot = async () => machine.overwrite(JOURNAL, await machine.find('rotten'), Buffer.from('R'));
+    expect(await machine.reboot(rot)).toEqual(['a']);
+    expect(machine.lines.join()).toMatch(/part of the journal is corrupt/);
+    expect(String(await machine.fs.readFile('/data/orders-0/00000000000000000002.log.lost'))).toContain('after');
+  });
+
+  it('uses the second copy of a corrupt header', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b');
+    expect(await machine.reboot(() => machine.overwrite(JOURNAL, 20, Buffer.alloc(8)))).toEqual(['a', 'b']);
+  });
+
+  it('repairs a batch whose offset was lost, although its checksum is valid', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, 'a');
+    const position = log.sizeInBytes;
+    await write(log, 'b');
+    await log.flush();
+    expect(await machine.reboot(() => machine.overwrite(SEGMENT, position, Buffer.alloc(8)))).toEqual(['a', 'b']);
+  });
+
+  it('refuses to start, and changes nothing, if the file is not a journal', async () => {
+    const machine = new Machine();
+    await machine.fs.makeDirectory('/data');
+    await machine.fs.writeFile(JOURNAL, 'notes');
+    await expect(machine.start()).rejects.toThrow(/\.samsa-journal is corrupt, or is not a journal/);
+    expect(String(await machine.fs.readFile(JOURNAL))).toBe('notes');
+  });
+
+  const changes: [string, (log: Log, machine: Machine) => Promise<unknown>, string[]][] = [
+    ['appended other records', (log) => write(log, 'x'), ['a', 'x']],
+    ['shut down gracefully', (_, { logs }) => logs.close(), ['a']],
+    ['rolled a segment', (log) => append(log, batch(['x'], { timestamp: NOW + 1001 })), ['a', 'x']],
+    [
+      're-created the topic',
+      async (_, { logs }) => {
+        await logs.delete([TP]);
+        await write(await logs.getOrCreate(TP, 'AAAAAAAAAAAAAAAAAAAAAQ'), 'x');
+      },
+      ['x'],
+    ],
+  ];
+
+  it.each(changes)('leaves the log alone if a broker that ignores journals has %s', async (_, change, expected) => {
+    const machine = new Machine({ segmentMs: 1000 });
+    const { fs } = machine;
+    await write(await machine.start(), 'a', 'b', 'c');
+    await machine.reboot(() => fs.rename(JOURNAL, '/ignored'));
+    await change(machine.logs.get(TP)!, machine);
+    expect(await machine.reboot(() => fs.rename('/ignored', JOURNAL))).toEqual(expected);
+    const lost = await fs.readFile('/data/orders-0/00000000000000000001.log.lost');
+    expect([...batches(lost)].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
+  });
+});
