@@ -13,6 +13,8 @@ import { ensureInstalled, root } from './bootstrap.mjs';
 
 const simulations = {
   cluster: 'clients, crashes, power failures and broken links',
+  durable: 'the same with --durable and more power failures; no loss is excused',
+  'power-cuts': 'transactions on one durable broker that keeps losing power',
   balancing: 'a cluster that balances itself, while brokers join, crash and are lost',
   tiered: 'the same with tiered topics, and a store that fails',
   transactions: 'transactions on one broker',

@@ -8,7 +8,7 @@ import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
 import { plantedBugs } from './cluster/planted-bugs.ts';
 import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
-import { runCluster } from './cluster/run-cluster.ts';
+import { runCluster, runDurableCluster } from './cluster/run-cluster.ts';
 import { runCreatedTopics } from './created-topics.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
 import { catchBug, type PlantedBugs } from './planted-bug.ts';
@@ -17,13 +17,15 @@ import { plantedShareBugs } from './share/planted-bugs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
 import type { LostRecord } from './transactions/history.ts';
-import { runTransactions } from './transactions/run-transactions.ts';
+import { runPowerCuts, runTransactions } from './transactions/run-transactions.ts';
 
 /** Throws a `Violation` if an invariant is broken. */
 type Simulation = (seed: number) => Promise<unknown>;
 
 const simulations: Readonly<Record<string, Simulation>> = {
   cluster: runCluster,
+  durable: runDurableCluster,
+  'power-cuts': runPowerCuts,
   balancing: runBalancing,
   tiered: runTieredCluster,
   transactions: runTransactions,

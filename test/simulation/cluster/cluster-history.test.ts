@@ -8,7 +8,7 @@ import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { plantedBugs } from './planted-bugs.ts';
-import { runCluster } from './run-cluster.ts';
+import { runCluster, runDurableCluster } from './run-cluster.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
 const SEEDS = seeds(1, 20);
@@ -21,6 +21,10 @@ describe('a cluster on simulated machines', () => {
   it('upholds its guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     const runs = await overSeeds(SEEDS, (seed) => runCluster(seed, TROUBLE_MS));
     for (const { outcomes } of runs) expect(outcomes.committed).toBeGreaterThan(0);
+  });
+
+  it('loses no committed record in power failures if it is durable', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+    await overSeeds(SEEDS, (seed) => runDurableCluster(seed, TROUBLE_MS));
   });
 
   it('is deterministic for a given seed', { tags: 'long' }, async () => {

@@ -1,17 +1,46 @@
 /** Bugs to plant in a cluster. Each replaces a broker method, and the simulation must detect it. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
+import { Journal } from '../../../src/broker/log/journal/journal.ts';
 import { Log } from '../../../src/broker/log/log.ts';
 import { Follower } from '../../../src/broker/replication/follower.ts';
 import { FollowerProgress } from '../../../src/broker/replication/follower-progress.ts';
 import { Leader } from '../../../src/broker/replication/leader.ts';
 import { Partition } from '../../../src/broker/replication/partition.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';
+import { runPowerCuts } from '../transactions/run-transactions.ts';
 import { runFencedCoordinator } from './fenced-coordinator.ts';
-import { runCluster } from './run-cluster.ts';
+import { runCluster, runDurableCluster } from './run-cluster.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
+/** The journal is written as usual, but appends do not wait for it. */
+function acknowledgeBeforeJournalFlush(): () => void {
+  return replace(
+    Journal.prototype,
+    'append',
+    (append) =>
+      function (this: Journal, segment, position, buffers) {
+        const copies = buffers.map((bytes) => Buffer.from(bytes));
+        const flushed = append.call(this, segment, position, copies);
+        flushed?.catch(() => {});
+        return flushed && Promise.resolve();
+      },
+  );
+}
+
 export const plantedBugs = {
+  'a durable broker acknowledges records before the journal is flushed': {
+    run: runPowerCuts,
+    violation: /lost write|lost offset|changed|has no offset/,
+    plant: acknowledgeBeforeJournalFlush,
+  },
+
+  'durable brokers do not write the journal': {
+    run: runDurableCluster,
+    violation: /lost commit: .* although all brokers are durable/,
+    plant: () => replace(Journal.prototype, 'append', () => () => Promise.resolve()),
+  },
+
   /** The leader assumes that its followers have all of its records. */
   'the high watermark is ahead of the in-sync replicas': {
     run: runCluster,

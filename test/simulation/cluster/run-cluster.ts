@@ -66,6 +66,8 @@ export interface ClusterRun {
 /** Hooks for running the same history on a different kind of cluster. */
 export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
+  /** The settings make every append durable, so no loss is excused. */
+  readonly isDurable?: boolean;
   /** Runs once, before the disks are cached for all histories. */
   prepare?(world: BrokerCluster): Promise<void>;
   /** Makes the remote store fail temporarily. */
@@ -79,6 +81,20 @@ export interface Variant {
 }
 
 const PLAIN: Variant = { settings: SETTINGS };
+
+const DURABLE: Variant = {
+  settings: { ...SETTINGS, 'log.flush.interval.messages': '1' },
+  isDurable: true,
+  // Replication hides a missing flush unless all replicas lose power together.
+  trouble(world) {
+    if (world.chance(0.2)) for (const machine of world.machines) world.crash(machine, true);
+  },
+};
+
+/** A history of brokers that were started with `--durable`. */
+export function runDurableCluster(seed: number, troubleMs = TROUBLE_MS): Promise<ClusterRun> {
+  return runCluster(seed, troubleMs, DURABLE);
+}
 
 class WatchedCluster extends TroubledCluster {
   variant = PLAIN;
@@ -113,7 +129,7 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));
   for (const name of [ORDERS, COPIES]) {
     // Frequent flushes make appends queue up, including across leader changes.
-    const configs: Record<string, string> = name === ORDERS ? { 'flush.messages': '3' } : {};
+    const configs: Record<string, string> = name === ORDERS && !variant.isDurable ? { 'flush.messages': '3' } : {};
     await world.finish(world.createTopic(world.nodes[0]!, name, REPLICAS, configs, PARTITIONS.length));
   }
   await world.finish(client.retrying(() => client.coordinator('copiers')));
@@ -139,6 +155,7 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   const world = new WatchedCluster(seed, [1, 3000]);
   const ids = idsOf(world.pick([3, 3, 3, 5])!);
   world.variant = variant;
+  world.losses.excusesNothing = variant.isDurable === true;
   await bootPrepared(world, ids, variant);
 
   const recorder = new Recorder();

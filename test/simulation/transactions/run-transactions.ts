@@ -64,6 +64,14 @@ export async function runTransactions(seed: number): Promise<TransactionsRun> {
   return runClients(world, () => (world.chance(0.2) ? world.restart() : world.trouble()));
 }
 
+/** Runs a history on one broker that crashes several times, mostly by losing power, also during recovery. */
+export async function runPowerCuts(seed: number): Promise<TransactionsRun> {
+  const world = new OneBroker(seed, [1, 100]);
+  await world.boot(CONFIGS[0]);
+  await world.createTopics(TOPICS.map((name) => ({ name, numPartitions: PARTITIONS.length })));
+  return runClients(world, () => world.crash(world.machine, world.chance(0.8)), [20, 800]);
+}
+
 /** Runs a history on three brokers, which exchange markers and transaction verification requests. */
 export async function runTransactionsOnThree(seed: number): Promise<TransactionsRun> {
   const world = new BrokerCluster(seed, [1, 3000]);
@@ -72,7 +80,11 @@ export async function runTransactionsOnThree(seed: number): Promise<Transactions
   return runClients(world, () => world.trouble());
 }
 
-async function runClients(world: BrokerWorld, trouble: () => void): Promise<TransactionsRun> {
+async function runClients(
+  world: BrokerWorld,
+  trouble: () => void,
+  everyMs: readonly [number, number] = [300, 3000],
+): Promise<TransactionsRun> {
   const recorder = new Recorder();
   const clients = new TransactionClients({ world, recorder, written, copyTopic: 'copies' });
 
@@ -81,7 +93,7 @@ async function runClients(world: BrokerWorld, trouble: () => void): Promise<Tran
   const writing = Promise.all(WRITERS.map((id) => clients.write(id, () => isCalm)));
   const reading = clients.read('reader', () => isOver).catch((failure) => world.fail(failure));
   const copying = clients.copy('copier', () => isOver);
-  world.repeat([300, 3000], () => {
+  world.repeat(everyMs, () => {
     if (!isCalm) trouble();
   });
   await world.run(TROUBLE_MS);

@@ -11,7 +11,7 @@ import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts
 import { TransactionVerifier } from '../../../src/broker/replication/transactions/transaction-verifier.ts';
 import { seeds } from '../../support/long.ts';
 import { findViolation, forSeeds, overSeeds } from '../seeds.ts';
-import { runTransactions, runTransactionsOnThree } from './run-transactions.ts';
+import { runPowerCuts, runTransactions, runTransactionsOnThree } from './run-transactions.ts';
 
 const SEEDS = seeds(1, 30);
 const CLUSTER_SEEDS = 20;
@@ -22,6 +22,10 @@ describe('transactions on a simulated machine', () => {
   it('uphold their guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     const outcomes = (await overSeeds(SEEDS, runTransactions)).map((run) => run.outcomes);
     for (const { committed, aborted } of outcomes) expect(Math.min(committed, aborted)).toBeGreaterThan(0);
+  });
+
+  it('uphold their guarantees through repeated power failures', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+    for (const { outcomes } of await overSeeds(SEEDS, runPowerCuts)) expect(outcomes.committed).toBeGreaterThan(0);
   });
 
   it('uphold their guarantees on three brokers', { ...forSeeds(CLUSTER_SEEDS), tags: 'long' }, async () => {
