@@ -14,6 +14,7 @@ export const guards = [
   { scenario: 'produce-12p-1k', figure: 'brokerCpuPerGb', ratio: { max: 0.8 } },
   { scenario: 'produce-12p-1k', figure: 'residentMb', ratio: { max: 0.35 } },
   { scenario: 'produce-small-16', figure: 'requestsPerSecond', ratio: { min: 3 } },
+  { scenario: 'durable-100p', figure: 'mbPerSecond', ratio: { min: 0.5 } },
   { scenario: 'consume-4-readers', figure: 'mbPerSecond', ratio: { min: 0.4 } },
   { scenario: 'consume-4-readers', figure: 'brokerCpuPerGb', ratio: { max: 2 } },
   { scenario: 'java-12p-1k', figure: 'mbPerSecond', ratio: { min: 0.5 } },

@@ -31,8 +31,9 @@ export function killBrokers() {
  * Starts a broker. Returns `{ name, pid, address, readyMs, topics, stop }`.
  * @param folder the parent of the new data directory
  * @param profile where Samsa writes its CPU profile on shutdown
+ * @param more additional settings
  */
-export async function startBroker(name, { folder, profile }) {
+export async function startBroker(name, { folder, profile }, more = []) {
   const entry = { killing: new AbortController(), folder: mkdtempSync(join(folder, 'samsa-bench-')) };
   const where = { folder: entry.folder, profile, signal: entry.killing.signal };
   const forget = () => {
@@ -41,7 +42,7 @@ export async function startBroker(name, { folder, profile }) {
   };
   running.add(entry);
   try {
-    const broker = await startWithTopics(name, where);
+    const broker = await startWithTopics(name, where, [...settings, ...more]);
     return { ...broker, stop: () => broker.stop().finally(forget) };
   } catch (error) {
     entry.killing.abort();
@@ -62,7 +63,7 @@ function remove(folder) {
   }
 }
 
-async function startWithTopics(name, { folder, profile, signal }) {
+async function startWithTopics(name, { folder, profile, signal }, settings) {
   const nodeArgs = profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${profile}`];
   const broker =
     name === 'kafka'

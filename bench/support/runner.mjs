@@ -15,13 +15,14 @@ const SAMSA_WARMUP_SECONDS = 15;
  * - `start(name, where)` replaces `startBroker`
  * - `warmUp(broker, seconds)` replaces the unmeasured runs, and `kafkaWarmupSeconds` their duration
  * - `isCold`: nothing is started or warmed up, and `run` receives the broker's name
+ * - `alsoAgainst` names more brokers for `start`, to compare configurations of Samsa
  * - `maxRounds` limits the rounds of a slow scenario
  * - `end()` is called after the last run
  * @param timing `{ warmupSeconds, seconds }` of a run
  * @param where `{ folder, profile }`, as `startBroker` takes them
  */
 export async function runScenario(name, scenario, { against, rounds: requestedRounds, timing, where }) {
-  const names = ['samsa', ...against];
+  const names = ['samsa', ...(scenario.alsoAgainst ?? []), ...against];
   const rounds = Math.min(requestedRounds, scenario.maxRounds ?? requestedRounds);
   const results = Object.fromEntries(names.map((broker) => [broker, []]));
   const started = new Map();

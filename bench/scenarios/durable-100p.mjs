@@ -1,0 +1,21 @@
+/** Durable Samsa beside Samsa and Apache Kafka without flushing. The only scenario that measures the disk. */
+import { tmpdir } from 'node:os';
+import { startBroker } from '../support/brokers.mjs';
+import { produceScenario } from '../support/produce.mjs';
+
+export default {
+  ...produceScenario({
+    title:
+      'raw loader, real disk, 100 partitions, 4 KB batches, 16 connections, 5 in flight each; only "samsa" flushes before it acknowledges',
+    partitions: 100,
+    connections: 16,
+    inFlight: 5,
+    recordBytes: 1000,
+    records: 4,
+  }),
+  alsoAgainst: ['unflushed'],
+  start(name, where) {
+    const isDurable = name === 'samsa' || name.includes('/');
+    return startBroker(name, { ...where, folder: tmpdir() }, isDurable ? ['log.flush.interval.messages=1'] : []);
+  },
+};
