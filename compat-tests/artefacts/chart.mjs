@@ -44,6 +44,8 @@ export function lintChart(out) {
   assert.doesNotMatch(render(out, {}), /controller\.quorum\.voters/);
   assert.match(render(out, { quorum: 'static' }), /^ +controller\.quorum\.voters=0@orders-samsa-0\./m);
   assert.doesNotMatch(render(out, { quorum: 'static' }), /controller\.quorum\.(bootstrap|auto)/);
+  assert.match(render(out, alone), /^ +log\.flush\.interval\.messages=1$/m);
+  assert.doesNotMatch(render(out, {}), /log\.flush/);
   // Adding brokers does not restart the existing ones, but changing the configuration does.
   const checksum = (values) => /checksum\/config: (\w+)/.exec(render(out, values))[1];
   assert.equal(checksum({ replicas: 5 }), checksum({}));

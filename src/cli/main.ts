@@ -18,6 +18,8 @@ const COMPLETION_COMMANDS = ['completion', 'complete'];
 const DEFAULT_COMMAND = ['start', '--default', 'http.listeners=http://localhost:8082'];
 const PROGRAM_OPTIONS = ['-h', '--help', '-V', '--version'];
 
+const DURABLE = 'log.flush.interval.messages=1';
+
 const FILE_HELP = "a configuration file in Kafka's format";
 const SET_HELP = 'a configuration value; overrides the file and KAFKA_* variables';
 const DEFAULT_HELP = 'a configuration value that applies only if the key is not set elsewhere';
@@ -31,6 +33,7 @@ interface StartArguments {
   readonly set: string[];
   readonly default: string[];
   readonly clusterId?: string;
+  readonly durable?: boolean;
   readonly test?: boolean;
   readonly brokers?: number;
   readonly host?: string;
@@ -60,6 +63,7 @@ program
   .option('-s, --set <key=value>', SET_HELP, collect, [])
   .option('--default <key=value>', DEFAULT_HELP, collect, [])
   .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
+  .option('--durable', `acknowledge records only once they would survive a power failure (${DURABLE})`)
   .option('--test', 'test mode: in memory, with reset, fault injection and clock control on localhost:8082')
   .addOption(
     new Option('--brokers <n>', 'run a cluster of n brokers on this machine, one process each')
@@ -72,6 +76,7 @@ program
   )
   .addOption(new Option('--supervised').hideHelp())
   .action(async (file: string | undefined, options: StartArguments) => {
+    if (options.durable === true) options.set.push(DURABLE);
     const env = options.clusterId === undefined ? process.env : { ...process.env, CLUSTER_ID: options.clusterId };
     const { stdout, stderr } = process;
     const { set, default: defaults, test: isForTests = false, brokers, supervised: isSupervised = false } = options;

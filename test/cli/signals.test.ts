@@ -9,6 +9,7 @@ import { freePort } from '../../compat-tests/support/ports.mjs';
 import * as api from '../support/apis.ts';
 import { eventually } from '../support/eventually.ts';
 import { RawClient } from '../support/raw-client.ts';
+import { cli } from './commands/support.ts';
 
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');
 const SCRIPT = '/usr/bin/script';
@@ -31,8 +32,16 @@ async function startedBy(run: (command: string[], home: string) => ChildProcess)
   // The response arrives once the broker is ready.
   await client.request(api.metadata, 12, { topics: [] });
   client.close();
-  return { child, exited, home, wasClean: () => existsSync(join(home, 'data', '.kafka_cleanshutdown')) };
+  return { child, exited, home, port, wasClean: () => existsSync(join(home, 'data', '.kafka_cleanshutdown')) };
 }
+
+test('--durable sets log.flush.interval.messages=1, also without a command', async () => {
+  const { port } = await startedBy(([node, main, _start, ...args]) =>
+    spawn(node!, [main!, '--durable', '--set', 'http.listeners=', ...args], { stdio: 'ignore' }),
+  );
+  const { stdout } = await cli(port, ['doctor']);
+  expect(stdout).toContain('broker 1 flushes records before it acknowledges them');
+});
 
 /** Writes to /dev/full fail as they do on a full disk. */
 test.runIf(existsSync('/dev/full')).each<NodeJS.Signals>(['SIGHUP', 'SIGINT', 'SIGTERM'])(

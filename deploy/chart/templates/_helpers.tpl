@@ -53,6 +53,9 @@ inter.broker.listener.name=BROKERS
 listener.security.protocol.map=CLIENTS:{{ $protocol }},BROKERS:{{ $protocol }},CONTROLLER:{{ $protocol }}
 default.replication.factor={{ min 3 .Values.replicas }}
 min.insync.replicas={{ ternary 2 1 (ge (int .Values.replicas) 3) }}
+{{- if eq (int .Values.replicas) 1 }}
+log.flush.interval.messages=1
+{{- end }}
 {{- if .Values.tls.secretName }}
 http.listeners=https://0.0.0.0:8082
 ssl.keystore.type=PEM

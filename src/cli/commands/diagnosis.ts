@@ -8,6 +8,7 @@ import { isRetriable, KafkaError } from '../../../protocol/errors.ts';
 import { produceRequest } from '../../../protocol/schema/00-produce.ts';
 import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import { quorumOrReason } from '../../admin/health/controllers.ts';
+import { durabilityFindings } from '../../admin/health/durability.ts';
 import type { Finding } from '../../admin/health/finding.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from '../../admin/health/log-dir-health.ts';
 import { machineFindings } from '../../admin/health/machine-health.ts';
@@ -169,6 +170,13 @@ async function* examineCluster(
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
     yield* await reportedFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
+    // Metadata lists only live brokers, so the others may just be down.
+    const isReplicated = topics.some(({ partitions }) =>
+      partitions.some(({ replicaNodes }) => replicaNodes.length > 1),
+    );
+    if (brokers.length === 1 && reachable.size === 1 && !isReplicated) {
+      yield* await durabilityFindings(cluster, brokers[0]!.nodeId, TIMEOUT_MS);
+    }
     const hosts = new Map(brokers.map(({ nodeId, host }) => [nodeId, host]));
     if (new Set(hosts.values()).size < 2 || reachable.size < brokers.length) return;
     const quorum = await quorumOrReason(cluster, { live, registered: live }, TIMEOUT_MS);

@@ -55,6 +55,19 @@ describe('samsa doctor', () => {
     expect(stdout).not.toContain('✗');
   });
 
+  test.each([
+    [{}, 'warning', /^broker 1 is the only broker and does not flush .* power failure/],
+    [{ 'log.flush.interval.messages': '1' }, 'ok', /^broker 1 flushes records before it acknowledges them/],
+  ])('reports whether a single broker with %o is durable', async (settings, status, text) => {
+    const { port } = await startTestBroker(settings);
+    const { stdout, code } = await cli(port, ['doctor', '--json']);
+    expect(code).toBe(0);
+    const findings: Finding[] = JSON.parse(stdout);
+    expect(findings.filter((finding) => /flush/.test(finding.text))).toMatchObject([
+      { status, text: expect.stringMatching(text) },
+    ]);
+  });
+
   test('diagnoses missing, wrong and correct credentials on a SASL listener', async () => {
     const { port } = await startTestBroker({
       listeners: 'SASL_PLAINTEXT://127.0.0.1:0',

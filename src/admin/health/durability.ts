@@ -1,0 +1,25 @@
+/** Whether a broker without replicas would keep acknowledged records through a power failure. */
+import type { Cluster } from '../../client/cluster.ts';
+import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import type { Finding } from './finding.ts';
+
+const FLUSH_MESSAGES = 'log.flush.interval.messages';
+
+/** For a cluster of one broker. Empty if the user may not describe broker configs. */
+export async function durabilityFindings(cluster: Cluster, brokerId: number, timeoutMs: number): Promise<Finding[]> {
+  const [response] = await fromBrokers(cluster, { timeoutMs, brokers: [brokerId] }, () =>
+    describeBroker(cluster, brokerId, [FLUSH_MESSAGES]),
+  );
+  const config = response?.report?.find(({ name }) => name === FLUSH_MESSAGES);
+  if (config === undefined) return [];
+  if (config.value === '1') {
+    return [{ status: 'ok', text: `broker ${brokerId} flushes records before it acknowledges them` }];
+  }
+  return [
+    {
+      status: 'warning',
+      text: `broker ${brokerId} is the only broker and does not flush records before it acknowledges them, so a power failure can lose them`,
+      advice: `In production, start it with samsa start --durable, or set ${FLUSH_MESSAGES}=1.`,
+    },
+  ];
+}
