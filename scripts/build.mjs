@@ -30,11 +30,12 @@ const neededAtOnce = {
   },
 };
 
-/** Keeps `start`, the only command that loads a broker, out of the CLI bundle. */
+/** Keeps `start` and its test mode, the only commands that load a broker, out of the CLI bundle. */
 const startApart = {
   name: 'start-apart',
   setup(build) {
     build.onResolve({ filter: /^\.\/start\.ts$/ }, () => ({ path: './start.js', external: true }));
+    build.onResolve({ filter: /\/test-mode\.ts$/ }, () => ({ path: './test-mode.js', external: true }));
   },
 };
 
@@ -103,7 +104,7 @@ export async function build() {
     buildConsole(esbuild),
     esbuild.build({
       ...chunks,
-      entryPoints: { ...entries, 'cli/start': 'src/cli/start.ts' },
+      entryPoints: { ...entries, 'cli/start': 'src/cli/start.ts', 'cli/test-mode': 'src/cli/test-mode/test-mode.ts' },
       plugins: [neededAtOnce, intoBroker],
     }),
     esbuild.build({ ...chunks, entryPoints: { 'cli/main': 'src/cli/main.ts' }, plugins: [neededAtOnce, startApart] }),

@@ -93,7 +93,7 @@ const restrictedModules: Readonly<Record<string, readonly string[]>> = {
   dns: ['common/platform'],
   'dns/promises': ['common/platform'],
   dgram: [],
-  http: ['services/http', 'common/platform'],
+  http: ['services/http', 'common/platform', 'cli/test-mode/control-server.ts'],
   https: ['services/http', 'common/platform'],
   http2: [],
   worker_threads: ['common/platform'],

@@ -48,6 +48,11 @@ describe.each(['src/cli/main.ts', 'src/cli/start.ts', 'src/broker/node/broker.ts
   });
 });
 
+test('test mode is ready without the libraries of the HTTP service', () => {
+  const { packages } = loadedWith('src/cli/test-mode/test-mode.ts');
+  expect([...packages].filter((name) => LATER.test(name))).toEqual(['node:http']);
+});
+
 test('the import scan finds the modules that the HTTP service loads', () => {
   const { files, packages } = loadedWith('src/services/http/server/http-server.ts');
   expect([...files].filter((path) => path.startsWith('src/services/http/')).length).toBeGreaterThan(15);

@@ -55,8 +55,12 @@ export function startArguments(given, env, root = '') {
   ) {
     defaults.push('advertised.listeners=PLAINTEXT://localhost:9092');
   }
+  // The brokers of a test cluster cannot share the fixed ports.
+  if (args.includes('--test') && args.join().includes('--brokers')) defaults.length = 0;
+  // Test mode defaults to free loopback ports, which cannot be published.
+  const ofTests = args.includes('--test') ? ['--from-env', '--control', '0.0.0.0:8083'] : [];
   const found = file === undefined || args.includes(file) ? [] : [file];
-  return ['start', ...defaults.flatMap((setting) => ['--default', setting]), ...args, ...found];
+  return ['start', ...defaults.flatMap((setting) => ['--default', setting]), ...ofTests, ...args, ...found];
 }
 
 /** `format` and `info` get the same log directory as a start. Other commands stay as they are. */

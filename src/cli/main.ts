@@ -6,8 +6,10 @@ import { addDumpLogCommand } from './dump-log/command.ts';
 import { ExitCode } from './exit-code.ts';
 import type { FormatArguments } from './format.ts';
 
-// Includes Node.js startup time, but not anything that ran earlier in the same process.
-const startedMs = performance.now() - performance.nodeTiming.bootstrapComplete;
+// Includes Node.js startup time, but not anything that ran earlier in the same process. Bun and Deno have no node timing.
+const startedMs = performance.now() - (performance.nodeTiming?.bootstrapComplete ?? performance.now());
+// Read this first, because the value changes if the parent exits.
+const parentAtStart = process.ppid;
 const { Command, CommanderError, InvalidArgumentError, Option } = await import('commander');
 
 process.on('exit', leaveClosedTerminals);
@@ -26,7 +28,7 @@ const DEFAULT_HELP = 'a configuration value that applies only if the key is not 
 
 const [first] = process.argv.slice(2);
 if (first === undefined || (first.startsWith('-') && !PROGRAM_OPTIONS.includes(first))) {
-  process.argv.splice(2, 0, ...DEFAULT_COMMAND);
+  process.argv.splice(2, 0, ...(process.argv.includes('--test') ? ['start'] : DEFAULT_COMMAND));
 }
 
 interface StartArguments {
@@ -35,6 +37,11 @@ interface StartArguments {
   readonly clusterId?: string;
   readonly durable?: boolean;
   readonly test?: boolean;
+  readonly control?: string;
+  readonly parentPid?: number;
+  readonly storage?: 'memory' | 'temporary';
+  readonly losesWrites?: boolean;
+  readonly fromEnv?: boolean;
   readonly brokers?: number;
   readonly host?: string;
   readonly join?: string;
@@ -64,23 +71,51 @@ program
   .option('--default <key=value>', DEFAULT_HELP, collect, [])
   .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
   .option('--durable', `acknowledge records only once they would survive a power failure (${DURABLE})`)
-  .option('--test', 'test mode: in memory, with reset, fault injection and clock control on localhost:8082')
-  .addOption(
-    new Option('--brokers <n>', 'run a cluster of n brokers on this machine, one process each')
-      .argParser(brokerCount)
-      .conflicts('test'),
-  )
+  .addOption(new Option('--brokers <n>', 'run a cluster of n brokers on this machine').argParser(brokerCount))
   .addOption(machineOption('--host <name>', "this machine's host name or address, as advertised to other machines"))
   .addOption(
     machineOption('--join <address>', 'join the cluster of another machine: its host, or host:port of a controller'),
   )
   .addOption(new Option('--supervised').hideHelp())
-  .action(async (file: string | undefined, options: StartArguments) => {
+  .optionsGroup('Test mode:')
+  .addOption(
+    new Option('--test', 'run in memory on free ports, print one JSON line, and serve the control interface').conflicts(
+      'clusterId',
+    ),
+  )
+  .option('--control <host:port>', 'the address of the control interface (default: a free port of 127.0.0.1)')
+  .option('--parent-pid <pid>', 'exit when this process does; 0 for never (default: the parent process)', processId)
+  .addOption(
+    new Option('--storage <kind>', 'where to keep the data (default: memory)').choices(['memory', 'temporary']),
+  )
+  .option('--loses-writes', 'a killed broker loses unflushed writes, as in a power failure')
+  .option('--from-env', 'read the KAFKA_* and SAMSA_* variables, which test mode ignores by default')
+  .action(async (file: string | undefined, options: StartArguments, command) => {
     if (options.durable === true) options.set.push(DURABLE);
     const env = options.clusterId === undefined ? process.env : { ...process.env, CLUSTER_ID: options.clusterId };
     const { stdout, stderr } = process;
-    const { set, default: defaults, test: isForTests = false, brokers, supervised: isSupervised = false } = options;
+    const { set, default: defaults, brokers, supervised: isSupervised = false } = options;
     const common = { file, set, defaults, env, startedMs, stdout, stderr, signals: process };
+    const { control, parentPid, storage, losesWrites, fromEnv } = options;
+    if (options.test === true) {
+      const { runTestMode } = await import('./test-mode/test-mode.ts');
+      process.exit(
+        await runTestMode({
+          ...common,
+          // The application under test often has its own KAFKA_* variables, such as KAFKA_HOST.
+          env: fromEnv === true ? env : {},
+          parentPid: parentPid ?? parentAtStart,
+          brokers,
+          control,
+          storage,
+          losesWrites,
+          onReady: announceReady,
+        }),
+      );
+    }
+    if ((control ?? parentPid ?? storage ?? losesWrites ?? fromEnv) !== undefined) {
+      command.error('error: the options of test mode need --test');
+    }
     if (brokers !== undefined) {
       const { startNodes } = await import('./nodes/start-nodes.ts');
       const { host, join } = options;
@@ -91,7 +126,6 @@ program
     if (isSupervised) process.once('disconnect', () => process.emit('SIGTERM'));
     const exitCode = await start({
       ...common,
-      isForTests,
       isSupervised,
       async onReady(address) {
         if (isSupervised) process.send?.(address);
@@ -191,6 +225,11 @@ function machineOption(flags: string, description: string) {
 function brokerCount(text: string): number {
   if (/^[1-9]\d?$/.test(text)) return Number(text);
   throw new InvalidArgumentError('Expected a number from 1 to 99.');
+}
+
+function processId(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a process ID, or 0.');
 }
 
 function collect(value: string, earlier: string[]): string[] {

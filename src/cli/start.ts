@@ -28,8 +28,6 @@ export interface StartOptions {
   readonly set?: readonly string[];
   /** `key=value` pairs that apply only if no other source sets the key. */
   readonly defaults?: readonly string[];
-  /** Runs the test broker from `for-tests.ts`. */
-  readonly isForTests?: boolean;
   /** Whether this node was spawned by `startNodes`. */
   readonly isSupervised?: boolean;
   readonly env: NodeJS.ProcessEnv;
@@ -56,10 +54,16 @@ const STOPPED = new Error('stopped');
 
 /** Resolves to the exit code once the broker has stopped or failed to start. */
 export async function start(options: StartOptions): Promise<number> {
-  const { file, set = [], isForTests = false, env, stdout, stderr, createLogger = createPinoLogger } = options;
-  const tests = isForTests ? await import('./for-tests.ts') : undefined;
-  const { run = tests?.runForTests ?? runNode } = options;
-  const defaults = [...(tests?.testDefaults ?? []), ...(options.defaults ?? [])];
+  const {
+    file,
+    set = [],
+    defaults = [],
+    env,
+    stdout,
+    stderr,
+    run = runNode,
+    createLogger = createPinoLogger,
+  } = options;
   let loaded: ReturnType<typeof loadBrokerConfig>;
   try {
     loaded = loadBrokerConfig({ defaults, files: file === undefined ? [] : [file], set, env });
@@ -88,7 +92,7 @@ export async function start(options: StartOptions): Promise<number> {
     if (hint !== undefined) logger.info({}, hint);
     let failure: Error | undefined;
     try {
-      const isRequested = isForTests || !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
+      const isRequested = !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
       const http = await startHttp(broker, isRequested || config.schemaRegistryListeners.length > 0, config, logger);
       await options.onReady?.(clientAddress(broker, config));
       failure = await end.reached;

@@ -1,5 +1,5 @@
 /**
- * Binds the schema registry port, but defers loading the HTTP server until the first connection, since that takes
+ * Binds an HTTP or schema registry port, but defers loading the HTTP server until the first connection, since that takes
  * longer than broker startup.
  */
 import type { HttpEndpoint } from '../common/config/http-listeners.ts';
@@ -10,9 +10,10 @@ import type { HttpServer } from '../services/http/server/http-server.ts';
 /** The subset of the HTTP server API that embedded brokers use. */
 export type ServedHttp = Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'reset' | 'stop' | 'abandon'>;
 
-/** @param start starts a server whose schema registry listens on a free port of the same host */
+/** @param start starts a server whose only listener is on a free port of the same host */
 export async function deferHttp(
   endpoint: HttpEndpoint,
+  isRegistry: boolean,
   start: () => Promise<HttpServer>,
   logger: Logger,
 ): Promise<ServedHttp> {
@@ -25,9 +26,7 @@ export async function deferHttp(
     onConnection(socket) {
       // Handle socket errors until the server attaches its own listener.
       socket.on('error', () => socket.destroy());
-      started ??= start().catch(
-        (err: unknown) => void logger.error({ err }, 'the schema registry could not be started'),
-      );
+      started ??= start().catch((err: unknown) => void logger.error({ err }, 'the HTTP server could not be started'));
       void started.then((server) => {
         if (server === undefined || isClosed || socket.destroyed) socket.destroy();
         else server.accept(socket);
@@ -39,9 +38,10 @@ export async function deferHttp(
     isClosed = true;
     await Promise.all([port.close(), started?.then((server) => server?.[how]())]);
   };
+  const bound = [{ ...endpoint, port: port.port }];
   return {
-    listeners: [],
-    schemaRegistryListeners: [{ ...endpoint, port: port.port }],
+    listeners: isRegistry ? [] : bound,
+    schemaRegistryListeners: isRegistry ? bound : [],
     reset: async () => (await started)?.reset(),
     stop: () => close('stop'),
     abandon: () => close('abandon'),

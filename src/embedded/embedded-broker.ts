@@ -1,11 +1,13 @@
+import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
-import { hostAndPort, urlOf } from '../common/net/address.ts';
+import { hostAndPort } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { FaultInjector } from './active-fault.ts';
+import type { ClusterBroker } from './cluster/cluster-node.ts';
 import type { EarlierTopics } from './earlier-topics.ts';
-import { EmbeddedClient } from './embedded-client.ts';
+import { EmbeddedClient, type WaitOptions } from './embedded-client.ts';
 import type { Faults } from './faults.ts';
 import { addressesOf, type BrokerFailedError, type LaunchedBroker, type Settings } from './launch.ts';
 import { Lifetime } from './lifetime.ts';
@@ -102,6 +104,49 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return hostAndPort(host, port);
   }
 
+  /** `bootstrapServers` as a list, for the kafkajs `brokers` option. */
+  get addresses(): string[] {
+    return [this.bootstrapServers];
+  }
+
+  /** The same as `bootstrapServers`. */
+  get address(): string {
+    return this.bootstrapServers;
+  }
+
+  /** `node.id`. */
+  get nodeId(): number {
+    return Number(this.#broker.settings.text('node.id'));
+  }
+
+  /** False after the broker has failed or was closed. */
+  get isRunning(): boolean {
+    return this.#lifetime.isOpen && this.#launched.failure() === undefined;
+  }
+
+  /** Only this broker, so that test helpers can treat it like a cluster. */
+  get brokers(): readonly ClusterBroker[] {
+    return [this];
+  }
+
+  /** Resolves to this broker once it leads the partition. */
+  leaderOf(topic: string, partition = 0, options?: number | WaitOptions): Promise<ClusterBroker> {
+    return this.waitFor(() => {
+      const found = this.#broker.credentials.image().topicsByName.get(topic)?.partitions.get(partition);
+      if (found?.leader === this.nodeId) return this;
+      const name = partitionName({ topic, partition });
+      throw new Error(found === undefined ? `there is no partition ${name}` : `this broker does not lead ${name}`);
+    }, options);
+  }
+
+  /** Resolves to this broker once it is the active controller. */
+  activeController(options?: number | WaitOptions): Promise<ClusterBroker> {
+    return this.waitFor(() => {
+      if (this.#broker.credentials.image().controllerId === this.nodeId) return this;
+      throw new Error('this broker is not the active controller');
+    }, options);
+  }
+
   /** The port of the listener in `bootstrapServers`. */
   get port(): number {
     const [{ name } = { name: '' }] = this.#broker.advertisedListeners;
@@ -110,10 +155,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
 
   /** `http://host:port` of the first entry in `http.listeners`. Throws if HTTP is not enabled. */
   get httpUrl(): string {
-    const { http } = this.#launched;
-    const [url] = http === null ? [] : http.listeners.map(urlOf);
-    if (url !== undefined) return url;
-    throw new Error("HTTP is not served: start the broker with configs: { 'http.listeners': 'http://127.0.0.1:0' }");
+    return this.#launched.httpUrl();
   }
 
   /** `http://host:port` for Confluent Schema Registry clients. Throws if the schema registry is not enabled. */

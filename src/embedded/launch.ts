@@ -19,7 +19,13 @@ import { createMissingTopics } from './start-topics.ts';
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
-export interface LaunchOptions {
+/** Options that only `samsa start --test` sets. */
+export interface InternalOptions {
+  /** Whether to bind the port of `http.listeners`, but load the HTTP server only when a client connects. */
+  readonly defersHttp?: boolean;
+}
+
+export interface LaunchOptions extends InternalOptions {
   readonly settings: Settings;
   /** Used to format an empty directory. Default: a random ID. */
   readonly clusterId?: string;
@@ -27,6 +33,8 @@ export interface LaunchOptions {
   readonly executor?: Executor;
   readonly sandbox?: Sandbox;
   readonly clock: Clock;
+  /** See `NodeOptions`. */
+  readonly livenessClock?: Clock;
   readonly random?: Random;
   readonly network?: Network;
   readonly logger: Logger;
@@ -45,6 +53,8 @@ export interface LaunchedBroker {
   /** The broker's built-in client. */
   readonly client: LocalClient;
   readonly http: ServedHttp | null;
+  /** Throws if HTTP is not enabled. */
+  httpUrl(): string;
   /** Throws if there is no schema registry. */
   schemaRegistryUrl(): string;
   /** Resolves if the broker's metadata disk fails. */
@@ -71,6 +81,7 @@ export async function launch({
   intercept,
   ownClientId,
   advice,
+  defersHttp = false,
   ...ports
 }: LaunchOptions): Promise<LaunchedBroker> {
   const { config, warnings } = loadBrokerConfig({
@@ -101,11 +112,18 @@ export async function launch({
   try {
     const client = broker.localClient({ clientId: ownClientId });
     await createMissingTopics(client, topics);
-    const http = await serveHttpLazily({ config, broker, clock: ports.clock });
+    const http = await serveHttpLazily({ config, broker, clock: ports.clock }, defersHttp);
     return {
       broker,
       client,
       http,
+      httpUrl() {
+        const [first] = http?.listeners ?? [];
+        if (first !== undefined) return urlOf(first);
+        throw new Error(
+          "HTTP is not served: start with the option configs: { 'http.listeners': 'http://127.0.0.1:0' }",
+        );
+      },
       schemaRegistryUrl() {
         const [first] = [...(http?.schemaRegistryListeners ?? []), ...(http?.listeners ?? [])];
         if (first !== undefined && config.schemaRegistry !== 'off') return urlOf(first);

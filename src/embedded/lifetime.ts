@@ -10,9 +10,13 @@ export class Lifetime {
     this.#what = what;
   }
 
+  get isOpen(): boolean {
+    return this.#closing === undefined;
+  }
+
   /** Throws after `close`. */
   expectOpen(): void {
-    if (this.#closing !== undefined) throw new Error(`the ${this.#what} is closed; start another one`);
+    if (!this.isOpen) throw new Error(`the ${this.#what} is closed; start another one`);
   }
 
   /** Calls `work` when earlier resets are done. Rejects after `close`. */

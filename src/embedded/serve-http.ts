@@ -22,15 +22,20 @@ export async function serveHttp(options: ServeHttpOptions): Promise<HttpServer |
   return httpListeners.length + schemaRegistryListeners.length === 0 ? null : start(options);
 }
 
-/** Like `serveHttp`, but if only the schema registry is served, loading is deferred until the first connection. */
-export async function serveHttpLazily(options: ServeHttpOptions): Promise<ServedHttp | null> {
+/**
+ * Like `serveHttp`, but defers loading until the first connection if there is a single listener on 127.0.0.1. That
+ * applies to the schema registry's listener, and with `defersHttp` also to the one in `http.listeners`.
+ */
+export async function serveHttpLazily(options: ServeHttpOptions, defersHttp: boolean): Promise<ServedHttp | null> {
   const { config, broker } = options;
-  const [only, ...more] = config.schemaRegistryListeners;
-  const isAlone = config.httpListeners.length + more.length === 0;
-  if (!isAlone || only?.scheme !== 'http' || only.host !== '127.0.0.1') return serveHttp(options);
-  const inner = { ...options, config: { ...config, schemaRegistryListeners: [{ ...only, port: 0 }] } };
+  const [only, ...more] = [...config.httpListeners, ...config.schemaRegistryListeners];
+  const isRegistry = config.httpListeners.length === 0;
+  const canDefer = more.length === 0 && only?.scheme === 'http' && only.host === '127.0.0.1';
+  if (!canDefer || !(isRegistry || defersHttp)) return serveHttp(options);
+  const key = isRegistry ? 'schemaRegistryListeners' : 'httpListeners';
+  const inner = { ...options, config: { ...config, [key]: [{ ...only, port: 0 }] } };
   const { deferHttp } = await import('./deferred-http.ts');
-  return deferHttp(only, () => start(inner), broker.loggerNamed('samsa.http'));
+  return deferHttp(only, isRegistry, () => start(inner), broker.loggerNamed('samsa.http'));
 }
 
 async function start({ config, broker, ...ports }: ServeHttpOptions): Promise<HttpServer> {

@@ -1,6 +1,10 @@
+import { rejectUnknownKeys } from '../broker/config/warnings.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import type { EmbeddedCluster } from './cluster/embedded-cluster.ts';
 import type { StartClusterOptions } from './cluster/launch-cluster.ts';
 import { provideAsyncDispose } from './lifetime.ts';
+
+const OPTIONS = ['brokers', 'topics', 'configs', 'losesWrites', 'logger', 'schemaRegistry'];
 
 /**
  * Starts an in-process, in-memory cluster that any Kafka client can connect to. Resolves once all brokers have
@@ -9,6 +13,8 @@ import { provideAsyncDispose } from './lifetime.ts';
  */
 export async function startCluster(options: StartClusterOptions = {}): Promise<EmbeddedCluster> {
   provideAsyncDispose();
+  rejectUnknown('startCluster', options, OPTIONS);
+  rejectUnknownKeys(Object.keys(options.configs ?? {}));
   const { launchCluster } = await import('./cluster/launch-cluster.ts');
   return launchCluster(options);
 }

@@ -64,7 +64,7 @@ describe('an embedded broker with http.listeners', () => {
 
   test('httpUrl throws with a hint if HTTP is disabled, and startup fails if the HTTP port is in use', async () => {
     const broker = await started({});
-    expect(() => broker.httpUrl).toThrow("start the broker with configs: { 'http.listeners'");
+    expect(() => broker.httpUrl).toThrow("start with the option configs: { 'http.listeners'");
     const { httpUrl } = await started();
     await expect(startBroker({ configs: { 'http.listeners': httpUrl } })).rejects.toThrow('the port is in use');
   });

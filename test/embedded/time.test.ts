@@ -1,6 +1,6 @@
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AdjustableClock } from '../../src/common/platform/adjustable-clock.ts';
-import { type EmbeddedBroker, startBroker } from '../../src/index.ts';
+import { type EmbeddedBroker, startBroker, startCluster } from '../../src/index.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 import { turnsOfTheLoop } from '../support/turns.ts';
@@ -153,3 +153,18 @@ const FAKED = [
   'performance',
   'queueMicrotask',
 ] as const;
+
+test("advancing a cluster's clock by a week expires records on all brokers, without a failover", async () => {
+  await using cluster = await startCluster({ topics: { orders: { configs: { 'retention.ms': DAY_MS } } } });
+  await cluster.produce('orders', { value: 'tea' });
+  const leadership = async () => {
+    const { leaderId, leaderEpoch } = (await cluster.getTopicMetadata('orders')).partitions[0]!;
+    return { leaderId, leaderEpoch, controller: (await cluster.activeController()).nodeId };
+  };
+  const [before, startMs] = [await leadership(), cluster.clock.now()];
+  await cluster.clock.advance(7 * DAY_MS);
+  await cluster.waitFor(async () => (await cluster.records('orders')).length === 0, POLL_TIMEOUT_MS);
+  const { timestamp } = await cluster.produce('orders', { value: 'milk' });
+  expect(timestamp).toBeGreaterThanOrEqual(startMs + 7 * DAY_MS);
+  expect(await leadership()).toEqual(before);
+});

@@ -51,7 +51,11 @@ export function loadStorageConfig(sources: ConfigSources): StorageConfig {
   return load(sources, false).config;
 }
 
-function load({ defaults = [], files = [], set = [], env = {} }: ConfigSources, authenticates: boolean): LoadedConfig {
+/** Merges the sources into one set of properties, without validating them. */
+export function givenProperties(
+  { defaults = [], files = [], set = [], env = {} }: ConfigSources,
+  authenticates = true,
+) {
   const given = new Map<string, string>();
   const warnings: string[] = [];
   for (const file of files) {
@@ -65,9 +69,14 @@ function load({ defaults = [], files = [], set = [], env = {} }: ConfigSources, 
   for (const [key, value] of defaults.map((entry) => keyAndValue('--default', entry))) {
     if (!given.has(key)) given.set(key, value);
   }
+  if (authenticates) for (const [key, value] of readJaasFile(env.KAFKA_OPTS ?? '', given)) given.set(key, value);
+  return { given, warnings };
+}
+
+function load(sources: ConfigSources, authenticates: boolean): LoadedConfig {
+  const { given, warnings } = givenProperties(sources, authenticates);
   const earlier = given.has('log.dirs') || given.has('log.dir') ? undefined : earlierLogDir();
   if (earlier !== undefined) given.set('log.dir', earlier);
-  if (authenticates) for (const [key, value] of readJaasFile(env.KAFKA_OPTS ?? '', given)) given.set(key, value);
   if (given.has('broker.id') && !given.has('node.id')) {
     warnings.push('broker.id is deprecated and will be removed in Apache Kafka 5.0. Use node.id instead.');
   }
@@ -75,7 +84,7 @@ function load({ defaults = [], files = [], set = [], env = {} }: ConfigSources, 
   const nodeId = given.get('node.id') ?? given.get('broker.id');
   if (nodeId !== undefined) for (const key of ['node.id', 'broker.id']) if (!given.has(key)) given.set(key, nodeId);
   const settings = new Settings(given);
-  const config = buildBrokerConfig(settings, clusterIdFromEnvironment(env), authenticates);
+  const config = buildBrokerConfig(settings, clusterIdFromEnvironment(sources.env ?? {}), authenticates);
   return { config, warnings: [...warnings, ...warningsAbout(settings)] };
 }
 

@@ -34,7 +34,7 @@ const REQUEST_TIMEOUT_MS = 30_000;
  * @param logDirs the usable log directories
  */
 export function openMetadata(
-  { config, view, loggers, fs, clock, random, network, nodeConnections, onFatal }: BrokerPorts,
+  { config, view, loggers, fs, livenessClock: clock, random, network, nodeConnections, onFatal }: BrokerPorts,
   logDirs: readonly string[],
   bound: readonly BoundListener[],
   { signal, startServing }: Pick<FirstStartPorts, 'signal' | 'startServing'>,
@@ -89,7 +89,7 @@ export function openMetadata(
  * @param serve handles this node's requests to its own controller
  */
 export function openChannel(
-  { config, loggers, clock, nodeConnections }: Pick<BrokerPorts, 'config' | 'loggers' | 'clock' | 'nodeConnections'>,
+  { config, loggers, livenessClock: clock, nodeConnections }: BrokerPorts,
   metadata: MetadataNode,
   serve: FrameHandler,
 ): ControllerChannel {
@@ -120,7 +120,7 @@ export function openChannel(
 }
 
 export function brokerLife(
-  { config, view, loggers, clock, random }: Pick<BrokerPorts, 'config' | 'view' | 'loggers' | 'clock' | 'random'>,
+  { config, view, loggers, livenessClock: clock, random }: BrokerPorts,
   metadata: MetadataNode,
   channel: ControllerChannel,
 ): BrokerLifecycle {

@@ -60,6 +60,11 @@ export interface NodeOptions {
   readonly logger: Logger;
   readonly fs?: FileSystem;
   readonly clock?: Clock;
+  /**
+   * Measures heartbeats, elections and timeouts between nodes. Default: `clock`. An embedded cluster passes real time,
+   * so that tests can advance `clock` without causing a failover.
+   */
+  readonly livenessClock?: Clock;
   readonly random?: Random;
   readonly network?: Network;
   /** Runs CPU-heavy jobs, and is closed with the node. Default: worker threads. */
@@ -109,6 +114,7 @@ export async function openNode(
     logger,
     fs = new NodeFileSystem(),
     clock: clockBelow = new SystemClock(),
+    livenessClock: livenessBelow,
     random = systemRandom,
     network = nodeNetwork,
     executor = new DefaultExecutor(clockBelow, logger),
@@ -123,6 +129,7 @@ export async function openNode(
   running.add('executor', () => executor.close());
   running.add('sandbox', () => sandbox.close());
   const clock = new TimerHeap(clockBelow);
+  const livenessClock = livenessBelow === undefined ? clock : new TimerHeap(livenessBelow);
   const startedMs = clock.monotonic();
   const loggers = new LoggerLevels(logger, rootLogLevel(config));
   const view = new ConfigView(config, loggers, logger);
@@ -132,7 +139,7 @@ export async function openNode(
   const nodeConnections = new NodeConnections({
     config,
     certificates,
-    ports: { clock, random, network },
+    ports: { clock: livenessClock, random, network },
     settings: () => view.current().settings,
     logger: loggers.named('samsa.network'),
   });
@@ -155,6 +162,7 @@ export async function openNode(
     loggers,
     fs,
     clock,
+    livenessClock,
     expiryClock,
     scheduler,
     random,
@@ -176,7 +184,7 @@ export async function openNode(
   const sockets = new SocketServer({
     buffers,
     scheduler,
-    clock,
+    clock: livenessClock,
     network,
     listeners: netListeners(config, tls?.current ?? new Map()),
     handler: (frame, connection, turn) =>

@@ -24,6 +24,8 @@ export interface BrokerPorts {
   /** The free space of each usable log directory and of the metadata log directory, by path. */
   readonly diskSpaces: ReadonlyMap<string, DiskSpace>;
   readonly clock: Clock;
+  /** See `NodeOptions`. */
+  readonly livenessClock: Clock;
   readonly expiryClock: ExpiryClock;
   readonly scheduler: Scheduler;
   readonly random: Random;

@@ -28,7 +28,7 @@ interface FetcherParts {
 
 /** Starts the replica fetchers. The broker must already be registered. */
 export function openFetchers(
-  { config, view, clock, loggers, buffers }: Pick<BrokerPorts, 'config' | 'view' | 'clock' | 'loggers' | 'buffers'>,
+  { config, view, livenessClock: clock, loggers, buffers }: BrokerPorts,
   { brokerClient, replicas, life, metadata }: FetcherParts,
 ): Fetchers {
   const { nodeId } = config;

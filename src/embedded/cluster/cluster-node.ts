@@ -4,12 +4,13 @@ import type { Intercepted, Interceptor } from '../../broker/node/requests/dispat
 import type { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { schemasOf } from '../../client/local/local-requests.ts';
-import { hostAndPort, urlOf } from '../../common/net/address.ts';
+import { hostAndPort } from '../../common/net/address.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
+import type { AdjustableClock } from '../../common/platform/adjustable-clock.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import { systemRandom } from '../../common/platform/random.ts';
-import { SimulatedMachine } from '../../common/platform/simulation/simulated-machine.ts';
+import { ProcessClock, SimulatedMachine } from '../../common/platform/simulation/simulated-machine.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
 import type { FaultInjector } from '../active-fault.ts';
@@ -41,8 +42,11 @@ export interface ClusterParts {
   readonly settings: Settings;
   readonly network: ClusterNetwork;
   readonly clock: Clock;
-  /** The brokers' clock. It pauses while the event loop is blocked. */
+  /** Real time for the brokers. It pauses while the event loop is blocked. */
   readonly nodeClock: Clock;
+  /** `nodeClock`, plus the time by which tests have advanced it. */
+  readonly testClock: AdjustableClock;
+  readonly defersHttp: boolean;
   readonly logger: Logger;
   /** Cluster-wide faults. */
   readonly faults: Faults;
@@ -99,6 +103,8 @@ export class ClusterNode implements ClusterBroker {
   readonly #parts: ClusterParts;
   readonly #machine: SimulatedMachine;
   #network: BrokerNetwork | undefined;
+  /** The running process's view of `nodeClock`. */
+  #livenessClock: ProcessClock | undefined;
   #launched: LaunchedBroker | undefined;
   readonly #connections: Cluster[] = [];
   /** The ports bound at the first start, as settings to reuse on restart. */
@@ -117,16 +123,16 @@ export class ClusterNode implements ClusterBroker {
     this.nodeId = nodeId;
     this.name = nameOf(nodeId);
     this.#parts = parts;
-    const { clock, nodeClock, losesWrites: tracksDurability } = parts;
+    const { testClock, losesWrites: tracksDurability } = parts;
     this.#machine = new SimulatedMachine({
       name: this.name,
-      clock: nodeClock,
+      clock: testClock,
       random: systemRandom,
       network: parts.network.links,
       diskMs: [0, 0],
       tracksDurability,
     });
-    this.faults = new Faults({ clock, disk: () => this.#machine.disk, ownClientId: OWN_CLIENT_ID });
+    this.faults = new Faults({ clock: testClock, disk: () => this.#machine.disk, ownClientId: OWN_CLIENT_ID });
     this.client = {
       request: async (api, version, body, signal) => {
         return (await this.connect()).send(schemasOf(api), body, { maxVersion: version, signal });
@@ -147,10 +153,7 @@ export class ClusterNode implements ClusterBroker {
   }
 
   get httpUrl(): string {
-    const http = this.#running.http;
-    const [url] = http === null ? [] : http.listeners.map(urlOf);
-    if (url !== undefined) return url;
-    throw new Error("HTTP is not served: start the cluster with configs: { 'http.listeners': 'http://127.0.0.1:0' }");
+    return this.#running.httpUrl();
   }
 
   /** Throws a `ConnectionError` if the broker is not running. */
@@ -181,12 +184,14 @@ export class ClusterNode implements ClusterBroker {
     if (this.#machine.isRunning) return;
     const ports = this.#machine.boot();
     const network = this.#parts.network.of(this.name);
+    const livenessClock = new ProcessClock(this.#parts.nodeClock, () => 0);
+    this.#livenessClock = livenessClock;
     this.#network = network;
     this.#killed = new Promise((_, reject) => {
       this.#rejectKilled = reject;
     });
     try {
-      this.#launched = await Promise.race([this.#launch({ ...ports, network }), this.#killed]);
+      this.#launched = await Promise.race([this.#launch({ ...ports, network }, livenessClock), this.#killed]);
     } catch (failure) {
       this.#end();
       throw failure;
@@ -201,8 +206,8 @@ export class ClusterNode implements ClusterBroker {
     this.#parts.changed();
   }
 
-  async #launch(ports: ReturnType<SimulatedMachine['boot']>): Promise<LaunchedBroker> {
-    const { clusterId, controllers, settings, logger, faults, earlierTopics } = this.#parts;
+  async #launch(ports: ReturnType<SimulatedMachine['boot']>, livenessClock: Clock): Promise<LaunchedBroker> {
+    const { clusterId, controllers, settings, logger, faults, earlierTopics, defersHttp } = this.#parts;
     const { nodeId } = this;
     const isController = controllers.includes(nodeId);
     const voters = controllers.map((id) => `${id}@${nameOf(id)}:${CONTROLLER_PORT}`);
@@ -224,6 +229,8 @@ export class ClusterNode implements ClusterBroker {
         'log.dirs': DIRECTORY,
       },
       ...ports,
+      livenessClock,
+      defersHttp,
       clusterId,
       executor: new InlineExecutor(ports),
       sandbox: new DefaultSandbox(logger),
@@ -233,6 +240,11 @@ export class ClusterNode implements ClusterBroker {
       ownClientId: OWN_CLIENT_ID,
       advice: 'start it again',
     });
+  }
+
+  /** Clears the state that HTTP requests have left, such as idempotency keys. */
+  async resetHttp(): Promise<void> {
+    await this.#launched?.http?.reset();
   }
 
   /** Kills the simulated process. */
@@ -258,6 +270,7 @@ export class ClusterNode implements ClusterBroker {
   #end(): void {
     this.#launched = undefined;
     this.#machine.kill();
+    this.#livenessClock?.stop();
     this.#network?.abandon();
     this.#rejectKilled(new Error(`broker ${this.nodeId} was killed`));
     this.#parts.changed();

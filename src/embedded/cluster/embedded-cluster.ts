@@ -8,7 +8,8 @@ import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
-import { EmbeddedClient } from '../embedded-client.ts';
+import type { TestClock } from '../embedded-broker.ts';
+import { EmbeddedClient, type WaitOptions } from '../embedded-client.ts';
 import { Lifetime } from '../lifetime.ts';
 import type { EmbeddedLink } from '../link.ts';
 import { createMissingTopics } from '../start-topics.ts';
@@ -50,6 +51,8 @@ export interface EmbeddedClusterParts extends ClusterParts {
  */
 export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly brokers: readonly ClusterBroker[];
+  /** The time of all brokers. Advancing it does not affect heartbeats and elections, so it causes no failover. */
+  readonly clock: TestClock;
   /** Cluster-wide faults. With `count: 1`, a single request is affected, whichever broker receives it. */
   readonly faults: ClusterBroker['faults'];
   /** @internal */
@@ -77,7 +80,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     this.#parts = parts;
     this.brokers = parts.nodes;
     this.faults = parts.faults;
-    this.brokerClock = parts.clock;
+    this.clock = parts.testClock;
+    this.brokerClock = parts.testClock;
     // Use the brokers' clock, so that `leaderOf` does not time out during a failover on a slow machine.
     this.wallClock = parts.nodeClock;
     const config = {
@@ -87,7 +91,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
       retryBackoffMaxMs: RETRY_MS,
       bootstrapServers: this.addresses.map(parseAddress),
     };
-    const ports = { clock: parts.clock, random: systemRandom };
+    const ports = { clock: realTimers(parts.testClock, parts.clock), random: systemRandom };
     this.#link = new ClusterLink(new Cluster(config, ports, ({ host, port }) => this.#connect(`${host}:${port}`)));
   }
 
@@ -99,6 +103,21 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   /** All addresses as a comma-separated string, for `bootstrap.servers`. */
   get bootstrapServers(): string {
     return this.addresses.join(',');
+  }
+
+  /** `httpUrl` of the first running broker. Throws if HTTP is not enabled. */
+  get httpUrl(): string {
+    return this.#firstRunning.httpUrl;
+  }
+
+  /** `schemaRegistryUrl` of the first running broker. Throws if the schema registry is not enabled. */
+  get schemaRegistryUrl(): string {
+    return this.#firstRunning.schemaRegistryUrl;
+  }
+
+  get #firstRunning(): ClusterNode {
+    const { nodes } = this.#parts;
+    return nodes.find((node) => this.#isReachable(node)) ?? nodes[0]!;
   }
 
   /** @internal */
@@ -113,7 +132,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
    */
   protected openClient(clientId: string): { readonly cluster: Cluster; close(): void } {
     const { config, ports } = this.#link.cluster;
-    const cluster = new Cluster({ ...config, clientId }, ports);
+    const cluster = new Cluster({ ...config, clientId }, { ...ports, clock: this.brokerClock });
     return { cluster, close: () => cluster.close() };
   }
 
@@ -125,17 +144,17 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   /** Resolves to the running leader of a partition. Waits for an election if there is none. */
-  leaderOf(topic: string, partition = 0): Promise<ClusterBroker> {
+  leaderOf(topic: string, partition = 0, options?: number | WaitOptions): Promise<ClusterBroker> {
     return this.waitFor(() => {
       const found = this.#image().topicsByName.get(topic)?.partitions.get(partition);
       if (found === undefined) throw new Error(`there is no partition ${partitionName({ topic, partition })}`);
       return this.#reachable(found.leader, `the leader of ${partitionName({ topic, partition })}`);
-    });
+    }, options);
   }
 
   /** Resolves to the running broker that is the active controller. Waits for an election if there is none. */
-  activeController(): Promise<ClusterBroker> {
-    return this.#activeNode();
+  activeController(options?: number | WaitOptions): Promise<ClusterBroker> {
+    return this.#activeNode(options);
   }
 
   /**
@@ -225,7 +244,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     await Promise.all(nodes.map((node) => node.start()));
     if (this.#wasIsolatedSinceReset) await this.#renewSessions();
     await this.#complete();
-    const active = await this.#activeNode();
+    await Promise.all(nodes.map((node) => node.resetHttp()));
+    const active = await this.#activeNode(START_TIMEOUT_MS);
     // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
     // different partition count.
     const [gone] = await Promise.all([active.broker.reset(), createMissingTopics(this.#link, topics)]);
@@ -266,8 +286,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     throw new RangeError(`there is no broker ${id}; the cluster has ${ids}`);
   }
 
-  #activeNode(): Promise<ClusterNode> {
-    return this.waitFor(() => this.#reachable(this.#image().controllerId, 'the active controller'));
+  #activeNode(options: number | WaitOptions | undefined): Promise<ClusterNode> {
+    return this.waitFor(() => this.#reachable(this.#image().controllerId, 'the active controller'), options);
   }
 
   #reachable(nodeId: number, role: string): ClusterNode {
@@ -295,6 +315,16 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     if (node !== undefined && !this.#isolated.has(node)) return node.connect();
     throw new ConnectionError(`${address} cannot be reached`);
   }
+}
+
+/** A clock with the date of `testClock`, whose timers run on `real` and so ignore `advance`. */
+function realTimers(testClock: Clock, real: Clock): Clock {
+  return {
+    now: () => testClock.now(),
+    monotonic: () => real.monotonic(),
+    after: (delayMs, callback, kind) => real.after(delayMs, callback, kind),
+    nextTurn: (callback) => real.nextTurn(callback),
+  };
 }
 
 function imageOf({ broker }: ClusterNode): MetadataImage {

@@ -1,6 +1,5 @@
-import { rejectUnknownKeys } from '../../broker/config/warnings.ts';
-import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { controllerCount, replicationFactor } from '../../common/config/cluster-size.ts';
+import { AdjustableClock } from '../../common/platform/adjustable-clock.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../common/platform/logging/logger.ts';
 import { PacedClock } from '../../common/platform/paced-clock.ts';
@@ -9,7 +8,7 @@ import { SimulatedNetwork } from '../../common/platform/simulation/simulated-net
 import { type ConsoleLike, loggerOf } from '../console-logger.ts';
 import { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults.ts';
-import { type Settings, schemaRegistrySettings } from '../launch.ts';
+import { type InternalOptions, type Settings, schemaRegistrySettings } from '../launch.ts';
 import { newTopics, type StartTopics } from '../start-topics.ts';
 import { ClusterNetwork } from './cluster-network.ts';
 import { ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
@@ -43,16 +42,14 @@ export interface StartClusterOptions {
   readonly logger?: Logger | ConsoleLike;
 }
 
-const OPTIONS = ['brokers', 'topics', 'configs', 'losesWrites', 'logger', 'schemaRegistry'];
-
-export async function launchCluster(options: StartClusterOptions): Promise<EmbeddedCluster> {
-  rejectUnknown('startCluster', options, OPTIONS);
+export async function launchCluster(options: StartClusterOptions & InternalOptions): Promise<EmbeddedCluster> {
   const { brokers = 3, configs = {}, losesWrites = false, logger = silentLogger } = options;
   if (!Number.isInteger(brokers) || brokers < 1)
     throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
-  rejectUnknownKeys(Object.keys(configs));
   const topics = newTopics(options.topics ?? {});
   const clock = new SystemClock();
+  const nodeClock = new PacedClock(clock);
+  const testClock = new AdjustableClock(nodeClock);
   const ids = Array.from({ length: brokers }, (_, index) => index + 1);
   const watchers = new Set<() => void>();
   const parts: ClusterParts = {
@@ -60,10 +57,12 @@ export async function launchCluster(options: StartClusterOptions): Promise<Embed
     controllers: ids.slice(0, controllerCount(brokers)),
     settings: { ...clusterConfigs(brokers), ...schemaRegistrySettings(options.schemaRegistry), ...configs },
     network: new ClusterNetwork(new SimulatedNetwork({ clock, random: systemRandom })),
-    faults: new Faults({ clock, disk: () => null, ownClientId: OWN_CLIENT_ID }),
+    faults: new Faults({ clock: testClock, disk: () => null, ownClientId: OWN_CLIENT_ID }),
     earlierTopics: new EarlierTopics(),
     clock,
-    nodeClock: new PacedClock(clock),
+    nodeClock,
+    testClock,
+    defersHttp: options.defersHttp ?? false,
     losesWrites,
     logger: loggerOf(logger),
     changed: () => {

@@ -70,6 +70,12 @@ describe('the start command', () => {
     expect(files('start', '/my.properties')).toEqual(['/my.properties']);
   });
 
+  test('exposes the control interface only in test mode', () => {
+    const root = container([], {});
+    expect(start(root, ['--test']).join(' ')).toContain('--from-env --control 0.0.0.0:8083');
+    expect(start(root, ['start'])).not.toContain('--control');
+  });
+
   test('is implied by an empty or options-only command line, but not by other commands', () => {
     expect([[], ['start'], ['--test'], ['-s', 'a=b']].filter((args) => !isStart(args))).toEqual([]);
     expect([['topic', 'list'], ['bash'], ['--help'], ['-V']].filter(isStart)).toEqual([]);

@@ -1,5 +1,5 @@
 /** A simulated machine with a disk and a network host. It runs one process at a time. */
-import type { Clock, Timer } from '../clock.ts';
+import type { Clock, Timer, TimerKind } from '../clock.ts';
 import type { FileSystem } from '../files/file-system.ts';
 import { type FileOperation, MemoryFileSystem } from '../files/memory-file-system.ts';
 import type { Network } from '../network/network.ts';
@@ -96,7 +96,7 @@ export class SimulatedMachine {
 }
 
 /** A per-process clock whose timers are cancelled when the process stops. */
-class ProcessClock implements Clock {
+export class ProcessClock implements Clock {
   readonly #clock: Clock;
   readonly #skewMs: () => number;
   readonly #timers = new Set<Timer>();
@@ -121,12 +121,16 @@ class ProcessClock implements Clock {
     return this.#clock.monotonic();
   }
 
-  after(delayMs: number, run: () => void): Timer {
+  after(delayMs: number, run: () => void, kind?: TimerKind): Timer {
     if (this.#isStopped) return { cancel: () => {} };
-    const inner = this.#clock.after(delayMs, () => {
-      this.#timers.delete(timer);
-      run();
-    });
+    const inner = this.#clock.after(
+      delayMs,
+      () => {
+        this.#timers.delete(timer);
+        run();
+      },
+      kind,
+    );
     const timer = {
       cancel: () => {
         inner.cancel();

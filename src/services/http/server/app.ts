@@ -24,18 +24,15 @@ import { healthRoutes } from '../routes/health.ts';
 import { metricsRoutes } from '../routes/metrics.ts';
 import { produceRoutes } from '../routes/produce.ts';
 import { streamRoutes } from '../routes/stream.ts';
-import { testRoutes } from '../routes/test.ts';
 import { topicRoutes } from '../routes/topics.ts';
 import { transactionRoutes } from '../routes/transaction.ts';
 import { acceptWebSockets, webSocketRoutes } from '../routes/websocket.ts';
-import type { TestControls } from '../test-controls.ts';
 import { addRules, type BaseAppOptions, newApp } from './base-app.ts';
 import { watchOtherProtocols } from './other-protocols.ts';
 import { watchPipelined } from './pipelined.ts';
 
 export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
   readonly broker: Pick<NodeFacade, 'metrics' | 'problems'>;
-  readonly tests: TestControls | undefined;
   /** Whether this listener is in `schema.registry.listeners` and therefore serves only the registry. */
   readonly isOnlyRegistry: boolean;
   /** Undefined on a controller-only node. */
@@ -43,7 +40,7 @@ export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
 }
 
 export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
-  const { context, broker, metrics, tests, brokerOptions, https } = options;
+  const { context, broker, metrics, brokerOptions, https } = options;
   const { config, clock, logger } = context;
   const isOtherProtocol = watchOtherProtocols(config, clock, logger);
   const base: BaseAppOptions = {
@@ -73,7 +70,6 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
     topicApis(app, context);
     adminApis(app, context, brokerOptions);
   }
-  if (tests !== undefined) testRoutes(app, tests);
   registerJsonParser(app, context.scheduler);
   describeApi();
   return app;

@@ -27,7 +27,6 @@ import { HttpMetrics } from '../observability/http-metrics.ts';
 import { throttledClients } from '../observability/throttled.ts';
 import { OperationRunner } from '../operation-runner.ts';
 import type { UnfinishedProduce } from '../producers.ts';
-import type { TestControls } from '../test-controls.ts';
 import { Admission, type Admitted } from './admission.ts';
 import { httpApp } from './app.ts';
 import { Authentication } from './authentication.ts';
@@ -46,8 +45,6 @@ export interface HttpServerOptions {
   readonly logger: Logger;
   readonly clock?: Clock;
   readonly tracing?: Tracing | undefined;
-  /** If set, these controls are exposed under `/test`. */
-  readonly tests?: TestControls;
 }
 
 /** How long a graceful shutdown waits for clients to read their responses. */
@@ -106,7 +103,6 @@ export class HttpServer {
     logger,
     clock = new SystemClock(),
     tracing,
-    tests,
   }: HttpServerOptions): Promise<HttpServer> {
     const stopping = new AbortController();
     // Each stream and WebSocket adds an abort listener.
@@ -218,7 +214,6 @@ export class HttpServer {
           slots,
           metrics,
           tracing,
-          tests,
           brokerOptions,
           isOnlyRegistry,
           https: endpoint.scheme === 'https' ? https : null,

@@ -7,11 +7,9 @@
 import type { FastifyRequest, onRequestHookHandler } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ServiceConfig } from '../../../broker/node/facade.ts';
-import { isAddress } from '../../../common/platform/network/ip-address.ts';
 import { isProbe } from './authentication.ts';
+import { isLocalName } from './local-names.ts';
 
-/** Single-label names, and reserved names that cannot be registered (RFC 6761, 6762, 9476 and ICANN's `internal`). */
-const LOCAL_NAME = /^[^.]*$|(^|\.)(localhost|local|internal|test|alt)\.?$|^localhost\.localdomain$/;
 const ANY_ORIGIN = '*';
 const METHODS = 'GET, POST, PUT, PATCH, DELETE';
 /** Exposed in addition to the CORS-safelisted response headers. */
@@ -84,7 +82,7 @@ export function rejectUnknownHosts(own: readonly string[]): onRequestHookHandler
   const known = new Set(own.map((name) => name.toLowerCase()));
   return (request, _reply, done) => {
     const name = request.hostname.toLowerCase().replace(/^\[|\]$/g, '');
-    if (LOCAL_NAME.test(name) || isAddress(name) || known.has(name)) return done();
+    if (isLocalName(name) || known.has(name)) return done();
     if (isProbe(request)) return done();
     const sentence = `${name} is not an allowed host (possible DNS rebinding); add it to http.allowed.hosts if it is yours`;
     done(new KafkaError('CLUSTER_AUTHORIZATION_FAILED', sentence));

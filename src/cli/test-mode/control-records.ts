@@ -1,0 +1,45 @@
+/** Records in control requests and responses. They have the same JSON form as in the HTTP API. */
+import type { ConsumedMessage } from '../../client/consumed-message.ts';
+import { headerEntries, type Message } from '../../client/messages.ts';
+import { JsonText } from '../../services/http/json-text.ts';
+import type { JsonHeaders, JsonValue } from '../../services/http/json-values.ts';
+import { toJsonMessage, toMessage } from '../../services/http/messages.ts';
+import type { Fields } from './fields.ts';
+
+export const RECORD_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'];
+
+export function readRecord(record: Fields): Message {
+  const bytes = (name: string): JsonValue => {
+    const value = record.values[name];
+    return isJsonValue(value) ? value : record.reject(name, 'a string, {"base64": …} or {"json": …}');
+  };
+  const headers = (name: string): JsonHeaders => {
+    const value = record.values[name];
+    return isJsonHeaders(value) ? value : record.reject(name, 'an object of values, or a list of {"key", "value"}');
+  };
+  const integer = (name: string): number => record.integer(name);
+  const json = record.optional({ key: bytes, value: bytes, headers, partition: integer, timestamp: integer });
+  return toMessage(json, record.nameOf(''));
+}
+
+/** Reads the request's `format` first, so that an invalid one fails before any waiting. */
+export async function recordsResponse(request: Fields, read: () => Promise<readonly ConsumedMessage[]>) {
+  const format = request.has('format') ? request.oneOf('format', ['text', 'json', 'base64']) : 'text';
+  const records = (await read()).map((message) => {
+    const headers = headerEntries(message.headers).map(([key, value = null]) => ({ key, value }));
+    return new JsonText(toJsonMessage({ ...message, headers }, format));
+  });
+  return { records };
+}
+
+function isJsonValue(value: unknown): value is JsonValue {
+  if (value === null || typeof value === 'string') return true;
+  if (typeof value !== 'object' || Object.keys(value).length !== 1) return false;
+  return 'json' in value || ('base64' in value && typeof value.base64 === 'string');
+}
+
+function isJsonHeaders(value: unknown): value is JsonHeaders {
+  if (Array.isArray(value))
+    return value.every((each) => typeof each?.key === 'string' && isJsonValue(each.value ?? null));
+  return typeof value === 'object' && value !== null && Object.values(value).flat().every(isJsonValue);
+}

@@ -1,0 +1,289 @@
+/** The routes of the control interface (docs/test-mode.md). Each one calls a method of the embedded API. */
+import { codec, decodeWhole } from '../../../protocol/codec.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { fromJson, type Json, toJson } from '../../../protocol/json.ts';
+import { Writer } from '../../../protocol/wire/writer.ts';
+import { didYouMean } from '../../common/collections/closest-name.ts';
+import type { InjectedFault } from '../../embedded/active-fault.ts';
+import type { ClusterBroker } from '../../embedded/cluster/cluster-node.ts';
+import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts';
+import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';
+import type { WaitOptions } from '../../embedded/embedded-client.ts';
+import { apiName, type Fault } from '../../embedded/fault.ts';
+import { RECORD_FIELDS, readRecord, recordsResponse } from './control-records.ts';
+import type { Route } from './control-server.ts';
+import type { Fields } from './fields.ts';
+
+export type Target = EmbeddedBroker | EmbeddedCluster;
+
+export interface ControlOptions {
+  readonly target: Target;
+  /** The current content of the ready line. */
+  status(): object;
+  /** Starts a graceful shutdown of the process. */
+  stop(): void;
+}
+
+/** The number of faults that can be injected between two resets. */
+const MAX_FAULTS = 10_000;
+const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
+
+const route = (operation: string, fields: Route['fields'], handle: Route['handle']): Route => ({
+  operation,
+  fields,
+  handle,
+});
+
+export function controlRoutes({ target, status, stop }: ControlOptions): Route[] {
+  const faults = new Map<number, KnownFault>();
+  return [
+    route('GET /', [], status),
+    route('POST /reset', [], () => {
+      faults.clear();
+      return target.reset();
+    }),
+    route('POST /shutdown', [], stop),
+    route('GET /clock', [], () => ({ now: target.clock.now() })),
+    route('POST /clock/advance', ['ms'], async (request) => {
+      await target.clock.advance(request.integer('ms'));
+      return { now: target.clock.now() };
+    }),
+    ...faultRoutes(target, faults),
+    ...topicRoutes(target),
+    ...recordRoutes(target),
+    route('GET /groups/{group}/offsets', [], async (request) => ({
+      offsets: await target.committedOffsets(request.string('group')),
+    })),
+    route('POST /groups/{group}/wait', ['timeoutMs'], async (request) => ({
+      offsets: await waiting(request, (options) => target.waitForConsumerGroup(request.string('group'), options)),
+    })),
+    route('POST /requests', ['api', 'version', 'body', 'nodeId'], (request) => sendRequest(target, request)),
+    ...clusterRoutes(target),
+  ];
+}
+
+/** The addresses of the target, as in the ready line. */
+export function describe(target: Target) {
+  const { bootstrapServers, brokers } = target;
+  return { bootstrapServers, ...urlsOf(target), brokers: brokers.map(describeBroker) };
+}
+
+function describeBroker(broker: ClusterBroker) {
+  const { nodeId, address, isRunning } = broker;
+  return { nodeId, address, isRunning, ...urlsOf(broker) };
+}
+
+/** A URL is null if its service is disabled or not running, in which case the getter throws. */
+function urlsOf(source: Pick<ClusterBroker, 'httpUrl' | 'schemaRegistryUrl'>) {
+  const urlOrNull = (name: keyof typeof source): string | null => {
+    try {
+      return source[name];
+    } catch {
+      return null;
+    }
+  };
+  return { httpUrl: urlOrNull('httpUrl'), schemaRegistryUrl: urlOrNull('schemaRegistryUrl') };
+}
+
+/** A wait rejects with the last reason why its condition did not hold. Report all of them as timeouts. */
+async function waiting<T>(request: Fields, wait: (options: WaitOptions) => Promise<T>): Promise<T> {
+  const options = request.has('timeoutMs') ? { timeout: request.integer('timeoutMs') } : {};
+  try {
+    return await wait(options);
+  } catch (cause) {
+    throw new KafkaError('REQUEST_TIMED_OUT', cause instanceof Error ? cause.message : String(cause), { cause });
+  }
+}
+
+/** The broker that the request's `nodeId` names. */
+function brokerOf({ brokers }: Target, request: Fields): ClusterBroker {
+  const nodeId = request.integer('nodeId');
+  const found = brokers.find((broker) => broker.nodeId === nodeId);
+  if (found !== undefined) return found;
+  const ids = brokers.map((broker) => broker.nodeId).join(', ');
+  throw new KafkaError('BROKER_ID_NOT_REGISTERED', `there is no broker ${nodeId}; the node IDs are ${ids}`);
+}
+
+interface KnownFault {
+  readonly id: number;
+  readonly fault: object;
+  readonly handle: InjectedFault;
+}
+
+function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
+  // IDs are never reused, so a handle from an earlier test cannot refer to a new fault.
+  let lastId = 0;
+  const describeFault = ({ id, fault, handle }: KnownFault) => ({ id, fired: handle.fired, fault });
+  const faultOf = (request: Fields): KnownFault => {
+    const found = faults.get(request.integer('id'));
+    if (found !== undefined) return found;
+    throw new KafkaError(
+      'RESOURCE_NOT_FOUND',
+      `there is no fault ${request.integer('id')}; a reset removes all faults`,
+    );
+  };
+  return [
+    route('POST /faults', null, (request) => {
+      if (faults.size >= MAX_FAULTS) throw new RangeError(`${MAX_FAULTS} faults were injected since the last reset`);
+      const { nodeId: _, ...fault } = request.values;
+      const scope = request.has('nodeId') ? brokerOf(target, request) : target;
+      // The cast is safe because `inject` validates the fault.
+      const known = { handle: scope.faults.inject(fault as object as Fault), id: ++lastId, fault: request.values };
+      faults.set(known.id, known);
+      return describeFault(known);
+    }),
+    route('GET /faults/{id}', [], (request) => describeFault(faultOf(request))),
+    route('POST /faults/{id}/wait', ['times', 'timeoutMs'], async (request) => {
+      const known = faultOf(request);
+      const times = request.has('times') ? request.integer('times') : 1;
+      const check = (): void => {
+        const { fired } = known.handle;
+        if (fired < times) throw new Error(`the fault ${JSON.stringify(known.fault)} fired ${fired} of ${times} times`);
+      };
+      await waiting(request, (options) => target.waitFor(check, { ...options, interval: 5 }));
+      return describeFault(known);
+    }),
+    route('DELETE /faults/{id}', [], (request) => faultOf(request).handle.remove()),
+    route('DELETE /faults', ['nodeId'], (request) => {
+      const scopes = request.has('nodeId') ? [brokerOf(target, request)] : [target, ...target.brokers];
+      for (const scope of scopes) scope.faults.clear();
+    }),
+  ];
+}
+
+function topicRoutes(target: Target): Route[] {
+  return [
+    route('GET /topics', [], async () => ({ topics: await target.topics() })),
+    route('POST /topics', ['name', 'numPartitions', 'replicationFactor', 'configs'], (request) => {
+      const count = (name: string): number => request.integer(name, 1);
+      const configs = (name: string) =>
+        Object.fromEntries(Object.entries(request.object(name).values).map(([key, value]) => [key, String(value)]));
+      const options = request.optional({ numPartitions: count, replicationFactor: count, configs });
+      return target.createTopic(request.string('name'), options);
+    }),
+    route('GET /topics/{topic}', [], async (request) => {
+      const { name, topicId, partitions } = await target.getTopicMetadata(request.string('topic'));
+      const described = partitions.map((each) => ({
+        partition: each.partitionIndex,
+        leader: each.leaderId,
+        leaderEpoch: each.leaderEpoch,
+        replicas: each.replicaNodes,
+        isr: each.isrNodes,
+      }));
+      return { name, topicId, partitions: described.sort((a, b) => a.partition - b.partition) };
+    }),
+    route('DELETE /topics/{topic}', [], (request) => target.deleteTopic(request.string('topic'))),
+  ];
+}
+
+function recordRoutes(target: Target): Route[] {
+  return [
+    route('POST /topics/{topic}/records', ['records', 'compression'], async (request) => {
+      if (!request.has('records')) request.reject('records', 'a list');
+      const messages = request.list('records', RECORD_FIELDS).map(readRecord);
+      const options = request.optional({ compression: (name) => request.oneOf(name, COMPRESSIONS) });
+      return { records: await target.produce(request.string('topic'), messages, options) };
+    }),
+    route('GET /topics/{topic}/records', ['format'], (request) =>
+      recordsResponse(request, () => target.records(request.string('topic'))),
+    ),
+    route('POST /topics/{topic}/wait', ['count', 'timeoutMs', 'format'], (request) => {
+      const count = request.has('count') ? request.integer('count') : 1;
+      return recordsResponse(request, () =>
+        waiting(request, (options) => target.waitForRecords(request.string('topic'), count, options)),
+      );
+    }),
+    route(
+      'POST /topics/{topic}/consume',
+      ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation', 'format'],
+      (request) => {
+        const integer = (name: string): number => request.integer(name);
+        const options = request.optional({
+          partition: integer,
+          offset: (name) =>
+            typeof request.values[name] === 'string' ? request.oneOf(name, ['earliest', 'latest']) : integer(name),
+          maxMessages: integer,
+          maxWaitMs: integer,
+          isolation: (name) => request.oneOf(name, ['read_committed', 'read_uncommitted']),
+        });
+        return recordsResponse(request, () => target.consume(request.string('topic'), options));
+      },
+    ),
+    route('POST /transactions', ['records', 'offsets', 'abort'], (request) => runTransaction(target, request)),
+  ];
+}
+
+async function runTransaction(target: Target, request: Fields) {
+  const messages = request
+    .list('records', ['topic', ...RECORD_FIELDS])
+    .map((each) => ({ topic: each.string('topic'), message: readRecord(each) }));
+  const commits = request.list('offsets', ['group', 'topic', 'partition', 'offset']).map((each) => ({
+    group: each.string('group'),
+    offset: { topic: each.string('topic'), partition: each.integer('partition'), offset: each.integer('offset') },
+  }));
+  const abort = request.has('abort') && request.boolean('abort') ? new Error('aborted on request') : undefined;
+  const records: object[] = [];
+  try {
+    await target.transaction(async (transaction) => {
+      for (const { topic, message } of messages) records.push(await transaction.send(topic, message));
+      for (const { group, offset } of commits) await transaction.commitOffsets(group, [offset]);
+      if (abort !== undefined) throw abort;
+    });
+  } catch (failure) {
+    if (failure !== abort) throw failure;
+  }
+  return { records };
+}
+
+/** Sends any Kafka request. Bodies have the JSON form of `samsa wire`. */
+async function sendRequest(target: Target, request: Fields): Promise<Json> {
+  const { apis } = await import('../../../protocol/schema/requests.ts');
+  const [name, version] = [request.string('api'), request.integer('version')];
+  const names = apis.map((each) => apiName(each.request.name));
+  const api = apis[names.indexOf(name)];
+  if (api === undefined) throw new TypeError(`there is no API ${name}.${didYouMean(name, names)}`);
+  const writer = new Writer();
+  try {
+    // The cast is safe because the body was parsed from JSON.
+    const exact = fromJson(api.request, (request.values.body ?? {}) as Json);
+    codec(api.request, version, { exact: true }).encode(exact, writer);
+  } catch (cause) {
+    throw new TypeError(`invalid ${name} request: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+  const { client } = request.has('nodeId') ? brokerOf(target, request) : target;
+  const response = await client.request(api, version, decodeWhole(api.request, version, writer.toBuffer()));
+  return toJson(api.response, version, response);
+}
+
+function clusterRoutes(target: Target): Route[] {
+  const cluster = (): EmbeddedCluster => {
+    if ('kill' in target) return target;
+    throw new TypeError('this route needs a cluster: start Samsa with --brokers 3, or --brokers 1 for a single node');
+  };
+  const onBroker = (
+    action: string,
+    fields: readonly string[],
+    run: (broker: ClusterBroker, request: Fields) => unknown,
+  ) =>
+    route(`POST /brokers/{nodeId}/${action}`, fields, async (request) => {
+      const broker = brokerOf(cluster(), request);
+      await run(broker, request);
+      return describeBroker(broker);
+    });
+  return [
+    route('GET /topics/{topic}/partitions/{partition}/leader', ['timeoutMs'], async (request) => {
+      const [topic, partition] = [request.string('topic'), request.integer('partition')];
+      return describeBroker(await waiting(request, (options) => target.leaderOf(topic, partition, options)));
+    }),
+    route('GET /controller', ['timeoutMs'], async (request) =>
+      describeBroker(await waiting(request, (options) => target.activeController(options))),
+    ),
+    ...(['kill', 'stop', 'start', 'restart', 'heal'] as const).map((action) =>
+      onBroker(action, [], (broker) => cluster()[action](broker)),
+    ),
+    onBroker('isolate', ['fromClients'], (broker, request) =>
+      cluster().isolate(broker, request.optional({ fromClients: (name) => request.boolean(name) })),
+    ),
+    route('POST /heal', [], () => cluster().heal()),
+  ];
+}

@@ -1,0 +1,134 @@
+/**
+ * The HTTP server of the control interface. It is separate from the brokers' HTTP servers, so it keeps working while
+ * they are down, and it does not use Fastify, which takes longer to load than a broker takes to start (ADR 0097).
+ */
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
+import { urlOf } from '../../common/net/address.ts';
+import { stringify } from '../../services/http/json-text.ts';
+import { isJsonValue } from '../../services/http/json-values.ts';
+import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
+import { parseRequestJson } from '../../services/http/request-json.ts';
+import { isLocalName } from '../../services/http/server/local-names.ts';
+import { Fields } from './fields.ts';
+
+const MAX_BODY_BYTES = 64 * 1024 * 1024;
+
+export interface Route {
+  /** The method and path, as in `GET /topics/{topic}`. Path parameters become fields of the request. */
+  readonly operation: string;
+  /** The fields allowed in the query string and the body. Null if `handle` checks them itself. */
+  readonly fields: readonly string[] | null;
+  /** Returns the response body, or undefined for status 204. */
+  handle(request: Fields): unknown;
+}
+
+export class ControlServer {
+  readonly url: string;
+  readonly #server: Server;
+  #routes: readonly Route[] | undefined;
+
+  /** Binds the port. Requests fail with status 503 until `serve` is called. */
+  static async listen({ host, port }: { readonly host: string; readonly port: number }): Promise<ControlServer> {
+    // Closing idle connections would race with clients that reuse them between slow tests.
+    const server = createServer({ keepAliveTimeout: 0 });
+    try {
+      await once(server.listen(port, host), 'listening');
+    } catch (cause) {
+      throw new Error(`the control interface cannot listen (${cause}); choose another address with --control`, {
+        cause,
+      });
+    }
+    const bound = server.address();
+    return new ControlServer(server, host, typeof bound === 'object' && bound !== null ? bound.port : port);
+  }
+
+  private constructor(server: Server, host: string, port: number) {
+    this.#server = server;
+    this.url = urlOf({ scheme: 'http', host, port });
+    server.on('request', (request, response) => void this.#respond(request, response));
+  }
+
+  serve(routes: readonly Route[]): void {
+    this.#routes = routes;
+  }
+
+  async close(): Promise<void> {
+    const closed = once(this.#server.close(), 'close');
+    this.#server.closeAllConnections();
+    await closed;
+  }
+
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    try {
+      const body = await this.#handle(request);
+      if (body === undefined) response.writeHead(204).end();
+      else send(response, 200, 'application/json', stringify(body ?? {}));
+    } catch (failure) {
+      const problem = problemOf(isInvalidInput(failure) ? new KafkaError('INVALID_REQUEST', failure.message) : failure);
+      send(response, problem.status, PROBLEM_TYPE, JSON.stringify(problem));
+    }
+  }
+
+  async #handle(request: IncomingMessage): Promise<unknown> {
+    rejectBrowsers(request);
+    const body = await readBody(request);
+    if (this.#routes === undefined) throw new KafkaError('BROKER_NOT_AVAILABLE', 'the broker is still starting');
+    const [path = '', query] = (request.url ?? '').split('?');
+    const operation = `${request.method} ${path}`;
+    for (const route of this.#routes) {
+      const parameters = match(route.operation, operation);
+      if (parameters === undefined) continue;
+      const given = { ...Object.fromEntries(new URLSearchParams(query)), ...body };
+      if (route.fields !== null) rejectUnknown(route.operation, given, route.fields, 'field');
+      return route.handle(new Fields({ ...given, ...parameters }));
+    }
+    const known = this.#routes.map((route) => route.operation).join(', ');
+    throw new KafkaError('RESOURCE_NOT_FOUND', `there is no route ${operation}; the routes are ${known}`);
+  }
+}
+
+function send(response: ServerResponse, status: number, type: string, body: string): void {
+  response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) }).end(body);
+}
+
+/** The embedded API reports invalid arguments with the built-in error types. */
+function isInvalidInput(failure: unknown): failure is Error {
+  return [TypeError, RangeError, SyntaxError, URIError].some((type) => failure instanceof type);
+}
+
+/** There is no authentication, so web pages must not reach the routes, neither cross-origin nor by DNS rebinding. */
+function rejectBrowsers({ headers: { origin, host = '', 'sec-fetch-site': site = 'none' } }: IncomingMessage): void {
+  if (origin === undefined && site === 'none' && isLocalName(host.replace(/:\d+$/, ''))) return;
+  const reason = 'the control interface rejects web pages and public host names; use an IP address or a local name';
+  throw new KafkaError('CLUSTER_AUTHORIZATION_FAILED', reason);
+}
+
+async function readBody(request: IncomingMessage): Promise<object> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  // Drain an oversized body, because most clients read the response only after they have sent everything.
+  for await (const chunk of request) {
+    bytes += chunk.length;
+    if (bytes <= MAX_BODY_BYTES) chunks.push(chunk);
+  }
+  if (bytes > MAX_BODY_BYTES) throw new KafkaError('MESSAGE_TOO_LARGE', `the body exceeds ${MAX_BODY_BYTES} bytes`);
+  if (bytes === 0) return {};
+  const body = parseRequestJson(new TextDecoder('utf-8', { fatal: true }).decode(Buffer.concat(chunks)), isJsonValue);
+  if (typeof body === 'object' && body !== null && !Array.isArray(body)) return body;
+  throw new TypeError('the body must be a JSON object');
+}
+
+/** Returns the path parameters, or undefined if the operation does not match the template. */
+function match(template: string, operation: string): Record<string, string> | undefined {
+  const [expected, actual] = [template.split('/'), operation.split('/')];
+  if (expected.length !== actual.length) return undefined;
+  const parameters: Record<string, string> = {};
+  for (const [index, segment] of expected.entries()) {
+    if (segment.startsWith('{')) parameters[segment.slice(1, -1)] = decodeURIComponent(actual[index]!);
+    else if (segment !== actual[index]) return undefined;
+  }
+  return parameters;
+}

@@ -1,0 +1,77 @@
+import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
+
+/**
+ * Typed access to the fields of a control request. A null field counts as absent, so that wrappers can pass optional
+ * arguments through. All methods throw a `TypeError` that names the field.
+ */
+export class Fields {
+  readonly values: Readonly<Record<string, unknown>>;
+  readonly #path: string;
+
+  /** @param path the prefix for field names in errors, such as `records[0].` */
+  constructor(values: object, path = '') {
+    this.values = Object.fromEntries(Object.entries(values).filter(([, value]) => value !== null));
+    this.#path = path;
+  }
+
+  has(name: string): boolean {
+    return Object.hasOwn(this.values, name);
+  }
+
+  string(name: string): string {
+    const value = this.values[name];
+    return typeof value === 'string' ? value : this.reject(name, 'a string');
+  }
+
+  /** Also accepts digits in a string, as in paths and query strings. */
+  integer(name: string, min = 0): number {
+    const given = this.values[name];
+    const value = typeof given === 'string' && /^-?\d+$/.test(given) ? Number(given) : given;
+    const isValid = typeof value === 'number' && Number.isSafeInteger(value) && value >= min;
+    return isValid ? value : this.reject(name, `an integer of at least ${min}`);
+  }
+
+  boolean(name: string): boolean {
+    const value = this.values[name];
+    return typeof value === 'boolean' ? value : this.reject(name, 'true or false');
+  }
+
+  oneOf<const T>(name: string, choices: readonly T[]): T {
+    return choices.find((each) => each === this.values[name]) ?? this.reject(name, `one of ${choices.join(', ')}`);
+  }
+
+  /** @param known the allowed fields; by default, any */
+  object(name: string, known?: readonly string[]): Fields {
+    return this.#nested(name, this.values[name], known);
+  }
+
+  /** A list of objects. An absent list is empty. */
+  list(name: string, known: readonly string[]): Fields[] {
+    const value = this.values[name] ?? [];
+    if (!Array.isArray(value)) return this.reject(name, 'a list');
+    return value.map((each, index) => this.#nested(`${name}[${index}]`, each, known));
+  }
+
+  /** Reads those of the given fields that are present, for use as the options of a method. */
+  optional<T extends Record<string, (name: string) => unknown>>(readers: T): { [K in keyof T]?: ReturnType<T[K]> } {
+    const present = Object.entries(readers).flatMap(([name, read]) => (this.has(name) ? [[name, read(name)]] : []));
+    return Object.fromEntries(present);
+  }
+
+  reject(name: string, expected: string): never {
+    const found = this.has(name) ? `, not ${JSON.stringify(this.values[name]).slice(0, 100)}` : ', but is missing';
+    throw new TypeError(`${this.nameOf(name)} must be ${expected}${found}`);
+  }
+
+  nameOf(name: string): string {
+    return this.#path + name;
+  }
+
+  #nested(name: string, value: unknown, known: readonly string[] | undefined): Fields {
+    if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+      throw new TypeError(`${this.nameOf(name)} must be an object`);
+    }
+    if (known !== undefined) rejectUnknown(this.nameOf(name), value, known, 'field');
+    return new Fields(value, `${this.nameOf(name)}.`);
+  }
+}

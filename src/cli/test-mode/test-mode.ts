@@ -1,0 +1,97 @@
+/** `samsa start --test`: runs `startBroker` or `startCluster` behind the control interface (docs/test-mode.md). */
+import packageJson from '../../../package.json' with { type: 'json' };
+import { givenProperties } from '../../broker/config/load-broker-config.ts';
+import { rejectUnknownKeys } from '../../broker/config/warnings.ts';
+import { ConfigError } from '../../common/config/config-error.ts';
+import { createPinoLogger } from '../../common/platform/logging/pino-logger.ts';
+import { watchParent } from '../../common/platform/parent-process.ts';
+import { launchBroker } from '../../embedded/launch-broker.ts';
+import { ExitCode } from '../exit-code.ts';
+import { sentence } from '../sentence.ts';
+import type { StartOptions } from '../start.ts';
+import { exitCodeOf, StopSignals } from '../stop-signals.ts';
+import { controlRoutes, describe, type Target } from './control-routes.ts';
+import { ControlServer } from './control-server.ts';
+
+export interface TestModeOptions extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'env' | 'signals'> {
+  /** Starts a cluster instead of a single broker. */
+  readonly brokers?: number | undefined;
+  readonly storage?: 'memory' | 'temporary' | undefined;
+  readonly losesWrites?: boolean | undefined;
+  /** `host:port` of the control interface. */
+  readonly control?: string | undefined;
+  /** The process whose exit stops the broker; 0 for none. */
+  readonly parentPid: number;
+  /** Receives the ready line and nothing else. */
+  readonly stdout: Pick<NodeJS.WritableStream, 'write' | 'on'>;
+  readonly stderr: Pick<NodeJS.WritableStream, 'write' | 'on'>;
+  readonly onReady?: () => void;
+}
+
+/** Incremented only for incompatible changes to the ready line or the routes. */
+const CONTROL_VERSION = 1;
+const TEST_DEFAULTS = ['http.listeners=http://127.0.0.1:0', 'samsa.log.level=warn'];
+
+/** Resolves to the exit code once the brokers have stopped or failed to start. */
+export async function runTestMode(options: TestModeOptions): Promise<number> {
+  const { stdout, stderr, signals } = options;
+  let stop = (): void => {};
+  const stopped = new Promise<void>((resolve) => {
+    stop = resolve;
+  });
+  const stopSignals = new StopSignals(signals, stop, (signal) => signals.exit(exitCodeOf(signal)));
+  const stopWatching = watchParent(options.parentPid, stop);
+  // The parent's pipes close when it dies. If nobody can read the ready line, nobody can use the broker either.
+  stdout.on('error', stop);
+  stderr.on('error', () => {});
+  let target: Target | undefined;
+  let server: ControlServer | undefined;
+  try {
+    server = await ControlServer.listen(controlAddress(options.control));
+    const started = await startTarget(options);
+    target = started;
+    const fixed = { controlVersion: CONTROL_VERSION, version: packageJson.version, pid: process.pid };
+    const controlUrl = server.url;
+    const status = () => ({ ...fixed, controlUrl, ...describe(started) });
+    server.serve(controlRoutes({ target, status, stop }));
+    stdout.write(`${JSON.stringify(status())}\n`);
+    options.onReady?.();
+    await stopped;
+    return ExitCode.OK;
+  } catch (failure) {
+    const { text, isOurBug } = sentence(failure);
+    stderr.write(`samsa: ${isOurBug && failure instanceof Error ? failure.stack : text}\n`);
+    return failure instanceof ConfigError ? ExitCode.USAGE : ExitCode.FAILED;
+  } finally {
+    await target?.close();
+    await server?.close();
+    stopWatching();
+    stopSignals.dispose();
+  }
+}
+
+function controlAddress(text = '127.0.0.1:0'): { host: string; port: number } {
+  const [, host, port] = /^\[?(.+?)\]?:(\d{1,5})$/.exec(text) ?? [];
+  if (host === undefined) throw new ConfigError(`--control ${text} is invalid. Use --control host:port.`);
+  return { host, port: Number(port) };
+}
+
+async function startTarget(options: TestModeOptions): Promise<Target> {
+  const { file, set = [], defaults = [], env, brokers, storage, losesWrites = false, stderr } = options;
+  if (brokers === undefined && losesWrites) throw new ConfigError('--loses-writes needs a cluster: add --brokers 3');
+  if (brokers !== undefined && storage === 'temporary') {
+    throw new ConfigError('a test cluster always runs in memory: remove --storage or --brokers');
+  }
+  const files = file === undefined ? [] : [file];
+  const { given, warnings } = givenProperties({ files, set, env, defaults: [...defaults, ...TEST_DEFAULTS] });
+  // Files and variables are often written for other brokers, so their unknown keys only cause warnings.
+  rejectUnknownKeys([...givenProperties({ set }).given.keys()]);
+  // A reset deletes all data, so a test broker must never open a real log directory.
+  for (const key of ['log.dir', 'log.dirs', 'metadata.log.dir']) if (storage === 'temporary') given.delete(key);
+  const logger = await createPinoLogger({ level: 'debug', pretty: false, destination: stderr });
+  for (const warning of warnings) logger.warn({}, warning);
+  const common = { configs: Object.fromEntries(given), logger, defersHttp: true };
+  if (brokers === undefined) return launchBroker({ ...common, storage: storage ?? 'memory' });
+  const { launchCluster } = await import('../../embedded/cluster/launch-cluster.ts');
+  return launchCluster({ ...common, brokers, losesWrites });
+}

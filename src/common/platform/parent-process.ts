@@ -1,0 +1,31 @@
+import { codeOf } from './failure.ts';
+import { clearTimeout, setTimeout } from './real-time.ts';
+
+const POLL_INTERVAL_MS = 100;
+
+/**
+ * Calls `onExit` once when the process `pid` has exited, even by SIGKILL. Watches nothing if `pid` is 0, which is the
+ * parent of a container's first process. Does not keep this process alive.
+ * @returns a function that stops the check
+ */
+export function watchParent(pid: number, onExit: () => void): () => void {
+  if (pid === 0) return () => {};
+  // A dead process keeps its ID until it is reaped, but its children get a new parent immediately.
+  const isDirectParent = process.ppid === pid;
+  let timer: NodeJS.Timeout | undefined;
+  const check = (): void => {
+    if ((isDirectParent && process.ppid !== pid) || !exists(pid)) onExit();
+    else timer = setTimeout(check, POLL_INTERVAL_MS).unref();
+  };
+  check();
+  return () => clearTimeout(timer);
+}
+
+function exists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (failure) {
+    // EPERM means that the process belongs to another user.
+    return codeOf(failure) !== 'ESRCH';
+  }
+}

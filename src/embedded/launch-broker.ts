@@ -1,0 +1,171 @@
+import { resolve } from 'node:path';
+import { DefaultExecutor } from '../broker/node/default-executor.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
+import { SystemClock } from '../common/platform/clock.ts';
+import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
+import { temporaryDirectory } from '../common/platform/files/temporary-directory.ts';
+import { type Logger, silentLogger } from '../common/platform/logging/logger.ts';
+import { type Executor, InlineExecutor } from '../common/platform/workers/executor.ts';
+import { type ConsoleLike, loggerOf } from './console-logger.ts';
+import { EarlierTopics } from './earlier-topics.ts';
+import { EmbeddedBroker } from './embedded-broker.ts';
+import { Faults } from './faults.ts';
+import { type InternalOptions, type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
+import { provideAsyncDispose } from './lifetime.ts';
+import { newTopics, type StartTopics } from './start-topics.ts';
+
+/**
+ * Options of `startBroker`.
+ * @example await startBroker({ storage: 'temporary', configs: { 'num.partitions': 3 } });
+ */
+export interface StartBrokerOptions {
+  /**
+   * Where to store data: in memory (default), in a temporary directory that is removed on close, or in a permanent
+   * directory.
+   */
+  readonly storage?: 'memory' | 'temporary' | { readonly directory: string };
+  /** A port on 127.0.0.1, unless `configs` has `listeners`. Default: 0, which picks a free port. */
+  readonly port?: number;
+  /** Topics to create at startup and after each `reset()`. `{ orders: 3 }` creates `orders` with three partitions. */
+  readonly topics?: StartTopics;
+  /**
+   * Kafka configuration, as in server.properties. To enable HTTP, set `http.listeners` to `http://127.0.0.1:0`, which
+   * picks a free port.
+   */
+  readonly configs?: Settings;
+  /** Whether to serve a schema registry on a free port; see `schemaRegistryUrl`. `reset()` deletes its schemas. */
+  readonly schemaRegistry?: boolean;
+  /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */
+  readonly logger?: Logger | ConsoleLike;
+}
+
+const OWN_CLIENT_ID = 'samsa-embedded';
+const HOST = '127.0.0.1';
+const EMBEDDED_CONFIGS = {
+  // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. Capping the fetch
+  // wait at 50 ms cuts this to 25 ms on average, but costs 1% of a core per idle kafkajs consumer.
+  'samsa.fetch.max.wait.ms': 50,
+  // Tests move the clock on purpose, also between two starts.
+  'samsa.clock.jump.grace.ms': 0,
+};
+/** In-memory brokers are only used in tests, so one partition per internal topic is enough. Creating 50 is slow. */
+const MEMORY_CONFIGS = {
+  'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
+  'share.coordinator.state.topic.num.partitions': '1',
+};
+
+export async function launchBroker(options: StartBrokerOptions & InternalOptions): Promise<EmbeddedBroker> {
+  provideAsyncDispose();
+  const { storage = 'memory', port = 0, configs = {}, logger = silentLogger, defersHttp = false } = options;
+  const topics = newTopics(options.topics ?? {});
+  const setup = await setUpStorage(storage);
+  const wallClock = new SystemClock();
+  const clock = new AdjustableClock(wallClock);
+  let ports: StoragePorts = {};
+  const faults = new Faults({ clock, disk: () => ports.fs ?? null, ownClientId: OWN_CLIENT_ID });
+  const earlierTopics = new EarlierTopics();
+  const launchAt = (addresses: Settings): Promise<LaunchedBroker> => {
+    ports = setup.ports(clock);
+    return launch({
+      settings: {
+        listeners: `PLAINTEXT://${HOST}:${port}`,
+        'log.dirs': setup.directory,
+        ...EMBEDDED_CONFIGS,
+        ...setup.configs,
+        ...schemaRegistrySettings(options.schemaRegistry),
+        ...configs,
+        ...addresses,
+      },
+      topics,
+      defersHttp,
+      ownClientId: OWN_CLIENT_ID,
+      advice: setup.isInMemory
+        ? 'call reset() to start a new one'
+        : 'close it, repair the disk, and start a new one with the same directory',
+      intercept: (intercepted) => {
+        const held = faults.intercept(intercepted);
+        return held === undefined
+          ? earlierTopics.intercept(intercepted)
+          : held.then(() => earlierTopics.intercept(intercepted));
+      },
+      clock,
+      logger: loggerOf(logger),
+      ...ports,
+    });
+  };
+  try {
+    const launched = await launchAt({});
+    // An in-memory broker can be replaced even after a disk failure.
+    const relaunch = setup.isInMemory ? launchAt : null;
+    return new EmbeddedBroker({
+      launched,
+      relaunch,
+      topics,
+      clock,
+      faults,
+      earlierTopics,
+      wallClock,
+      cleanUp: setup.cleanUp,
+    });
+  } catch (error) {
+    await setup.cleanUp();
+    throw error;
+  }
+}
+
+interface StoragePorts {
+  readonly fs?: MemoryFileSystem;
+  readonly executor?: Executor;
+}
+
+interface StorageSetup {
+  readonly isInMemory: boolean;
+  readonly directory: string;
+  readonly configs: Readonly<Record<string, string>>;
+  ports(clock: AdjustableClock): StoragePorts;
+  cleanUp(): Promise<void>;
+}
+
+/**
+ * Runs jobs inline to avoid thread startup time in tests. Only very large jobs, which would block the event loop, use
+ * threads.
+ */
+function memoryExecutor(clock: AdjustableClock): Executor {
+  const [inline, threads] = [new InlineExecutor({ clock }), new DefaultExecutor(clock, silentLogger)];
+  return {
+    run: (job, input, options) => (options?.isLarge ? threads : inline).run(job, input, options),
+    close: async () => void (await Promise.all([inline.close(), threads.close()])),
+  };
+}
+
+async function setUpStorage(storage: NonNullable<StartBrokerOptions['storage']>): Promise<StorageSetup> {
+  if (storage === 'memory') {
+    return {
+      isInMemory: true,
+      directory: resolve('/samsa'),
+      configs: MEMORY_CONFIGS,
+      ports: (clock) => ({
+        fs: new MemoryFileSystem({ now: () => clock.now() }),
+        executor: memoryExecutor(clock),
+      }),
+      cleanUp: async () => {},
+    };
+  }
+  if (storage === 'temporary') {
+    const { path, remove } = await temporaryDirectory('samsa-');
+    return { isInMemory: false, directory: path, configs: {}, ports: () => ({}), cleanUp: remove };
+  }
+  if (typeof storage.directory !== 'string') {
+    throw new TypeError(`storage must be 'memory', 'temporary' or { directory }, not ${storage}`);
+  }
+  rejectUnknown('storage', storage, ['directory']);
+  return {
+    isInMemory: false,
+    directory: resolve(storage.directory),
+    configs: {},
+    ports: () => ({}),
+    cleanUp: async () => {},
+  };
+}

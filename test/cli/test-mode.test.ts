@@ -1,0 +1,293 @@
+/** Tests `samsa start --test` through its ready line and sockets only, as a wrapper in another language uses it. */
+import { spawn } from 'node:child_process';
+import { EventEmitter, once } from 'node:events';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { get, type IncomingMessage } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { PassThrough, type Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { controlRoutes } from '../../src/cli/test-mode/control-routes.ts';
+import { runTestMode, type TestModeOptions } from '../../src/cli/test-mode/test-mode.ts';
+import { startBroker } from '../../src/index.ts';
+// Test mode imports these lazily, which is slow when each module must be compiled first.
+import '../../src/embedded/cluster/launch-cluster.ts';
+import '../../src/services/http/server/http-server.ts';
+import * as api from '../support/apis.ts';
+import { RawClient } from '../support/raw-client.ts';
+
+const ROOT = join(import.meta.dirname, '..', '..');
+const MAIN = join(ROOT, 'dist', 'cli', 'main.js');
+const LOG_DIR = join(tmpdir(), `samsa-is-not-there-${process.pid}`);
+const LONG = { timeoutMs: 60_000 };
+
+async function readyLine(stdout: Readable) {
+  const [line] = await once(createInterface(stdout), 'line');
+  return JSON.parse(line);
+}
+
+function clientOf(url: string) {
+  return async (operation: string, body?: object) => {
+    const [method, path] = operation.split(' ') as [string, string];
+    const json = { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) };
+    const response = await fetch(url + path, { method, ...(body === undefined ? {} : json) });
+    const content = await response.text();
+    return { status: response.status, body: content === '' ? undefined : JSON.parse(content) };
+  };
+}
+
+/** Runs test mode in this process for the enclosing `describe`, with a reset before each test. */
+function inTestMode(options: Partial<TestModeOptions>) {
+  const signals = Object.assign(new EventEmitter(), { exit: () => {} });
+  const running = { ready: JSON.parse('{}'), call: clientOf(''), http: clientOf('') };
+  let exitCode: Promise<number>;
+  beforeAll(async () => {
+    const [stdout, stderr] = [new PassThrough(), new PassThrough().resume()];
+    exitCode = runTestMode({ env: {}, parentPid: 0, stdout, stderr, signals, ...options });
+    running.ready = await readyLine(stdout);
+    running.call = clientOf(running.ready.controlUrl);
+    running.http = clientOf(running.ready.httpUrl);
+  });
+  beforeEach(async () => expect((await running.call('POST /reset')).status).toBe(204));
+  afterAll(async () => {
+    signals.emit('SIGTERM');
+    expect(await exitCode).toBe(0);
+  });
+  return running;
+}
+
+const valuesOf = ({ body }: { body: { records: { value: unknown }[] } }) => body.records.map(({ value }) => value);
+
+describe('a single broker', () => {
+  const samsa = inTestMode({ set: [`log.dirs=${LOG_DIR}`] });
+  const produce = (...records: object[]) => samsa.call('POST /topics/orders/records', { records });
+  const HELLO = { topic: 'greetings', value: 'Hello' };
+
+  test('the ready line has free loopback addresses that accept Kafka clients', async () => {
+    const url = expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+$/);
+    const { bootstrapServers } = samsa.ready;
+    const urls = { httpUrl: url, schemaRegistryUrl: url };
+    expect(samsa.ready).toMatchObject({ controlVersion: 1, pid: process.pid, controlUrl: url, ...urls });
+    expect(samsa.ready.brokers).toEqual([{ nodeId: 1, address: bootstrapServers, isRunning: true, ...urls }]);
+    expect((await samsa.call('GET /')).body).toEqual(samsa.ready);
+    const client = await RawClient.connect(Number(bootstrapServers.split(':')[1]));
+    onTestFinished(() => client.close());
+    const { brokers } = await client.request(api.metadata, 12, { topics: [] });
+    expect(brokers.map(({ host, port }) => `${host}:${port}`)).toEqual([bootstrapServers]);
+  });
+
+  test('a reset removes all data, and nothing is written to disk', async () => {
+    await produce({ value: 'tea' });
+    expect(existsSync(LOG_DIR)).toBe(false);
+    expect((await samsa.call('GET /topics')).body).toEqual({ topics: ['orders'] });
+    await samsa.call('POST /reset');
+    expect((await samsa.call('GET /topics')).body).toEqual({ topics: [] });
+    expect((await produce({ value: 'tea' })).body.records).toMatchObject([{ partition: 0, offset: 0 }]);
+  });
+
+  test('records keep their bytes, headers and timestamps', async () => {
+    const record = { key: { base64: '/wA=' }, headers: { a: ['1', null], b: 'x' }, timestamp: 1_700_000_000_000 };
+    await produce({ ...record, value: { json: { total: 3 } } }, { key: null, value: null });
+    expect((await samsa.call('GET /topics/orders/records')).body.records).toMatchObject([
+      { ...record, topic: 'orders', partition: 0, offset: 0, value: '{"total":3}' },
+      { offset: 1, key: null, value: null },
+    ]);
+    expect(valuesOf(await samsa.call('GET /topics/orders/records?format=json'))[0]).toEqual({ json: { total: 3 } });
+    expect(valuesOf(await samsa.call('POST /topics/orders/consume', { offset: 1 }))).toEqual([null]);
+  });
+
+  test('topics can be created, described and deleted', async () => {
+    await samsa.call('POST /topics', { name: 'orders', numPartitions: 2, configs: { 'retention.ms': 5_000 } });
+    expect((await samsa.call('GET /topics/orders')).body.partitions).toMatchObject([
+      { partition: 0, leader: 1 },
+      { partition: 1, isr: [1] },
+    ]);
+    expect((await samsa.call('POST /topics', { name: 'orders' })).status).toBe(409);
+    expect((await samsa.call('DELETE /topics/orders')).status).toBe(204);
+    expect((await samsa.call('GET /topics/orders')).body.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
+  });
+
+  test('a wait returns the records, or times out with the reason', async () => {
+    const waiting = samsa.call('POST /topics/orders/wait', { count: 2, ...LONG });
+    await produce({ value: 'tea' });
+    await produce({ value: 'milk' });
+    expect(valuesOf(await waiting)).toEqual(['tea', 'milk']);
+    const fault = (await samsa.call('POST /faults', { api: 'Produce', disconnect: true })).body;
+    expect(await samsa.call(`POST /faults/${fault.id}/wait`, { timeoutMs: 1 })).toMatchObject({
+      status: 504,
+      body: { error: 'REQUEST_TIMED_OUT', detail: expect.stringContaining('fired 0 of 1 times') },
+    });
+  });
+
+  test('a transaction commits records and offsets together, or aborts', async () => {
+    await produce({ value: 'tea' });
+    const offset = { topic: 'orders', partition: 0, offset: 1 };
+    const invoice = (value: string) => ({
+      records: [{ topic: 'invoices', value }],
+      offsets: [{ group: 'billing/eu', ...offset }],
+    });
+    await samsa.call('POST /transactions', { ...invoice('aborted'), abort: true });
+    expect((await samsa.call('GET /groups/billing%2Feu/offsets')).body).toEqual({ offsets: [] });
+    await samsa.call('POST /transactions', invoice('committed'));
+    expect((await samsa.call('POST /groups/billing%2Feu/wait', LONG)).body).toEqual({ offsets: [offset] });
+    expect(valuesOf(await samsa.call('POST /topics/invoices/wait', LONG))).toEqual(['committed']);
+    const all = await samsa.call('POST /topics/invoices/consume', { isolation: 'read_uncommitted' });
+    expect(valuesOf(all)).toEqual(['aborted', 'committed']);
+  });
+
+  test('any Kafka request can be sent', async () => {
+    await produce({ value: 'tea' }, { value: 'milk' });
+    const body = { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: '1' }] }], timeoutMs: 30_000 };
+    const response = await samsa.call('POST /requests', { api: 'DeleteRecords', version: 2, body });
+    expect(response.body.topics[0].partitions).toMatchObject([{ lowWatermark: '1', errorCode: 0 }]);
+  });
+
+  test('a fault affects clients the given number of times, but not the control interface', async () => {
+    const fault = { api: 'Produce', error: 'TOPIC_AUTHORIZATION_FAILED', count: 1 };
+    const { body } = await samsa.call('POST /faults', { ...fault, topic: null });
+    expect(body).toEqual({ id: body.id, fired: 0, fault });
+    expect((await produce({ value: 'tea' })).status).toBe(200);
+    expect((await samsa.http('POST /produce', HELLO)).body.error).toBe('TOPIC_AUTHORIZATION_FAILED');
+    expect((await samsa.call(`GET /faults/${body.id}`)).body.fired).toBe(1);
+    expect((await samsa.http('POST /produce', HELLO)).status).toBe(200);
+
+    await samsa.call('POST /faults', { api: 'Produce', disconnect: true });
+    await samsa.call('POST /reset');
+    expect((await samsa.http('POST /produce', HELLO)).status).toBe(200);
+    expect((await samsa.call(`GET /faults/${body.id}`)).status).toBe(404);
+  });
+
+  test('requests held by a barrier resume when it is removed', async () => {
+    const { id } = (await samsa.call('POST /faults', { api: 'Produce', barrier: true })).body;
+    const produced = samsa.http('POST /produce', HELLO);
+    expect((await samsa.call(`POST /faults/${id}/wait`, LONG)).body.fired).toBe(1);
+    expect(valuesOf(await samsa.call('GET /topics/greetings/records'))).toEqual([]);
+    expect((await samsa.call(`DELETE /faults/${id}`)).status).toBe(204);
+    expect((await produced).status).toBe(200);
+  });
+
+  test('the clock can be advanced', async () => {
+    const before = (await samsa.call('GET /clock')).body.now;
+    expect((await samsa.call('POST /clock/advance', { ms: 60_000 })).body.now).toBeGreaterThanOrEqual(before + 60_000);
+  });
+
+  test.each([
+    ['POST /faults', { api: 'Prodcue', disconnect: true }, /Prodcue.*Did you mean Produce/],
+    ['POST /topics/orders/wait', { timeout: 5 }, /no field timeout.*timeoutMs/],
+    ['POST /clock/advance', { ms: 'soon' }, /ms must be an integer of at least 0, not "soon"/],
+    ['POST /topics/orders/records', { records: [{ value: 3 }] }, /records\[0\]\.value must be a string/],
+    ['POST /requests', { api: 'Metadata', version: 99 }, /invalid Metadata request/],
+    ['POST /brokers/1/kill', undefined, /--brokers 3/],
+  ])('%s rejects %j with an explanation', async (operation, body, detail) => {
+    expect(await samsa.call(operation, body)).toMatchObject({
+      status: 400,
+      body: { error: 'INVALID_REQUEST', detail: expect.stringMatching(detail) },
+    });
+  });
+
+  test.each([{ origin: 'https://example.com' }, { host: 'example.com' }, { 'sec-fetch-site': 'cross-site' }])(
+    'a request from a web page is rejected: %j',
+    async (headers) => {
+      const response = await new Promise<IncomingMessage>((resolve) =>
+        get(samsa.ready.controlUrl, { headers }, resolve),
+      );
+      expect(response.resume().statusCode).toBe(403);
+    },
+  );
+
+  test("the broker's HTTP API has no control routes", async () => {
+    for (const path of ['/reset', '/test/reset']) expect((await samsa.http(`POST ${path}`)).status).toBe(404);
+  });
+});
+
+describe('a cluster', () => {
+  const samsa = inTestMode({ brokers: 3 });
+  const produce = (value: string) => samsa.call('POST /topics/orders/records', { records: [{ value }] });
+  const leader = async () => (await samsa.call('GET /topics/orders/partitions/0/leader?timeoutMs=60000')).body;
+
+  test('keeps its records when the leader is killed, and a reset restarts the broker', async () => {
+    await produce('tea');
+    const { nodeId, address } = await leader();
+    const killed = await samsa.call(`POST /brokers/${nodeId}/kill`);
+    expect(killed.body).toMatchObject({ nodeId, isRunning: false, httpUrl: null });
+    await expect(RawClient.connect(Number(address.split(':')[1]))).rejects.toThrow(/ECONNREFUSED/);
+    expect((await leader()).nodeId).not.toBe(nodeId);
+    await produce('milk');
+    expect(valuesOf(await samsa.call('POST /topics/orders/wait', { count: 2, ...LONG }))).toEqual(['tea', 'milk']);
+    await samsa.call('POST /reset');
+    expect((await samsa.call('GET /')).body).toEqual(samsa.ready);
+  });
+
+  test('an isolated leader is replaced', { tags: 'long' }, async () => {
+    await produce('tea');
+    const { nodeId } = await leader();
+    await samsa.call(`POST /brokers/${nodeId}/isolate`, { fromClients: true });
+    expect((await leader()).nodeId).not.toBe(nodeId);
+    expect((await samsa.call('POST /heal')).status).toBe(204);
+  });
+
+  test('a fault can target one broker', async () => {
+    const fault = { api: 'ListGroups', clientId: 'samsa-embedded', error: 'COORDINATOR_LOAD_IN_PROGRESS', nodeId: 2 };
+    await samsa.call('POST /faults', fault);
+    const errorAt = async (nodeId: number) =>
+      (await samsa.call('POST /requests', { api: 'ListGroups', version: 4, nodeId })).body.errorCode;
+    expect([await errorAt(1), await errorAt(2)]).toEqual([0, 14]);
+    await samsa.call('DELETE /faults');
+    expect(await errorAt(2)).toBe(0);
+    expect((await samsa.call('POST /brokers/4/kill')).status).toBe(404);
+  });
+});
+
+describe('the process', () => {
+  test('exits and removes its data when its parent is killed with SIGKILL', async () => {
+    const home = mkdtempSync(join(tmpdir(), 'samsa-parent-'));
+    onTestFinished(() => rmSync(home, { recursive: true, force: true }));
+    // KAFKA_HOST would stop an ordinary start.
+    const env = { ...process.env, TMPDIR: home, KAFKA_HOST: 'localhost' };
+    const command = [process.execPath, MAIN, 'start', '--test', '--storage', 'temporary'];
+    const parent = spawn('/bin/sh', ['-c', '"$@"; :', 'sh', ...command], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+    const { pid } = await readyLine(parent.stdout);
+    onTestFinished(() => void (parent.stdout.closed || process.kill(pid, 'SIGKILL')));
+    expect(readdirSync(home)).toHaveLength(1);
+    parent.kill('SIGKILL');
+    // The broker inherited the pipe, so it closes only when the broker has exited.
+    await once(parent.stdout, 'close');
+    expect(readdirSync(home)).toEqual([]);
+  });
+
+  test('prints only the ready line, and exits with code 0 after POST /shutdown', async () => {
+    const child = spawn(process.execPath, [MAIN, 'start', '--test', '--set', 'samsa.log.level=info']);
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const [closed, logs] = [once(child, 'close'), text(child.stderr)];
+    const chunks: Buffer[] = [];
+    child.stdout.on('data', (chunk) => chunks.push(chunk));
+    const ready = await readyLine(child.stdout);
+    expect((await clientOf(ready.controlUrl)('POST /shutdown')).status).toBe(204);
+    expect(await closed).toEqual([0, null]);
+    expect(chunks.join('')).toBe(`${JSON.stringify(ready)}\n`);
+    expect(await logs).toContain('"level":"info"');
+  });
+
+  test('reports a misspelled config on stderr, with exit code 2', async () => {
+    const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+    const signals = Object.assign(new EventEmitter(), { exit: () => {} });
+    expect(await runTestMode({ env: {}, parentPid: 0, stdout, stderr, signals, set: ['num.partition=3'] })).toBe(2);
+    expect(stdout.read()).toBeNull();
+    expect(String(stderr.read())).toMatch(/^samsa: num\.partition .*num\.partitions/);
+  });
+});
+
+test('docs/test-mode.md lists exactly the routes and their fields', async () => {
+  await using target = await startBroker();
+  const rows = readFileSync(join(ROOT, 'docs', 'test-mode.md'), 'utf8').matchAll(/^\| `([A-Z]+ \/.*?)` \|(.*?)\|/gm);
+  const documented = new Map(
+    Array.from(rows, ([, operation, fields]) => [operation, fields!.match(/(?<=`)\w+(?=`)/g)]),
+  );
+  const routes = controlRoutes({ target, status: () => ({}), stop: () => {} });
+  expect([...documented.keys()].sort()).toEqual(routes.map(({ operation }) => operation).sort());
+  for (const { operation, fields } of routes) {
+    if (fields !== null) expect(documented.get(operation) ?? [], operation).toEqual(fields);
+  }
+});
