@@ -57,7 +57,7 @@ export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clien
  * @example await broker.waitForRecords('orders', 3, { timeout: 10_000 });
  */
 export interface WaitOptions {
-  /** In milliseconds. Default: 4,000. */
+  /** In milliseconds. Default: `waitTimeoutMs` of the broker or cluster, initially 4,000. */
   readonly timeout?: number;
   /** Polling interval in milliseconds while nothing changes in the broker. Default: 50. */
   readonly interval?: number;
@@ -65,6 +65,8 @@ export interface WaitOptions {
 
 /** Test helpers to produce, consume and wait on an embedded broker or cluster. */
 export abstract class EmbeddedClient {
+  /** The default timeout of `waitFor` and all other methods that wait, in milliseconds. A reset keeps it. */
+  waitTimeoutMs: number = WAIT_TIMEOUT_MS;
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
   #transactions: Transactions;
@@ -249,7 +251,7 @@ export abstract class EmbeddedClient {
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'number' ? { timeout: options } : options;
     rejectUnknown('waitFor', given, WAIT_OPTIONS);
-    const { timeout = WAIT_TIMEOUT_MS, interval = WAIT_INTERVAL_MS } = given;
+    const { timeout = this.waitTimeoutMs, interval = WAIT_INTERVAL_MS } = given;
     let changed = new Signal();
     const stopWatching = this.onChange(() => changed.raise());
     const late = new Signal();

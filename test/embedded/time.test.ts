@@ -168,3 +168,11 @@ test("advancing a cluster's clock by a week expires records on all brokers, with
   expect(timestamp).toBeGreaterThanOrEqual(startMs + 7 * DAY_MS);
   expect(await leadership()).toEqual(before);
 });
+
+test('waitTimeoutMs sets the default timeout of waits, and survives a reset', async () => {
+  const broker = await started();
+  broker.waitTimeoutMs = 20;
+  await broker.reset();
+  await expect(broker.waitFor(() => false)).rejects.toThrow(' 20 ms');
+  await expect(broker.waitFor(() => false, 30)).rejects.toThrow(' 30 ms');
+});
