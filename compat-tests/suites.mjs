@@ -237,6 +237,10 @@ export const suites = {
     programs: ['faults/faults.mjs'],
     args: '--kind kafka',
   },
+  next: {
+    does: 'a Next.js app that uses samsa/queue builds with Turbopack and webpack, without configuration, and runs a job',
+    programs: ['next/next.mjs'],
+  },
   'slow-link': {
     does: 'groups, new topics and transactions of four clients behind a 500 ms round trip; `-- WORD` chooses cases',
     programs: ['slow-link/slow-link.mjs'],

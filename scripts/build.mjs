@@ -9,6 +9,7 @@
  */
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
 import { withLibraries } from './build/libraries.mjs';
 import { packagesOf, writeNotices } from './build/packages.mjs';
@@ -22,11 +23,17 @@ const entries = {
   'queue/index': 'src/client/queue/index.ts',
 };
 
-/** Inlines crc-32, which is always needed at startup. Resolving an extra file would cost 2 ms. */
+/**
+ * Inlines crc-32, which is always needed at startup: resolving an extra file would cost 2 ms. Also inlines the codecs of
+ * `samsa/queue`, because a user's bundler does not follow imports into `dist/libraries/`.
+ */
 const neededAtOnce = {
   name: 'needed-at-once',
   setup(build) {
     build.onResolve({ filter: /^crc-32\/crc32c\.js$/ }, ({ path }) => ({ path: join(root, 'node_modules', path) }));
+    build.onResolve({ filter: /^(fzstd|snappyjs)$/ }, ({ path }) => ({
+      path: fileURLToPath(import.meta.resolve(path)),
+    }));
   },
 };
 

@@ -50,11 +50,6 @@ export interface DecompressOptions {
  */
 export const DEFAULT_MAX_DECOMPRESSED_BYTES = 256 * 1024 * 1024;
 
-/** Preloads the libraries that `decompress` needs. Throws `UNSUPPORTED_COMPRESSION_TYPE` if one fails to load. */
-export function loadDecompressors(): void {
-  for (const type of ['snappy', 'zstd'] as const) compress(type, Buffer.alloc(1));
-}
-
 export function compress(type: CompressionType, data: Buffer, options: CompressOptions = {}): Buffer {
   switch (type) {
     case 'none':

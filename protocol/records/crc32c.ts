@@ -1,6 +1,6 @@
-import { createRequire } from 'node:module';
 // Imported statically so that it is bundled: loading a separate file would add 2 ms to startup.
 import portable from 'crc-32/crc32c.js';
+import { packageRequire } from './package-require.ts';
 
 type Checksum = (data: Uint8Array, seed?: number) => number;
 
@@ -12,8 +12,6 @@ const NATIVE_FROM_BYTES = 256;
  * been checksummed. It is pinned to 1.10.7, because 1.10.8 is several times slower.
  */
 const NATIVE_AFTER_BYTES = 64 * 1024;
-
-const require = createRequire(import.meta.url);
 
 let native: Checksum | undefined;
 let untilNativeBytes = NATIVE_AFTER_BYTES;
@@ -38,6 +36,7 @@ export function crc32(data: Buffer, start = 0, end = data.length): number {
 /** The native library, or the portable one if no binary runs on this machine. */
 function loadNative(): Checksum {
   try {
+    const require = packageRequire();
     return require('@node-rs/crc32').crc32c;
   } catch {
     return portableCrc32c;

@@ -3,7 +3,7 @@
  * reads raw snappy, which some clients write.
  */
 import { corrupt, tooLarge } from './failures.ts';
-import { loadNative } from './native.ts';
+import { fallbacks, loadNative } from './native.ts';
 
 interface Snappy {
   compressSync(data: Uint8Array): Buffer;
@@ -11,6 +11,7 @@ interface Snappy {
 }
 
 let loaded: Snappy | undefined;
+let uncompressor: ((block: Buffer) => Buffer) | undefined;
 
 function library(): Snappy {
   loaded ??= loadNative<Snappy>('snappy');
@@ -87,10 +88,20 @@ function uncompressedBytes(block: Buffer): number {
 }
 
 function uncompress(block: Buffer): Buffer {
-  const snappy = library();
+  uncompressor ??= loadUncompressor();
   try {
-    return snappy.uncompressSync(block, { asBuffer: true });
+    return uncompressor(block);
   } catch (failure) {
     throw corrupt('snappy', 'cannot be read', failure);
+  }
+}
+
+function loadUncompressor(): (block: Buffer) => Buffer {
+  try {
+    const snappy = library();
+    return (block) => snappy.uncompressSync(block, { asBuffer: true });
+  } catch (failure) {
+    if (fallbacks.snappy === undefined) throw failure;
+    return fallbacks.snappy;
   }
 }

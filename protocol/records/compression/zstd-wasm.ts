@@ -3,9 +3,9 @@
  * output for frames without a content size, which Kafka clients write. This file therefore instantiates the module
  * synchronously (11 ms on first use) and computes the output size from the block headers.
  */
-import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { KafkaError } from '../../errors.ts';
+import { packageRequire } from '../package-require.ts';
 import { corrupt, tooLarge } from './failures.ts';
 import { notLoaded } from './native.ts';
 import { zstdFrames } from './zstd-frame.ts';
@@ -112,7 +112,7 @@ function load(): ZstdModule {
 }
 
 function instantiate(): ZstdModule {
-  const require = createRequire(import.meta.url);
+  const require = packageRequire();
   // The package exports only its asynchronous API, so load the Emscripten module file directly.
   const directory = dirname(require.resolve('@bokuweb/zstd-wasm'));
   const glue = join(directory, 'zstd.js');

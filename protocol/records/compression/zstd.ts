@@ -2,6 +2,7 @@
 import { KafkaError } from '../../errors.ts';
 import { corrupt, tooLarge } from './failures.ts';
 import { isTooLarge } from './gzip.ts';
+import { fallbacks } from './native.ts';
 import { zstdFrames } from './zstd-frame.ts';
 import { wasmZstd, type Zstd } from './zstd-wasm.ts';
 
@@ -25,7 +26,25 @@ export function compressZstd(data: Buffer, level = DEFAULT_LEVEL): Buffer {
 
 export function decompressZstd(data: Buffer, maxBytes: number): Buffer {
   zstd ??= nodeZstd() ?? wasmZstd();
-  return zstd.decompress(data, maxBytes);
+  try {
+    return zstd.decompress(data, maxBytes);
+  } catch (failure) {
+    const fallback = fallbacks.zstd;
+    const isMissing = failure instanceof KafkaError && failure.error === 'UNSUPPORTED_COMPRESSION_TYPE';
+    if (!isMissing || fallback === undefined) throw failure;
+    zstd = { compress: zstd.compress, decompress: (...args) => decompressWith(fallback, ...args) };
+    return zstd.decompress(data, maxBytes);
+  }
+}
+
+function decompressWith(fallback: (frame: Buffer) => Uint8Array, data: Buffer, maxBytes: number): Buffer {
+  const frames = zstdFrames(data);
+  if (frames.reduce((sum, { bound }) => sum + bound, 0) > maxBytes) throw tooLarge('zstd', maxBytes);
+  try {
+    return Buffer.concat(frames.map(({ start, end }) => fallback(data.subarray(start, end))));
+  } catch (failure) {
+    throw corrupt('zstd', 'cannot be read', failure);
+  }
 }
 
 /** Typings for `node:zlib` functions that are missing from the Node 20 types. */

@@ -4,6 +4,7 @@ import { SystemClock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
 import { Cluster } from '../cluster.ts';
 import { CONNECTION_OPTIONS, type ConnectionOptions, configOf } from './connection.ts';
+import { providePortableCodecs } from './portable-codecs.ts';
 import { Queue, type QueueOptions } from './queue.ts';
 
 export { KafkaError } from '../../../protocol/errors.ts';
@@ -26,6 +27,7 @@ export type { CloseOptions, Handler, Worker, WorkerEvents, WorkerOptions } from 
  *   .process(async (message) => console.log(message.json()), { concurrency: 10 });
  */
 export function queue<T = unknown>(name: string, options: QueueOptions & ConnectionOptions = {}): Queue<T> {
+  providePortableCodecs();
   const cluster = new Cluster(configOf(options), { clock: new SystemClock(), random: systemRandom });
   return new Queue(name, options, { cluster, ownOptions: CONNECTION_OPTIONS });
 }

@@ -1,5 +1,4 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import { loadDecompressors } from '../../../protocol/records/compression.ts';
 import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { partitionKey, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -115,8 +114,6 @@ export class ShareConsumer {
       groupId,
       topics: () => this.#search.topics,
       beforeJoin: async () => {
-        // Fail before joining if a codec cannot be loaded, so that no delivery attempts are wasted.
-        loadDecompressors();
         // Creates missing topics and detects missing permissions before the group is created.
         await this.#search.find();
         await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));

@@ -1,15 +1,9 @@
 /** A fault in one worker or caller must not affect other messages. */
-import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type EmbeddedBroker, type Message, startBroker } from '../../../src/index.ts';
 import { produceEach } from '../../../src/services/http/produce-each.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
-import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
-const QUEUE = pathToFileURL(join(import.meta.dirname, '../../../dist/queue/index.js'));
 const COMPACTED = { configs: { 'cleanup.policy': 'compact' } };
 
 let broker: EmbeddedBroker;
@@ -18,33 +12,6 @@ beforeAll(async () => {
 });
 afterEach(() => broker.reset());
 afterAll(() => broker.close());
-
-test.each([
-  ['snappy', 'snappy'],
-  ['zstd', '@bokuweb/zstd-wasm'],
-] as const)(
-  'a worker that cannot load the %s codec stops with an error without using up a delivery attempt',
-  async (compression, name) => {
-    await broker.produce('jobs', { value: 'x'.repeat(100) }, { compression });
-    const program = `
-    const Module = require('node:module');
-    const resolve = Module._resolveFilename;
-    Module._resolveFilename = (name, ...rest) => resolve(name === '${name}' ? 'not-installed' : name, ...rest);
-    delete require('node:zlib').zstdCompressSync;
-    import('${QUEUE}').then(({ queue }) => queue('jobs', { brokers: '${broker.bootstrapServers}' }).process(() => {}));`;
-    const ended = await new Promise((resolve) => {
-      execFile(process.execPath, ['-e', program], { timeout: POLL_TIMEOUT_MS }, (error, _, stderr) =>
-        resolve({ code: error?.code, stderr }),
-      );
-    });
-    expect(ended).toEqual({ code: 1, stderr: expect.stringContaining(`the npm package ${name} does not load`) });
-    const [message] = await once(
-      broker.queue('jobs').process(() => {}),
-      'completed',
-    );
-    expect(message.deliveryCount).toBe(1);
-  },
-);
 
 test.each<[string, unknown]>([
   ['a NaN partition', { key: 'k', partition: Number.NaN }],
