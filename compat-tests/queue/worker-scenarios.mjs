@@ -268,13 +268,15 @@ export function workerScenarios(kind, brokers, admin, queues) {
 
     async 'usage errors have helpful messages'() {
       const failureOf = (jobs) => jobs.process(() => {}).ready();
-      await assert.rejects(failureOf(open({ attempts: 100 })), {
+      await assert.rejects(failureOf(open({ lockMs: 1 })), {
         error: 'INVALID_CONFIG',
-        message: /share.delivery.count.limit/,
+        message: /\blockMs\b/,
       });
       await assert.rejects(failureOf(open({ deadLetterTopic: 'dead' })), { message: /use dlq\.dead$/ });
       // Only Samsa supports retry delays.
-      await failureOf(open({ retryDelayMs: 100 })).catch(({ message }) => assert.match(message, /omit retryDelayMs$/));
+      await failureOf(open({ retryDelayMs: 100 })).catch(({ message }) =>
+        assert.match(message, /omit .*retryDelayMs$/),
+      );
       const taken = open();
       await taken.send({ value: 'v' });
       await admin.commit(taken.name, taken.name);

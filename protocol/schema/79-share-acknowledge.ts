@@ -20,6 +20,8 @@ export const SHARE_ACKNOWLEDGE = api({
           firstOffset: int64('0+'),
           lastOffset: int64('0+'),
           acknowledgeTypes: array('0+', 'int8'),
+          /** Samsa extension. Why the records were released or rejected; it is added to their dead letters. */
+          errorMessage: string('0+', { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true }),
         }),
       }),
     }),

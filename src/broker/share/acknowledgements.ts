@@ -1,15 +1,19 @@
 /** Parses the acknowledgements that members send for their acquired records. */
 import { AcknowledgeType } from '../../../protocol/constants.ts';
+import { MAX_ERROR_LENGTH } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { OffsetRange } from './window.ts';
 
 /** An acknowledgement batch as sent by clients. It has either one type for all offsets or one type per offset. */
 export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[];
+  readonly errorMessage?: string | null;
 }
 
 export interface Acknowledgement extends OffsetRange {
   readonly type: number;
+  /** The error that the worker reported. */
+  readonly error?: Buffer | undefined;
 }
 
 /**
@@ -21,7 +25,8 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
   const ranges: Acknowledgement[] = [];
   let previousOffset = -1;
   for (const batch of batches) {
-    const { firstOffset, lastOffset, acknowledgeTypes: types } = batch;
+    const { firstOffset, lastOffset, acknowledgeTypes: types, errorMessage = null } = batch;
+    const error = errorMessage === null ? undefined : Buffer.from(errorMessage.slice(0, MAX_ERROR_LENGTH));
     const fault = faultOf(batch, previousOffset, mayRenew);
     if (fault !== undefined) {
       throw new KafkaError(
@@ -35,10 +40,10 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
     let start = 0;
     for (let at = 1; at < types.length; at++) {
       if (types[at] === types[start]) continue;
-      ranges.push({ firstOffset: firstOffset + start, lastOffset: firstOffset + at - 1, type: types[start]! });
+      ranges.push({ firstOffset: firstOffset + start, lastOffset: firstOffset + at - 1, type: types[start]!, error });
       start = at;
     }
-    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]! });
+    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]!, error });
     previousOffset = lastOffset;
   }
   return ranges;

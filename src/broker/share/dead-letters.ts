@@ -1,6 +1,12 @@
 /** Writes a share group's rejected and undeliverable records to its dead-letter topic (KIP-1191). */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
+import {
+  DLQ_HEADER_PREFIX,
+  ERROR_HEADER,
+  isDeadLetterHeader,
+  TIMESTAMP_HEADER,
+} from '../../../protocol/dead-letters.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import {
   allBatches,
@@ -69,8 +75,7 @@ export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts
       if (offset >= originals.nextOffset) originals = await awaitOriginals(dead, offset, ports);
       const original = originals.byOffset.get(offset);
       const bare = { timestamp: ports.clock.now(), key: null, value: null, headers: headersOf(dead, run, offset) };
-      const copy = original === undefined ? bare : { ...bare, key: original.key, value: original.value };
-      const letter = bytesOf(copy) <= maxRecordsBytes ? copy : bare;
+      const letter = lettersFor(bare, original, run.error).find((each) => bytesOf(each) <= maxRecordsBytes) ?? bare;
       const isFull = letters.length === MAX_LETTERS || bytes + bytesOf(letter) > Math.min(maxRecordsBytes, MAX_BYTES);
       if (isFull && letters.length > 0) {
         await send(dead, topic, letters, ports);
@@ -120,7 +125,28 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
     group: group.id,
     'delivery.count': run.deliveryCount,
     message: isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.',
-  }).map(([name, value]) => ({ key: `__dlq.errors.${name}`, value: Buffer.from(String(value)) }));
+  }).map(([name, value]) => ({ key: DLQ_HEADER_PREFIX + name, value: Buffer.from(String(value)) }));
+}
+
+/**
+ * The possible dead letters for a record, fullest first. Only Samsa's clients report an error, so the dead letters of
+ * other clients are the same as in Kafka.
+ */
+function lettersFor(
+  bare: NewRecord & Pick<Record, 'headers'>,
+  original: Record | undefined,
+  error: Buffer | undefined,
+): NewRecord[] {
+  const copies = original === undefined ? [] : [{ ...bare, key: original.key, value: original.value }];
+  if (error === undefined) return copies;
+  const withError = { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
+  if (original === undefined) return [withError];
+  const headers = [
+    ...original.headers.filter((header) => !isDeadLetterHeader(header)),
+    ...withError.headers,
+    { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) },
+  ];
+  return [{ ...copies[0]!, headers }, ...copies, withError];
 }
 
 function bytesOf({ key, value, headers = [] }: NewRecord): number {

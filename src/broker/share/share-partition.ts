@@ -241,7 +241,7 @@ export class SharePartition {
       window.change(ending, (run) => delayed(inState(run, run.nextState!)));
       for (const each of acknowledgements) this.#ports.stats.acknowledged[each.type]! += sizeOf(each);
     } catch (error) {
-      window.change(ending, (run) => ({ ...run, nextState: undefined, isRejected: false }));
+      window.change(ending, (run) => ({ ...run, nextState: undefined, isRejected: false, error: undefined }));
       throw error;
     } finally {
       this.#changed();
@@ -257,7 +257,7 @@ export class SharePartition {
       throw new KafkaError(error, `offset ${lastOffset} was not delivered by this leader of ${this.partition.name}`);
     }
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
-    return this.#window.change(acknowledgements, (run, { type }) => {
+    return this.#window.change(acknowledgements, (run, { type, error }) => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
         const why = 'its lock has expired, or it was already acknowledged';
         throw new KafkaError(
@@ -269,9 +269,9 @@ export class SharePartition {
         case AcknowledgeType.ACCEPT:
           return { ...run, nextState: ACKNOWLEDGED };
         case AcknowledgeType.RELEASE:
-          return { ...run, nextState: this.#stateAfterFailure(run) };
+          return failing(run, this.#stateAfterFailure(run), error);
         case AcknowledgeType.REJECT:
-          return { ...run, nextState: this.#archiveState(), isRejected: true };
+          return { ...failing(run, this.#archiveState(), error), isRejected: true };
         case AcknowledgeType.GAP:
           return { ...run, nextState: ARCHIVED };
         default:
@@ -350,7 +350,8 @@ export class SharePartition {
       this.#ports.warn('dead letters', message);
     }
     this.#archiving = undefined;
-    if (window === this.#window) this.#writeLater(window.change(runs, (run) => inState(run, ARCHIVED)));
+    if (window === this.#window)
+      this.#writeLater(window.change(runs, (run) => ({ ...inState(run, ARCHIVED), error: undefined })));
     this.#changed();
   }
 
@@ -438,4 +439,9 @@ export class SharePartition {
     }
     this.#wakeUps = 0;
   }
+}
+
+/** Marks records that were released or rejected. Only those that will be dead-lettered keep the error. */
+function failing(run: Run, nextState: number, error: Buffer | undefined): Run {
+  return { ...run, nextState, error: nextState === ARCHIVING ? error : undefined };
 }

@@ -34,6 +34,8 @@ export interface Run extends StateBatch {
   readonly batch: OffsetRange;
   /** Whether a member rejected the records. Not persisted. */
   readonly isRejected: boolean;
+  /** The error that the worker reported, kept only until the records are dead-lettered. Not persisted. */
+  readonly error: Buffer | undefined;
 }
 
 const EVERYTHING: readonly OffsetRange[] = [{ firstOffset: 0, lastOffset: NEVER }];
@@ -68,6 +70,7 @@ function newRun(batch: OffsetRange, deliveryState: number, deliveryCount: number
     nextState: undefined,
     batch,
     isRejected: false,
+    error: undefined,
   };
 }
 
@@ -204,6 +207,7 @@ function append(runs: Run[], run: Run): void {
     last.dueMs === run.dueMs &&
     last.memberId === run.memberId &&
     last.isRejected === run.isRejected &&
+    last.error === run.error &&
     (last.batch === run.batch || isComplete(run.deliveryState));
   if (continues) runs[runs.length - 1] = { ...last, lastOffset: run.lastOffset };
   else runs.push(run);

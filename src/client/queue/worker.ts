@@ -5,7 +5,7 @@ import type { Timer } from '../../common/platform/clock.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Delivery, Lock, Outcome } from '../share/lock.ts';
 import { ShareConsumer, type ShareConsumerOptions } from '../share/share-consumer.ts';
-import { explained, toError } from './explain.ts';
+import { errorText, explained, toError } from './explain.ts';
 import { type QueueMessage, toQueueMessage } from './queue-message.ts';
 import { isReject } from './reject.ts';
 
@@ -205,7 +205,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     stopRenewing();
     const outcome: Outcome = 'result' in ending ? 'accept' : isReject(ending.failure) ? 'reject' : 'release';
     try {
-      await lock.settle(outcome);
+      await lock.settle(outcome, { error: 'failure' in ending ? errorText(ending.failure) : undefined });
     } catch (failure) {
       const error = explained(failure, this.#cluster.config);
       if (!this.#safeEmit(() => this.emit('lost', message, error)) && !this.#isForced) this.#warn(error, 'lost');

@@ -9,6 +9,11 @@ export type Acknowledge = Lowercase<keyof typeof AcknowledgeType>;
 /** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
 export type Outcome = 'accept' | 'release' | 'reject';
 
+export interface SettleOptions {
+  /** Why the message failed. Samsa adds it to the dead letter; Apache Kafka ignores it. */
+  readonly error?: string | undefined;
+}
+
 /** A message and the acquisition lock that withholds it from other consumers. */
 export interface Delivery {
   readonly message: ConsumedMessage;
@@ -23,7 +28,7 @@ export interface LockOptions {
   readonly durationMs: number;
   readonly clock: Clock;
   /** Resolves when the leader has confirmed the acknowledgement. */
-  readonly send: (lock: Lock, type: Acknowledge) => Promise<void>;
+  readonly send: (lock: Lock, type: Acknowledge, error?: string) => Promise<void>;
 }
 
 /** The client's view of a record's acquisition lock, which is eventually settled or lost. */
@@ -67,8 +72,8 @@ export class Lock {
    * Resolves when the leader has persisted the outcome. Rejects with INVALID_RECORD_STATE if the lock was already lost.
    * After other errors, such as NETWORK_EXCEPTION, the outcome may or may not have been persisted.
    */
-  settle(outcome: Outcome): Promise<void> {
-    return this.#send(this, outcome);
+  settle(outcome: Outcome, { error }: SettleOptions = {}): Promise<void> {
+    return this.#send(this, outcome, error);
   }
 
   /** Extends the lock by a full `durationMs` (KIP-1222). Rejects with the same errors as `settle`. */

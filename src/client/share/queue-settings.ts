@@ -111,10 +111,15 @@ export async function prepareQueue(
     if (operations.length > 0) await alterConfigs(cluster, resource, operations);
   } catch (cause) {
     if (cause instanceof KafkaError && /^Unknown group config name: share\.release/.test(cause.message)) {
-      throw new KafkaError(cause.error, 'this cluster does not support retry delays: omit retryDelayMs', {
-        cause,
-      });
+      throw new KafkaError(
+        cause.error,
+        'this cluster does not support retry delays: omit maxRetryDelayMs and retryDelayMs',
+        {
+          cause,
+        },
+      );
     }
+    if (cause instanceof KafkaError && cause.error === 'INVALID_CONFIG') throw withOptionNames(cause);
     if (!(cause instanceof KafkaError) || cause.error !== 'GROUP_AUTHORIZATION_FAILED') throw cause;
     const lack = `this user lacks the permissions DescribeConfigs and AlterConfigs for group ${groupId}`;
     if (needsPermission)
@@ -145,6 +150,15 @@ export async function removeQueueSettings(cluster: Cluster, groupId: string): Pr
   }
 }
 
+/** Replaces the config keys in a broker's error with the names of the settings. */
+function withOptionNames(cause: KafkaError): KafkaError {
+  let { message } = cause;
+  for (const [setting, key] of Object.entries(CONFIG_OF)) {
+    message = message.replaceAll(`configuration ${key}`, setting).replaceAll(key, setting);
+  }
+  return new KafkaError(cause.error, message, { cause });
+}
+
 function configsOf(settings: QueueSettings): Map<string, string> {
   const given = new Map<string, string | number | undefined>(Object.entries(settings));
   const configs = new Map<string, string>();
@@ -166,6 +180,10 @@ async function prepareDeadLetters(cluster: Cluster, name: string): Promise<void>
   await checkPrefix(cluster, name);
   const resource = { type: ConfigResourceType.TOPIC, name };
   const { topics } = await cluster.metadata([name]);
+  if (topics[0]?.errorCode === ErrorCode.INVALID_TOPIC_EXCEPTION) {
+    const rule = 'use at most 249 letters, digits, periods, underscores and hyphens';
+    throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}' is not a valid topic name: ${rule}`);
+  }
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     const link = await cluster.any();
     const [created] = await createTopics(
@@ -189,11 +207,11 @@ async function checkPrefix(cluster: Cluster, topic: string): Promise<void> {
   });
   if (found === null) return;
   if (found.length === 0) {
-    throw new KafkaError('UNSUPPORTED_VERSION', 'dead-letter topics need Samsa or Apache Kafka 4.4 or later');
+    throw new KafkaError('UNSUPPORTED_VERSION', 'deadLetterTopic needs Samsa or Apache Kafka 4.4 or later');
   }
   const prefix = found[0]!.value ?? '';
   if (topic.startsWith(prefix)) return;
-  const sentence = `a dead-letter topic name must start with ${prefix} (${DEAD_LETTER_PREFIX}): use ${prefix}${topic}`;
+  const sentence = `deadLetterTopic must start with ${prefix} on this cluster: use ${prefix}${topic}`;
   throw new KafkaError('INVALID_CONFIG', sentence);
 }
 

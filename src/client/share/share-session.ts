@@ -5,6 +5,7 @@ import {
   nextSessionEpoch,
   ShareAcquireMode,
 } from '../../../protocol/constants.ts';
+import { MAX_ERROR_LENGTH } from '../../../protocol/dead-letters.ts';
 import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { CorruptBatchError } from '../../../protocol/records/verified-batches.ts';
 import { SHARE_FETCH, shareFetchRequest, type shareFetchResponse } from '../../../protocol/schema/78-share-fetch.ts';
@@ -38,6 +39,8 @@ type FetchedPartition = Decoded<typeof shareFetchResponse>['responses'][number][
 interface Acknowledgement {
   readonly lock: Lock;
   readonly type: Acknowledge;
+  /** Null unless the message failed. */
+  readonly errorMessage: string | null;
   /** Whether this must be the only acknowledgement for its partition in the request. */
   isAlone: boolean;
   resolve(): void;
@@ -292,11 +295,12 @@ export class ShareSession {
     return lock;
   }
 
-  readonly #send = (lock: Lock, type: Acknowledge): Promise<void> =>
+  readonly #send = (lock: Lock, type: Acknowledge, error = ''): Promise<void> =>
     new Promise((resolve, reject) => {
       const { refusal } = lock;
       if (refusal !== undefined) return reject(refusal);
-      this.#waiting.push({ lock, type, isAlone: false, resolve, reject });
+      const errorMessage = type === 'release' || type === 'reject' ? error.slice(0, MAX_ERROR_LENGTH) : null;
+      this.#waiting.push({ lock, type, errorMessage, isAlone: false, resolve, reject });
       this.#options.onAcknowledgement(type);
     });
 
@@ -409,14 +413,16 @@ export class ShareSession {
   }
 }
 
-/** Ascending offset ranges, each with a single acknowledge type. */
+/** Ascending offset ranges, each with a single acknowledge type and error. */
 function rangesOf(list: readonly Acknowledgement[]) {
-  const ranges: { firstOffset: number; lastOffset: number; acknowledgeTypes: [number] }[] = [];
-  for (const { lock, type } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
+  const ranges: { firstOffset: number; lastOffset: number; acknowledgeTypes: [number]; errorMessage: string | null }[] =
+    [];
+  for (const { lock, type, errorMessage } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
     const last = ranges.at(-1);
     const code = ACKNOWLEDGE_TYPES[type];
-    if (last?.lastOffset === lock.offset - 1 && last.acknowledgeTypes[0] === code) last.lastOffset++;
-    else ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [code] });
+    const isSame = last?.acknowledgeTypes[0] === code && last.errorMessage === errorMessage;
+    if (isSame && last.lastOffset === lock.offset - 1) last.lastOffset++;
+    else ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [code], errorMessage });
   }
   return ranges;
 }

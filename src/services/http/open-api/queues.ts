@@ -72,9 +72,15 @@ export const outcome = {
   description: 'Complete the message (the default), redeliver it, or dead-letter it',
 } as const;
 
+export const handlerError = {
+  type: 'string',
+  description: 'Why the message failed. Its dead letter gets the first 1,000 characters',
+} as const;
+
 export const acknowledgement = requestBody(['receipts'], [{ receipts: ['1.hXm0a2V5c3RvcmUtZGVtbw'] }], {
   receipts,
   outcome,
+  error: handlerError,
 });
 
 export const extension = { ...acknowledgement, properties: { receipts } } as const;

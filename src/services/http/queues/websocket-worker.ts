@@ -10,7 +10,7 @@ import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
 import { converted, messageText } from '../message-texts.ts';
-import { outcome, receipt } from '../open-api/queues.ts';
+import { handlerError, outcome, receipt } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { frameReader, jsonWire } from '../websocket/json.ts';
@@ -25,7 +25,7 @@ const MAX_PENDING_RESPONSES = 1000;
 
 type WorkerFrame =
   | { readonly type: 'permit'; readonly count: number }
-  | { readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome }
+  | { readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome; readonly error?: string }
   | { readonly type: 'extend'; readonly receipt: string };
 
 const form = (type: string, properties: object, required: string) => ({
@@ -41,7 +41,7 @@ const readFrame = frameReader<WorkerFrame>({
   discriminator: { propertyName: 'type' },
   oneOf: [
     form('permit', { count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } }, 'count'),
-    form('acknowledge', { receipt, outcome }, 'receipt'),
+    form('acknowledge', { receipt, outcome, error: handlerError }, 'receipt'),
     form('extend', { receipt }, 'receipt'),
   ],
 });
@@ -132,7 +132,7 @@ export class WebSocketWorker {
     let response: object;
     try {
       const lock = this.#receipts.find(frame.receipt, '');
-      await (frame.type === 'extend' ? lock.renew() : lock.settle(frame.outcome ?? 'accept'));
+      await (frame.type === 'extend' ? lock.renew() : lock.settle(frame.outcome ?? 'accept', { error: frame.error }));
       response = frame.type === 'extend' ? { type: 'extended', lockMs: lock.leftMs } : { type: 'acknowledged' };
     } catch (failure) {
       response = { type: 'refused', problem: problemOf(failure) };

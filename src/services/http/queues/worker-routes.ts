@@ -120,7 +120,10 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
         response: results,
       },
     },
-    (request) => forEach(request, (lock) => lock.settle(request.body.outcome ?? 'accept').then(() => ({}))),
+    (request) => {
+      const { outcome = 'accept', error } = request.body;
+      return forEach(request, (lock) => lock.settle(outcome, { error }).then(() => ({})));
+    },
   );
 
   app.post<QueueRoute & { Body: FromSchema<typeof extension> }>(

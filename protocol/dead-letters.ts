@@ -1,0 +1,20 @@
+/** The headers of a dead letter. */
+
+/** The prefix of Kafka's headers (KIP-1191): `topic`, `partition`, `offset`, `group`, `delivery.count` and `message`. */
+export const DLQ_HEADER_PREFIX = '__dlq.errors.';
+
+/**
+ * Samsa extension (ADR 0099): the error that the worker reported. A dead letter with this header and a copy of the
+ * record also has the record's headers and `TIMESTAMP_HEADER`.
+ */
+export const ERROR_HEADER = 'samsa-dlq-error';
+/** The timestamp of the original record. */
+export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
+
+/** Longer errors are truncated. */
+export const MAX_ERROR_LENGTH = 1000;
+
+/** Whether the header describes the dead letter, rather than coming from the original record. */
+export function isDeadLetterHeader({ key }: { readonly key: string }): boolean {
+  return key.startsWith(DLQ_HEADER_PREFIX) || key === ERROR_HEADER || key === TIMESTAMP_HEADER;
+}
