@@ -18,7 +18,7 @@ export interface BrokerReports {
   /** Null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
   /** The mirrors that this broker works on. Only brokers that support mirror topics have this report. */
-  readonly mirrors: readonly object[];
+  readonly mirrors: readonly MirrorReport[];
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
   readonly history: object;
   /** This broker's entries for `GET /cluster/throttled`. The HTTP API validates them against its schema. */
@@ -58,6 +58,25 @@ export interface Finding {
   readonly advice?: string;
   /** The affected topics, in machine-readable form. */
   readonly topics?: readonly string[];
+}
+
+/** One broker's share of a mirror. A lag is null while it is unknown. */
+export interface MirrorReport {
+  readonly name: string;
+  /** The bootstrap servers of the source. */
+  readonly source: string;
+  /** The number of partitions that this broker copies, and their total lag. */
+  readonly partitions: number;
+  readonly lag: number | null;
+  /** The topics that lag or have a problem. `isCut` if not all of them fit in the report. */
+  readonly topics: readonly { readonly topic: string; readonly lag: number | null; readonly problem: string | null }[];
+  readonly isCut: boolean;
+  /** The last copy of the metadata. Null except on the broker that coordinates the mirror. */
+  readonly sync: {
+    readonly problems: readonly string[];
+    readonly notes: readonly string[];
+    readonly waitingFor: string | null;
+  } | null;
 }
 
 export const MAX_FAILING_TOPICS = 20;

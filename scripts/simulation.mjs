@@ -18,6 +18,7 @@ const simulations = {
   balancing: 'a cluster that balances itself, while brokers join, crash and are lost',
   tiered: 'the same with tiered topics, and a store that fails',
   transactions: 'transactions on one broker',
+  mirror: 'a mirror between two clusters that both fail, and its promotion',
   queues: 'a share group whose workers and brokers fail',
   topics: 'topics are created while nodes crash',
   producers: 'idempotent producers, and partitions with one replica',

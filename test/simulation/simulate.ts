@@ -3,6 +3,7 @@
  * seed, and the number of seeds. Exits with 1 if a history failed, or if none detected a planted bug. The last message
  * to the parent process contains the counts.
  */
+
 import { inspect } from 'node:util';
 import { troubledWorld } from '../broker/raft/simulation/troubled-world.ts';
 import { describeLoss, type Loss } from './cluster/loss-watch.ts';
@@ -11,6 +12,7 @@ import { plantedBalancingBugs, runBalancing } from './cluster/run-balancing.ts';
 import { runCluster, runDurableCluster } from './cluster/run-cluster.ts';
 import { runCreatedTopics } from './created-topics.ts';
 import { runIdempotentProducers } from './idempotent-producers.ts';
+import { plantedMirrorBugs, runMirror } from './mirror/run-mirror.ts';
 import { catchBug, type PlantedBugs } from './planted-bug.ts';
 import { runQuorum } from './quorum.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
@@ -30,6 +32,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   tiered: runTieredCluster,
   transactions: runTransactions,
   queues: runShareGroup,
+  mirror: runMirror,
   topics: runCreatedTopics,
   producers: runIdempotentProducers,
   quorum: runQuorum,
@@ -40,7 +43,13 @@ const [kind = 'cluster', first = '1', count = '1'] = process.argv.slice(2);
 const seeds = Array.from({ length: Number(count) }, (_, i) => Number(first) + i);
 const counts = { histories: 0, failed: 0, withLosses: 0, losses: 0, lostRecords: 0 };
 if (kind === 'planted') {
-  await catchBugs({ ...plantedBugs, ...plantedShareBugs, ...plantedTierBugs, ...plantedBalancingBugs });
+  await catchBugs({
+    ...plantedBugs,
+    ...plantedShareBugs,
+    ...plantedTierBugs,
+    ...plantedMirrorBugs,
+    ...plantedBalancingBugs,
+  });
 } else await simulate(simulations[kind]!);
 await new Promise((resolve) => process.send?.(counts, resolve) ?? resolve(null));
 // Killed brokers may still have pending work that keeps the process alive.

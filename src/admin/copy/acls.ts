@@ -28,9 +28,9 @@ export function readAcls(cluster: Cluster): Promise<Acl[] | null> {
 /** Creates the ACLs that the cluster lacks, and returns them. Rejects with SECURITY_DISABLED without an authorizer. */
 export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<Acl[]> {
   if (acls.length === 0) return [];
-  const existing = new Set((await allAcls(cluster)).map(keyOf));
+  const existing = new Set((await allAcls(cluster)).map(aclKey));
   // DENY rules go first, so that an interruption never grants more than the source did.
-  const missing = acls.filter((acl) => !existing.has(keyOf(acl))).sort((a, b) => a.permissionType - b.permissionType);
+  const missing = acls.filter((acl) => !existing.has(aclKey(acl))).sort((a, b) => a.permissionType - b.permissionType);
   for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST) {
     const creations = missing
       .slice(at, at + ACLS_PER_REQUEST)
@@ -44,6 +44,14 @@ function allAcls(cluster: Cluster): Promise<Acl[]> {
   return cluster.retrying(() => describeAcls(cluster, ALL_ACLS));
 }
 
-function keyOf({ resourceType, resourceName, patternType, principal, host, operation, permissionType }: Acl): string {
+export function aclKey({
+  resourceType,
+  resourceName,
+  patternType,
+  principal,
+  host,
+  operation,
+  permissionType,
+}: Acl): string {
   return JSON.stringify([resourceType, resourceName, patternType, principal, host, operation, permissionType]);
 }

@@ -11,6 +11,7 @@ import type { LogDir } from '../../client/log-dirs.ts';
 import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import { AUTO_BALANCE, EXCLUDED_BROKERS } from '../../common/config/balance-keys.ts';
 import { hostAndPort } from '../../common/net/address.ts';
+import { mirrorFindings } from '../mirror/mirror-status.ts';
 import { tierFindings } from '../tiers.ts';
 import { quorumOrReason } from './controllers.ts';
 import type { Finding } from './finding.ts';
@@ -97,6 +98,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...machineFindings({ brokers: hosts, voters: isKnown ? quorum.voterHosts : new Map() }, topics, minIsrs),
     ...logDirFindings(logDirSpaces(logDirs)),
     ...(await tierFindings(cluster, logDirs.keys())),
+    ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
     ...(
       await Promise.all(
         [autoBalanceFindings, reportedFindings].map((find) => find(cluster, [...logDirs.keys()], timeoutMs)),

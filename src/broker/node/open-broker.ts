@@ -3,6 +3,7 @@
  * partition logs; apply the image to the replicas; register and unfence the broker; serve requests. Requests that
  * arrive earlier are queued in order.
  */
+
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -25,6 +26,7 @@ import { advertisedEndpoints } from './config/listeners.ts';
 import { connectionLimits } from './config/settings.ts';
 import { LocalClients } from './local-clients.ts';
 import { ClientMetrics } from './metrics/client-metrics.ts';
+import { MirrorWatch } from './mirroring/watch.ts';
 import { openCoordinators } from './open-coordinators.ts';
 import { brokerLife, type ClusterMember } from './open-metadata.ts';
 import { type NodeOptions, type OpenNode, openNode, STOP_GRACE_MS } from './open-node.ts';
@@ -72,8 +74,8 @@ export async function openBroker({ intercept, tracing, makeTier, ...options }: B
   running.add('clients', () => stopClients(node, parts, localClients));
   running.add('partition leadership', () => handOverLeadership(parts, fetchers));
   await node.unlessAborted(parts.life.unfence());
-  node.ports.view.report('mirrors', () => []);
   startServing(node, parts, apis);
+  parts.mirrorWatch.start(parts.configFollowers, running);
   await watchAutoBalance(node.ports, parts.metadata, parts.configFollowers, running);
   return { node, parts, apis, localClients, running, readyMs: node.ports.clock.monotonic() - node.startedMs };
 }
@@ -111,6 +113,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
     ...coordinating,
     expiryClock: ports.expiryClock,
     configFollowers,
+    mirrorWatch: new MirrorWatch({ ...ports, metadata, replicas }),
     topics,
     fetchMemory,
     shares,

@@ -13,6 +13,7 @@ export { getConfig, setConfig, unsetConfig } from './configs.ts';
 export { consume, tail } from './consume.ts';
 export { doctor } from './doctor.ts';
 export { deleteGroups, describeGroups, listGroups, resetGroup } from './group.ts';
+export { mirrorStatus, promoteMirror, startMirror, stopMirror } from './mirror.ts';
 export { produce } from './produce.ts';
 export { withCluster } from './session.ts';
 export { alterTopics, createTopic, deleteTopics, describeTopics, listTopics } from './topic.ts';

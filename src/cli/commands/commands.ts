@@ -26,6 +26,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addAclCommands(program, run);
   addUserCommands(program, run);
   addClusterCommands(program, run);
+  addMirrorCommands(program, run);
   addProduceCommand(program, run);
   addConsumeCommands(program, run);
   withClientOptions(program.command('doctor'))
@@ -197,6 +198,37 @@ function addClusterCommands(program: Command, run: Run): void {
     .argument('<id>', 'its node.id', integer)
     .action(run((actions) => actions.replaceNode));
   addAdminCommands(cluster, run);
+}
+
+function addMirrorCommands(program: Command, run: Run): void {
+  const mirror = program.command('mirror').description('copy topics from another cluster, with the same offsets');
+  withDryRun(withClientOptions(mirror.command('start')))
+    .description('create a mirror, or resume a stopped one')
+    .argument('<name>')
+    .requiredOption('--from <host:port,…>', 'the source cluster')
+    .option('--from-config <file>', 'client properties for the source, such as its credentials')
+    .option('--topics <patterns>', "names, or patterns such as 'orders*' (default: all topics)", collect)
+    .option('--exclude-topics <patterns>', 'topics to leave out', collect)
+    .option('--throttle <size>', 'maximum fetch rate per broker in bytes per second, such as 20MB')
+    .option('--no-acls', 'do not copy ACLs')
+    .option('--no-schemas', 'do not copy schemas')
+    .option(...SCHEMAS_TOPIC)
+    .option('--no-check', 'do not contact the source from this machine')
+    .action(run((actions) => actions.startMirror));
+  withClientOptions(mirror.command('status'))
+    .description('show the state and lag of each topic')
+    .argument('[name]', 'the mirror (default: all mirrors)')
+    .action(run((actions) => actions.mirrorStatus));
+  withDryRun(withClientOptions(mirror.command('promote')))
+    .description('wait until the mirror has caught up, then make its topics writable')
+    .argument('<name>')
+    .option('--force', 'promote what has been copied so far; for a source that is gone')
+    .option('--timeout <seconds>', 'cancel the promotion if the mirror has not caught up by then', integer)
+    .action(run((actions) => actions.promoteMirror));
+  withDryRun(withClientOptions(mirror.command('stop')))
+    .description('stop copying, and leave the topics read-only')
+    .argument('<name>')
+    .action(run((actions) => actions.stopMirror));
 }
 
 function addProduceCommand(program: Command, run: Run): void {

@@ -91,6 +91,21 @@ export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEn
   return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
 }
 
+/** Reads client properties for use on another machine: keystores and truststores are inlined as PEM. */
+export async function portableProperties(file: string | undefined): Promise<Map<string, string>> {
+  const properties = await withStoresAsPem(clientProperties(file === undefined ? {} : { commandConfig: file }, {}));
+  for (const [store, inline] of [
+    ['ssl.truststore', 'ssl.truststore.certificates'],
+    ['ssl.keystore', 'ssl.keystore.certificate.chain'],
+  ] as const) {
+    const location = properties.get(`${store}.location`);
+    if (location !== undefined && !properties.has(inline)) properties.set(inline, readText(location));
+    properties.delete(`${store}.location`);
+    properties.delete(`${store}.password`);
+  }
+  return properties;
+}
+
 /** Merges the client properties. Flags override the environment, which overrides the properties file. */
 function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<string, string> {
   const file = flags.commandConfig;

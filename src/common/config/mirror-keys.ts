@@ -39,3 +39,27 @@ export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTo
     error: configs.get(MIRROR_TOPIC_KEYS.error) ?? null,
   };
 }
+
+export const MIRROR_NAME = /^[\w-]{1,64}$/;
+
+/**
+ * The cluster-wide broker configs of a mirror (ADR 0094). They are not in the catalogue, so DescribeConfigs treats them
+ * as sensitive and never returns their values. `promoting` requests a promotion, and `stopping` is the decision.
+ */
+export const MIRROR_FIELDS = ['definition', 'promoting', 'stopping'] as const;
+export type MirrorField = (typeof MIRROR_FIELDS)[number];
+
+export function mirrorKey(mirror: string, field: MirrorField): string {
+  return `${PREFIX}${mirror}.${field}`;
+}
+
+/** The fields of each mirror among the cluster-wide broker configs. */
+export function mirrorFields<V>(configs: Iterable<readonly [string, V]>): Map<string, Map<MirrorField, V>> {
+  const mirrors = new Map<string, Map<MirrorField, V>>();
+  for (const [key, value] of configs) {
+    const [mirror = ''] = key.slice(PREFIX.length).split('.');
+    const field = MIRROR_FIELDS.find((each) => key === mirrorKey(mirror, each));
+    if (field !== undefined) mirrors.set(mirror, (mirrors.get(mirror) ?? new Map()).set(field, value));
+  }
+  return mirrors;
+}

@@ -10,13 +10,13 @@ import { count, type Finding } from '../../../admin/health/finding.ts';
 import { planned, readLayout, sampleLayout } from '../../../admin/layout.ts';
 import { removeReassignmentThrottles } from '../../../admin/reassignment-throttles.ts';
 import { cancelOwnReassignments, cancelReassignments, executeReassignments } from '../../../admin/reassignments.ts';
-import { clientConfig } from '../../../client/client-config.ts';
-import { Cluster } from '../../../client/cluster.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { ongoingReassignments } from '../../metadata/control/reassignment-control.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { MetadataNode } from '../../metadata/metadata-node.ts';
+import { adminBrokerOf, openAdminClient } from '../peers/admin-client.ts';
 import type { BrokerPorts } from '../ports.ts';
 import { ClusterHistory } from './cluster-history.ts';
 import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
@@ -66,7 +66,7 @@ export class AutoBalancer {
       const { nodeId, samsaAutoBalance: isOn, samsaBalanceExcludedBrokers } = this.#config;
       if (this.#excluded !== samsaBalanceExcludedBrokers.join()) this.#history.disturb();
       this.#excluded = samsaBalanceExcludedBrokers.join();
-      if (balancerOf(image) !== nodeId) this.#resign();
+      if (adminBrokerOf(image) !== nodeId) this.#resign();
       else if (this.#term === undefined && (isOn || batchIn(image) !== undefined)) this.#begin(image);
       if (!isOn) this.#term?.ending.abort();
     });
@@ -76,18 +76,8 @@ export class AutoBalancer {
     return this.#ports.view.current();
   }
 
-  #begin({ brokers }: MetadataImage): void {
-    const { config, nodeConnections } = this.#ports;
-    const { nodeId, interBrokerListenerName: listener } = config;
-    const settings = {
-      ...clientConfig(new Map(), () => ''),
-      clientId: `broker-${nodeId}-balancer`,
-      bootstrapServers: brokers.get(nodeId)!.endpoints.filter(({ name }) => name === listener),
-    };
-    const { clientId, requestTimeoutMs } = settings;
-    const { clock, random, network } = this.#ports;
-    const open = nodeConnections.to(listener, { clientId, requestTimeoutMs });
-    const term = { cluster: new Cluster(settings, { clock, random, network }, open), ending: new AbortController() };
+  #begin(image: MetadataImage): void {
+    const term = { cluster: openAdminClient(this.#ports, image, 'balancer'), ending: new AbortController() };
     this.#term = term;
     this.#status = undefined;
     void this.#work(term).finally(() => {
@@ -302,17 +292,6 @@ export class AutoBalancer {
     if (advice === undefined) this.#logger.info({}, text);
     else this.#logger.warn({}, `${text}. ${advice}`);
   }
-}
-
-/**
- * The balancer is the active controller if that node is a live broker, or else the live broker with the lowest ID. A
- * controller-only node has no credentials for the inter-broker listener.
- */
-function balancerOf({ brokers, controllerId }: MetadataImage): number {
-  const live = [...brokers.values()].flatMap(({ id, fenced, inControlledShutdown }) =>
-    fenced || inControlledShutdown ? [] : [id],
-  );
-  return live.includes(controllerId) ? controllerId : Math.min(...live);
 }
 
 function hasReplicas({ topicsByName }: MetadataImage, id: number): boolean {

@@ -8,6 +8,7 @@ import { clientPushMetrics } from './client-push-metrics.ts';
 import { clusterMetrics, quorumMetrics } from './cluster-metrics.ts';
 import { groupMetrics } from './group-metrics.ts';
 import { logMetrics, producerMetrics } from './log-metrics.ts';
+import { mirrorMetrics } from './mirror-metrics.ts';
 import { networkMetrics, quotaMetrics } from './network-metrics.ts';
 import type { ObservedNode, ObservedParts } from './observed-parts.ts';
 import { purgatoryMetrics, replicationMetrics } from './replication-metrics.ts';
@@ -36,6 +37,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ...(await replicationMetrics(parts)),
     ...logMetrics(parts),
     ...tierMetrics(parts),
+    ...mirrorMetrics(parts),
     ...(await producerMetrics(parts)),
     ...(await shareMetrics(parts)),
     ...(await groupMetrics(parts)),

@@ -19,6 +19,7 @@ import type { Quotas } from '../../security/quotas/quotas.ts';
 import type { SharePartitions } from '../../share/share-partitions.ts';
 import type { Tier } from '../../tier/tier.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
+import type { MirrorWatch } from '../mirroring/watch.ts';
 import type { AuthenticationCounts } from '../requests/sasl-listener.ts';
 import type { VerificationStats } from '../transaction-checks.ts';
 import type { ClientMetrics } from './client-metrics.ts';
@@ -58,6 +59,7 @@ export interface ObservedParts extends ObservedNode {
   readonly shares: SharePartitions;
   /** Null if the broker has no remote storage. */
   readonly tier: Tier | null;
+  readonly mirrorWatch: Pick<MirrorWatch, 'mirrors'>;
   readonly clientMetrics: Pick<ClientMetrics, 'samples'>;
   readonly fetchMemory: Pick<FetchMemory, 'heldBytes'>;
   readonly fetchSessions: Pick<FetchSessionCache, 'size'>;

@@ -1,0 +1,79 @@
+/** What a mirror copies, and from where. Stored in the cluster-wide broker configs (ADR 0094). */
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { alterConfigs } from '../../client/configs.ts';
+import { MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
+import { topicMatcher } from '../copy/topics.ts';
+
+export interface MirrorDefinition {
+  /** The client properties for the source, including `bootstrap.servers` and any credentials. */
+  readonly properties: Readonly<Record<string, string>>;
+  /** Names or patterns. Empty selects all topics. */
+  readonly topics: readonly string[];
+  readonly excludedTopics: readonly string[];
+  readonly copiesAcls: boolean;
+  /** The schema registry topic of the source; null to leave schemas alone. */
+  readonly schemasTopic: string | null;
+  /** The most that each broker fetches; null for no limit. */
+  readonly bytesPerSecond: number | null;
+}
+
+export const CLUSTER_DEFAULTS = { type: ConfigResourceType.BROKER, name: '' };
+
+/** Throws `ClientConfigError`, whose message never quotes the text, since that contains credentials. */
+export function parseDefinition(text: string): MirrorDefinition {
+  try {
+    const { properties, topics, excludedTopics, copiesAcls, schemasTopic, bytesPerSecond } = JSON.parse(text);
+    return {
+      properties: Object.fromEntries(Object.entries(properties).map(([key, value]) => [key, String(value)])),
+      topics: topics.map(String),
+      excludedTopics: excludedTopics.map(String),
+      copiesAcls: copiesAcls === true,
+      schemasTopic: typeof schemasTopic === 'string' ? schemasTopic : null,
+      bytesPerSecond: bytesPerSecond > 0 ? Number(bytesPerSecond) : null,
+    };
+  } catch {
+    throw new ClientConfigError('the stored definition is malformed; stop the mirror and start it again');
+  }
+}
+
+export function selectsTopic({ topics, excludedTopics }: MirrorDefinition): (name: string) => boolean {
+  const [isIncluded, isExcluded] = [topicMatcher(topics), topicMatcher(excludedTopics)];
+  return (name) => isIncluded(name) && (excludedTopics.length === 0 || !isExcluded(name));
+}
+
+/**
+ * The client configuration for the source. Throws `ClientConfigError` if it refers to a file: brokers would read it from
+ * their own disks, and send it to a server that the mirror's creator has chosen.
+ */
+export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
+  const refuseFile = (setting: string): never => {
+    throw new ClientConfigError(`a mirror cannot read files on the brokers, as ${setting} requires`);
+  };
+  const config = clientConfig(new Map([['client.id', 'samsa-mirror'], ...Object.entries(properties)]), refuseFile);
+  const token = config.sasl?.mechanism === 'OAUTHBEARER' ? config.sasl.token : undefined;
+  for (const [key, value] of typeof token === 'object' ? token : []) {
+    if (/\.(?:file|location)$/.test(key) || (key.endsWith('.url') && !/^https?:/.test(value))) refuseFile(key);
+  }
+  return config;
+}
+
+/** Sets fields of a mirror; null removes a field. */
+export function setMirrorFields(
+  cluster: Cluster,
+  mirror: string,
+  fields: Partial<Record<MirrorField, string | null>>,
+  { validateOnly = false } = {},
+): Promise<void> {
+  const changes = MIRROR_FIELDS.flatMap((field) => {
+    const value = fields[field];
+    const configOperation = value === null ? AlterConfigOp.DELETE : AlterConfigOp.SET;
+    return value === undefined ? [] : [{ name: mirrorKey(mirror, field), value, configOperation }];
+  });
+  return cluster.retrying(() => alterConfigs(cluster, CLUSTER_DEFAULTS, changes, { validateOnly }));
+}
+
+export function removeMirror(cluster: Cluster, mirror: string, options = { validateOnly: false }): Promise<void> {
+  return setMirrorFields(cluster, mirror, { definition: null, promoting: null, stopping: null }, options);
+}

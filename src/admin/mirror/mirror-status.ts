@@ -1,0 +1,132 @@
+/** The state and lag of all mirrors, assembled from the topic configs and the brokers' reports. */
+import type { Finding, MirrorReport } from '../../../protocol/broker-reports.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { describeConfigs } from '../../client/configs.ts';
+import { fromBrokers, readReport } from '../../client/reports.ts';
+import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.ts';
+import { count } from '../health/finding.ts';
+import { CLUSTER_DEFAULTS } from './definition.ts';
+import { listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
+
+export interface MirrorTopicStatus {
+  readonly topic: string;
+  readonly partitions: number;
+  readonly state: 'mirroring' | 'paused' | 'stopping' | 'failed';
+  /** The number of offsets that the source has and this cluster has not committed. Null if it is not known. */
+  readonly lag: number | null;
+  /** Why the topic has failed, or is making no progress. */
+  readonly problem: string | null;
+}
+
+export interface MirrorStatus {
+  readonly name: string;
+  /** The bootstrap servers. Null for a paused mirror, and for the topics of an unfinished restore. */
+  readonly source: string | null;
+  /** `promoting` waits for the mirror to catch up; `stopping` can no longer be cancelled. */
+  readonly state: 'mirroring' | 'paused' | 'promoting' | 'stopping';
+  readonly lag: number | null;
+  readonly topics: readonly MirrorTopicStatus[];
+  /** What keeps topics, configs, group offsets, ACLs or schemas from being copied. */
+  readonly problems: readonly string[];
+  readonly notes: readonly string[];
+  /** What a promotion is waiting for. */
+  readonly waitingFor: string | null;
+}
+
+/** The fields that are set for each mirror. Their values are never returned. */
+export async function readMirrorFields(cluster: Cluster): Promise<Map<string, ReadonlyMap<MirrorField, unknown>>> {
+  const configs = await cluster.retrying(() => describeConfigs(cluster, CLUSTER_DEFAULTS));
+  return mirrorFields(configs.map(({ name, value }) => [name, value]));
+}
+
+/** Sorted by name. Needs DESCRIBE_CONFIGS on the cluster and on the topics. */
+export async function describeMirrors(
+  cluster: Cluster,
+  timeoutMs: number,
+  brokers?: Iterable<number>,
+): Promise<MirrorStatus[]> {
+  const fields = await readMirrorFields(cluster);
+  const topics = await listMirrorTopics(cluster);
+  const names = [...new Set([...fields.keys(), ...topics.map(({ mirror }) => mirror)])].sort();
+  if (names.length === 0) return [];
+  const responses = await fromBrokers(cluster, { timeoutMs, ...(brokers && { brokers }) }, (_, id) =>
+    readReport(cluster, id, 'mirrors'),
+  );
+  const reports = responses.flatMap(({ report }) => report ?? []);
+  return names.map((name) =>
+    statusOf(
+      name,
+      fields.get(name),
+      topics.filter(({ mirror }) => mirror === name),
+      reports.filter((report) => report.name === name),
+    ),
+  );
+}
+
+function statusOf(
+  name: string,
+  fields: ReadonlyMap<MirrorField, unknown> | undefined,
+  topics: readonly MirrorTopic[],
+  reports: readonly MirrorReport[],
+): MirrorStatus {
+  const isRunning = fields?.has('definition') === true;
+  const active = topics.filter(({ error, isStopping }) => error === null && !isStopping);
+  // Otherwise a partition has no leader, or its leader has not responded.
+  const isComplete =
+    isRunning && sum(reports.map(({ partitions }) => partitions)) === sum(active.map(({ partitions }) => partitions));
+  const reported = reports.flatMap((report) => report.topics);
+  const topicStatuses = topics.map(({ name: topic, partitions, error, isStopping }): MirrorTopicStatus => {
+    const state = isStopping ? 'stopping' : error !== null ? 'failed' : isRunning ? 'mirroring' : 'paused';
+    const shares = reported.filter((each) => each.topic === topic);
+    const isKnown = state === 'mirroring' && isComplete && (shares.length > 0 || !reports.some((each) => each.isCut));
+    const problem = error ?? shares.find((each) => each.problem !== null)?.problem ?? null;
+    return { topic, partitions, state, lag: isKnown ? sum(shares.map(({ lag }) => lag)) : null, problem };
+  });
+  const sync = reports.find((report) => report.sync !== null)?.sync;
+  const promotion = (['stopping', 'promoting'] as const).find((field) => fields?.has(field));
+  return {
+    name,
+    source: reports[0]?.source ?? null,
+    state: isRunning ? (promotion ?? 'mirroring') : 'paused',
+    lag:
+      isComplete && sync !== undefined && active.length === topics.length ? sum(reports.map(({ lag }) => lag)) : null,
+    topics: topicStatuses,
+    problems: sync?.problems ?? [],
+    notes: sync?.notes ?? [],
+    waitingFor: sync?.waitingFor ?? null,
+  };
+}
+
+/** Null if any value is unknown. */
+function sum(values: readonly (number | null)[]): number | null {
+  return values.reduce((total, value) => (total === null || value === null ? null : total + value), 0);
+}
+
+/** One finding per mirror for `samsa cluster` and the console. Empty if the user may not describe configs. */
+export async function mirrorFindings(
+  cluster: Cluster,
+  brokers: Iterable<number>,
+  timeoutMs: number,
+): Promise<Finding[]> {
+  const mirrors = await describeMirrors(cluster, timeoutMs, brokers).catch(() => []);
+  return mirrors.map(({ name, source, state, lag, topics, problems }): Finding => {
+    const advice = `See \`samsa mirror status ${name}\`.`;
+    const failed = topics.filter((each) => each.state === 'failed');
+    if (failed.length > 0) {
+      const text = `mirror ${name} has stopped copying ${count(failed.length, 'topic')}: ${failed[0]!.problem}`;
+      return { status: 'problem', text, advice, topics: failed.map(({ topic }) => topic) };
+    }
+    if (state === 'paused') {
+      return {
+        status: 'warning',
+        text: `mirror ${name} is not running, and has ${count(topics.length, 'read-only topic')}`,
+        advice: `Start it or its restore again, or make the topics writable with \`samsa mirror promote ${name} --force\`.`,
+      };
+    }
+    const [problem] = [...problems, ...topics.flatMap((each) => each.problem ?? [])];
+    if (problem !== undefined) return { status: 'warning', text: `mirror ${name} is stalled: ${problem}`, advice };
+    const behind = lag === null ? 'the lag is not known yet' : `the lag is ${count(lag, 'record')}`;
+    const from = source === null ? '' : ` from ${source}`;
+    return { status: 'ok', text: `mirror ${name} is copying ${count(topics.length, 'topic')}${from}; ${behind}` };
+  });
+}

@@ -1,0 +1,130 @@
+/** Starts, stops and promotes mirrors. The brokers do the work, so none of this has to keep running (ADR 0094). */
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { sleep } from '../../common/async/sleep.ts';
+import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
+import { readTopics, type TopicDefinition } from '../copy/topics.ts';
+import { type MirrorDefinition, removeMirror, selectsTopic, setMirrorFields, sourceConfig } from './definition.ts';
+import { describeMirrors, type MirrorStatus, readMirrorFields } from './mirror-status.ts';
+import { checkMirrorSupport, listMirrorTopics, promoteTopics } from './mirror-topics.ts';
+
+export const REPORT_TIMEOUT_MS = 5_000;
+const POLL_MS = 250;
+
+export interface StartOptions {
+  /** A client for the source, to check the definition with. Omit it if only the brokers can reach the source. */
+  readonly source?: Cluster | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+/**
+ * Creates a mirror, or resumes a stopped one. Returns the topics that it selects at present; null without a `source`.
+ * Rejects if one of them exists in the destination, unless this mirror has created it.
+ */
+export async function startMirror(
+  cluster: Cluster,
+  name: string,
+  definition: MirrorDefinition,
+  { source, dryRun = false }: StartOptions = {},
+): Promise<TopicDefinition[] | null> {
+  if (!MIRROR_NAME.test(name)) {
+    throw new KafkaError('INVALID_REQUEST', `invalid mirror name '${name}': use up to 64 letters, digits, - and _`);
+  }
+  sourceConfig(definition);
+  await checkMirrorSupport(cluster);
+  if ((await readMirrorFields(cluster)).get(name)?.has('definition') === true) {
+    const advice = `To change it, run \`samsa mirror stop ${name}\` and start it again`;
+    throw new KafkaError('INVALID_REQUEST', `mirror ${name} is already running. ${advice}`);
+  }
+  const topics = source === undefined ? null : await checkSource(cluster, name, definition, source);
+  const fields = { definition: JSON.stringify(definition), promoting: null, stopping: null };
+  await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
+  return topics;
+}
+
+async function checkSource(cluster: Cluster, name: string, definition: MirrorDefinition, source: Cluster) {
+  const local = await cluster.retrying(() => cluster.metadata(null));
+  const topics = await readTopics(source, selectsTopic(definition));
+  const own = (await listMirrorTopics(cluster)).filter(({ mirror }) => mirror === name);
+  const taken = new Set(local.topics.map((topic) => topic.name));
+  for (const topic of own) taken.delete(topic.name);
+  const conflicts = topics.map((topic) => topic.name).filter((topic) => taken.has(topic));
+  if (conflicts.length === 0) return topics;
+  throw new KafkaError(
+    'TOPIC_ALREADY_EXISTS',
+    `a mirror never overwrites a topic, and this cluster already has ${conflicts.join(', ')}. Delete them, or leave them out with --exclude-topics`,
+  );
+}
+
+/** Rejects if there is no such mirror. */
+export async function describeMirror(cluster: Cluster, name: string): Promise<MirrorStatus> {
+  const all = await describeMirrors(cluster, REPORT_TIMEOUT_MS);
+  const found = all.find((mirror) => mirror.name === name);
+  if (found !== undefined) return found;
+  const others = all.length === 0 ? '' : `, only ${all.map((mirror) => mirror.name).join(', ')}`;
+  throw new KafkaError('RESOURCE_NOT_FOUND', `there is no mirror ${name}${others}`);
+}
+
+/** Stops copying and deletes the credentials. The topics stay read-only, so the mirror can be started again. */
+export async function stopMirror(cluster: Cluster, name: string, { dryRun = false } = {}): Promise<MirrorStatus> {
+  const status = await describeMirror(cluster, name);
+  await removeMirror(cluster, name, { validateOnly: dryRun });
+  return status;
+}
+
+export interface PromoteOptions {
+  /** Promotes what has been copied so far, without contacting the source. */
+  readonly force?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+  /** Cancels the promotion, unless the mirror has caught up by then. */
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: (status: MirrorStatus) => void;
+}
+
+/** Waits until the mirror has caught up, makes its topics writable, and removes it. Returns the topics. */
+export async function promoteMirror(cluster: Cluster, name: string, options: PromoteOptions = {}): Promise<string[]> {
+  const { force = false, dryRun = false } = options;
+  const status = await describeMirror(cluster, name);
+  const topics = new Set(status.topics.map(({ topic }) => topic));
+  if (!force) checkCanCatchUp(status);
+  if (status.state !== 'paused' || dryRun) {
+    await setMirrorFields(cluster, name, { [force ? 'stopping' : 'promoting']: 'true' }, { validateOnly: dryRun });
+  }
+  if (dryRun) return [...topics];
+  try {
+    await untilRemoved(cluster, name, topics, options);
+  } catch (failure) {
+    // A promotion that took effect much later, whenever the source happened to be idle, would surprise everyone.
+    await setMirrorFields(cluster, name, { promoting: null });
+    throw failure;
+  }
+  // The brokers have no part in the promotion of a stopped mirror.
+  if (force) await promoteTopics(cluster, [...topics]);
+  else await checkPromoted(cluster, name, [...topics]);
+  return [...topics].sort();
+}
+
+async function untilRemoved(cluster: Cluster, name: string, topics: Set<string>, options: PromoteOptions) {
+  for (;;) {
+    const status = (await describeMirrors(cluster, REPORT_TIMEOUT_MS)).find((mirror) => mirror.name === name);
+    for (const { topic } of status?.topics ?? []) topics.add(topic);
+    if (status === undefined || status.state === 'paused') return;
+    if (options.force !== true) checkCanCatchUp(status);
+    options.onProgress?.(status);
+    await sleep(cluster.ports.clock, POLL_MS, options.signal);
+  }
+}
+
+async function checkPromoted(cluster: Cluster, name: string, topics: readonly string[]): Promise<void> {
+  if ((await listMirrorTopics(cluster, topics)).length === 0) return;
+  throw new KafkaError('INVALID_REQUEST', `mirror ${name} was stopped before its promotion was complete`);
+}
+
+function checkCanCatchUp({ name, state, topics }: MirrorStatus): void {
+  if (state === 'stopping') return;
+  const failed = topics.find((topic) => topic.state === 'failed');
+  const why = state === 'paused' ? 'it is not running' : failed?.problem;
+  if (why === undefined) return;
+  const advice = 'To promote what has been copied so far, use --force';
+  throw new KafkaError('INVALID_REQUEST', `mirror ${name} cannot catch up: ${why}. ${advice}`);
+}

@@ -1,0 +1,197 @@
+/**
+ * The part of a mirror that one broker does for the whole cluster: it copies the metadata, and promotes the mirror on
+ * request. It keeps no state that its successor needs.
+ */
+import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
+import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
+import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { count } from '../../../admin/health/finding.ts';
+import { removeMirror, setMirrorFields } from '../../../admin/mirror/definition.ts';
+import { MetadataSync, reasonOf, type SyncResult } from '../../../admin/mirror/metadata-sync.ts';
+import { promoteTopics } from '../../../admin/mirror/mirror-topics.ts';
+import type { Cluster } from '../../../client/cluster.ts';
+import { type Isolation, listOffsetsOnce } from '../../../client/offsets.ts';
+import { waitAtMost } from '../../../common/async/sleep.ts';
+import { type MirrorField, mirrorKey, mirrorTopicState } from '../../../common/config/mirror-keys.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import type { MirrorPorts, MirrorSource } from './ports.ts';
+
+const SYNC_INTERVAL_MS = 5_000;
+const PROMOTION_INTERVAL_MS = 500;
+/** How long the source must have been idle before a promotion. */
+const IDLE_MS = 2_000;
+/** With open transactions: a commit may be decided while its markers still wait for a coordinator failover. */
+const IDLE_WITH_TRANSACTIONS_MS = 15_000;
+const MAX_REPORTED = 5;
+const MAX_REPORTED_CHARS = 400;
+
+export class MirrorCoordinator {
+  readonly #ports: MirrorPorts;
+  readonly #name: string;
+  readonly #destination: Cluster;
+  readonly #source: { readonly cluster: Cluster; readonly sync: MetadataSync } | Error;
+  readonly #logger: Logger;
+  /** Undefined before the first sync. */
+  #result: SyncResult | undefined;
+  #syncedAtMs: number;
+  #waitingFor: string | null = null;
+  /** The source's end offsets during a promotion, and since when they have been the same. */
+  #idle: { readonly endOffsets: string; readonly sinceMs: number } | undefined;
+  #wasPromoting = false;
+  #wake = (): void => {};
+
+  constructor(ports: MirrorPorts, name: string, source: MirrorSource | Error, destination: Cluster) {
+    this.#ports = ports;
+    this.#name = name;
+    this.#logger = ports.loggers.named('samsa.replication');
+    this.#syncedAtMs = ports.clock.monotonic();
+    this.#destination = destination.apart();
+    this.#source = source instanceof Error ? source : this.#connect(source);
+    void this.#run();
+  }
+
+  #connect({ definition, cluster: shared }: MirrorSource) {
+    const { metadata, config } = this.#ports;
+    const cluster = shared.apart();
+    const localTopic = (topic: string) => {
+      const image = metadata.image();
+      const partitions = image.topicsByName.get(topic)?.partitions.size;
+      return partitions === undefined
+        ? undefined
+        : { partitions, configs: image.configs(ConfigResourceType.TOPIC, topic) };
+    };
+    const sync = new MetadataSync({
+      mirror: this.#name,
+      definition,
+      source: cluster,
+      destination: this.#destination,
+      localTopic,
+      localSchemasTopic: config.schemaRegistryTopic,
+    });
+    return { cluster, sync };
+  }
+
+  /** The time since all metadata was last copied without a problem. */
+  get syncAgeMs(): number {
+    return this.#ports.clock.monotonic() - this.#syncedAtMs;
+  }
+
+  /** Called after each metadata change. */
+  update(): void {
+    const isPromoting = this.#has('promoting');
+    if (isPromoting !== this.#wasPromoting) this.#wake();
+    this.#wasPromoting = isPromoting;
+  }
+
+  report(): MirrorReport['sync'] {
+    if (this.#result === undefined) return null;
+    const some = (lines: readonly string[]) =>
+      lines.slice(0, MAX_REPORTED).map((line) => line.slice(0, MAX_REPORTED_CHARS));
+    return { problems: some(this.#result.problems), notes: some(this.#result.notes), waitingFor: this.#waitingFor };
+  }
+
+  close(): void {
+    this.#destination.close();
+    if (!(this.#source instanceof Error)) this.#source.cluster.close();
+    this.#wake();
+  }
+
+  #has(field: MirrorField): boolean {
+    return this.#ports.metadata.image().configs(ConfigResourceType.BROKER, '').has(mirrorKey(this.#name, field));
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#destination.isClosed) {
+      const woken = new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+      try {
+        await this.#step();
+      } catch (failure) {
+        if (this.#destination.isClosed) return;
+        this.#idle = undefined;
+        this.#waitingFor = null;
+        this.#setResult({ problems: [reasonOf(failure)], notes: [] });
+      }
+      const isUrgent = this.#has('promoting') || this.#has('stopping');
+      await waitAtMost(this.#ports.clock, isUrgent ? PROMOTION_INTERVAL_MS : SYNC_INTERVAL_MS, woken);
+    }
+  }
+
+  async #step(): Promise<void> {
+    if (this.#has('stopping')) return this.#promote();
+    if (this.#source instanceof Error) throw this.#source;
+    if (!this.#has('promoting')) {
+      this.#idle = undefined;
+      this.#waitingFor = null;
+      return this.#setResult(await this.#source.sync.run());
+    }
+    this.#waitingFor = await this.#catchUp(this.#source.cluster, this.#source.sync);
+    // The decision is stored first, because a promotion cannot be undone and another broker may have to finish it.
+    if (this.#waitingFor === null && this.#has('promoting')) {
+      await setMirrorFields(this.#destination, this.#name, { stopping: 'true' });
+    }
+  }
+
+  /**
+   * Returns what the promotion still waits for; null if nothing. The metadata is copied between two checks of the end
+   * offsets, so that group offsets are not clamped, and no topic or partition has been added unnoticed.
+   */
+  async #catchUp(source: Cluster, sync: MetadataSync): Promise<string | null> {
+    const before = await this.#compareEndOffsets(source).catch(reasonOf);
+    this.#setResult(await sync.run());
+    const waitingFor = this.#result!.problems[0] ?? before;
+    if (waitingFor !== null) return waitingFor.slice(0, MAX_REPORTED_CHARS);
+    return this.#compareEndOffsets(source);
+  }
+
+  async #compareEndOffsets(source: Cluster): Promise<string | null> {
+    const partitions = this.#topics().flatMap(({ name: topic, partitions: all }) =>
+      Array.from(all.keys(), (partition) => ({ topic, partition })),
+    );
+    const local = await endOffsets(this.#destination, partitions);
+    const remote = await endOffsets(source, partitions);
+    const stable = await endOffsets(source, partitions, 'read_committed');
+    const nowMs = this.#ports.clock.monotonic();
+    const text = JSON.stringify([...remote].sort());
+    if (this.#idle?.endOffsets !== text) this.#idle = { endOffsets: text, sinceMs: nowMs };
+    const idleMs = nowMs - this.#idle.sinceMs;
+    if (idleMs < IDLE_MS) return 'the producers of the source to stop';
+    const behind = [...remote].filter(([name, offset]) => local.get(name) !== offset);
+    if (behind.length > 0) return `${count(behind.length, 'partition')} to catch up, such as ${behind[0]![0]}`;
+    const hasOpenTransactions = [...remote].some(([name, offset]) => stable.get(name) !== offset);
+    return hasOpenTransactions && idleMs < IDLE_WITH_TRANSACTIONS_MS ? 'open transactions of the source to end' : null;
+  }
+
+  async #promote(): Promise<void> {
+    const topics = this.#topics().map(({ name }) => name);
+    await promoteTopics(this.#destination, topics);
+    // A topic may have been created while the mirror began to stop.
+    if (this.#topics().length > 0) return;
+    this.#logger.info({ mirror: this.#name }, `promoted mirror ${this.#name}; its topics are now writable`);
+    await removeMirror(this.#destination, this.#name);
+  }
+
+  #topics() {
+    const image = this.#ports.metadata.image();
+    return [...image.topicsByName.values()].filter(
+      ({ name }) => mirrorTopicState(image.configs(ConfigResourceType.TOPIC, name))?.mirror === this.#name,
+    );
+  }
+
+  #setResult(result: SyncResult): void {
+    if (this.#destination.isClosed) return;
+    const known = new Set([...(this.#result?.problems ?? []), ...(this.#result?.notes ?? [])]);
+    for (const line of [...result.problems, ...result.notes]) {
+      if (!known.has(line)) this.#logger.warn({ mirror: this.#name }, `mirror ${this.#name}: ${line}`);
+    }
+    this.#result = result;
+    if (result.problems.length === 0) this.#syncedAtMs = this.#ports.clock.monotonic();
+  }
+}
+
+async function endOffsets(cluster: Cluster, partitions: readonly TopicPartition[], isolation?: Isolation) {
+  const { found, failure } = await listOffsetsOnce(cluster, partitions, LATEST_TIMESTAMP, isolation);
+  if (failure !== undefined) throw failure;
+  return found;
+}

@@ -1,0 +1,57 @@
+/** Runs this broker's share of each mirror that the metadata defines (ADR 0094). */
+import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
+import { mirrorFields } from '../../../common/config/mirror-keys.ts';
+import type { MetadataImage } from '../../metadata/image/image.ts';
+import { Mirror } from './mirror.ts';
+import type { MirrorPorts } from './ports.ts';
+
+/** A report is a config value of at most 32,767 bytes. The rest is for the other fields. */
+const MAX_TOPIC_REPORT_BYTES = 16_000;
+
+export class Mirrors {
+  readonly #ports: MirrorPorts;
+  readonly #mirrors = new Map<string, Mirror>();
+
+  constructor(ports: MirrorPorts, stopping: AbortSignal) {
+    this.#ports = ports;
+    stopping.addEventListener('abort', () => this.#retain(() => false), { once: true });
+    let isFirst = true;
+    void ports.metadata.addListener((image, { topics, configs }) => {
+      if (stopping.aborted) return;
+      if (isFirst || configs.size > 0) this.#applyDefinitions(image);
+      for (const mirror of this.#mirrors.values()) mirror.update(image, isFirst || topics.size + configs.size > 0);
+      isFirst = false;
+    });
+  }
+
+  get all(): Iterable<Mirror> {
+    return this.#mirrors.values();
+  }
+
+  report(): MirrorReport[] {
+    return Array.from(this.all, (mirror) => mirror.report(MAX_TOPIC_REPORT_BYTES / this.#mirrors.size));
+  }
+
+  #applyDefinitions(image: MetadataImage): void {
+    const defined = mirrorFields(image.configs(ConfigResourceType.BROKER, ''));
+    // A mirror that begins to stop is replaced, which cancels its requests to a source that may be gone.
+    this.#retain(({ name, settings }) => {
+      const fields = defined.get(name);
+      return fields?.get('definition') === settings.definition && fields.has('stopping') === settings.isStopping;
+    });
+    for (const [name, fields] of defined) {
+      const definition = fields.get('definition');
+      if (definition === undefined || this.#mirrors.has(name)) continue;
+      this.#mirrors.set(name, new Mirror(this.#ports, name, { definition, isStopping: fields.has('stopping') }));
+    }
+  }
+
+  #retain(isCurrent: (mirror: Mirror) => boolean): void {
+    for (const mirror of this.#mirrors.values()) {
+      if (isCurrent(mirror)) continue;
+      mirror.close();
+      this.#mirrors.delete(mirror.name);
+    }
+  }
+}

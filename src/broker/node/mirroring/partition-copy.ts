@@ -1,0 +1,181 @@
+/**
+ * Copies one source partition into the mirror partition that this broker leads. The log end offset is the only position
+ * there is, so a new leader resumes without any stored state.
+ */
+
+import { mirrorAppends } from '../../../../protocol/mirror.ts';
+import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
+import { verifiedBatches } from '../../../../protocol/records/verified-batches.ts';
+import type { Clock } from '../../../common/platform/clock.ts';
+import type { Logger } from '../../../common/platform/logging/logger.ts';
+import { abortMarkers, adoptBatch } from '../../log/appends/mirror-batches.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { BrokerPorts } from '../ports.ts';
+
+/**
+ * How long the source must appear to have lost records before that is believed. A broker with stale metadata can
+ * report an old topic ID or a shorter log.
+ */
+const DOUBT_MS = 30_000;
+
+export interface SourceLeader {
+  readonly id: number;
+  readonly epoch: number;
+}
+
+/** One partition of the source's Fetch response. */
+export interface Fetched {
+  readonly records: Buffer | null;
+  readonly highWatermark: number;
+  readonly logStartOffset: number;
+}
+
+export class PartitionCopy {
+  readonly partition: Partition;
+  /** The local leader epoch. Another epoch needs another copy, since the log may have been truncated in between. */
+  readonly leaderEpoch: number;
+  readonly sourceTopicId: string;
+  /** Whether a fetch for this partition is in flight. */
+  isBusy = false;
+  /** Why no progress is being made; null if all is well. */
+  problem: string | null = null;
+  /** Set once the source's history is known to differ from what was copied. Nothing more is appended. */
+  failure: string | null = null;
+  readonly #clock: Clock;
+  readonly #logger: Logger;
+  readonly #buffers: BrokerPorts['buffers'];
+  #leader: SourceLeader | undefined;
+  #sourceStartOffset = 0;
+  #sourceEndOffset: number | undefined;
+  /** Whether the source's current leader is known to have the last batch that was copied. */
+  #isVerified = false;
+  #doubtSinceMs: number | undefined;
+
+  constructor(partition: Partition, sourceTopicId: string, { clock, loggers, buffers }: BrokerPorts) {
+    this.partition = partition;
+    this.leaderEpoch = partition.leaderEpoch;
+    this.sourceTopicId = sourceTopicId;
+    this.#clock = clock;
+    this.#logger = loggers.named('samsa.replication');
+    this.#buffers = buffers;
+  }
+
+  /** Undefined while it has to be looked up. */
+  get leader(): SourceLeader | undefined {
+    return this.#leader;
+  }
+
+  get isCurrent(): boolean {
+    return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
+  }
+
+  /** Null while the source's end offset is unknown or out of date. */
+  get lag(): number | null {
+    if (this.#sourceEndOffset === undefined || this.problem !== null) return null;
+    return Math.max(0, this.#sourceEndOffset - Math.max(this.partition.log.highWatermark, this.#sourceStartOffset));
+  }
+
+  /** Until the source has been verified, the fetch also covers the last batch that was copied. */
+  get fetchOffset(): number {
+    const { logEndOffset } = this.partition.log;
+    return Math.max(this.#sourceStartOffset, this.#isVerified ? logEndOffset : logEndOffset - 1);
+  }
+
+  follow(leader: SourceLeader): void {
+    this.#leader = leader;
+  }
+
+  /** After any error, the source may have another leader with another log. */
+  interrupt(problem: string): void {
+    this.problem = problem;
+    this.#leader = undefined;
+    this.#isVerified = false;
+    this.#sourceStartOffset = 0;
+  }
+
+  /** Like `interrupt`, but fails the partition if the source keeps contradicting the copy. */
+  doubt(reason: string): void {
+    const nowMs = this.#clock.monotonic();
+    this.#doubtSinceMs ??= nowMs;
+    this.interrupt(reason);
+    if (nowMs - this.#doubtSinceMs >= DOUBT_MS) this.failure = reason;
+  }
+
+  /** Handles a fetch offset that the source has rejected, given the source's log start offset. */
+  outOfRange(fetchOffset: number, sourceStartOffset: number): void {
+    if (fetchOffset < sourceStartOffset) this.#sourceStartOffset = sourceStartOffset;
+    else this.doubt(this.#truncated(`it ends before offset ${fetchOffset}`));
+  }
+
+  /** Appends the batches of a Fetch response. Resolves when they are written, which is before they are committed. */
+  async take(fetchOffset: number, { records, highWatermark, logStartOffset }: Fetched): Promise<void> {
+    const { partition } = this;
+    const endOffset = partition.log.logEndOffset;
+    if (highWatermark < endOffset) return this.doubt(this.#truncated(`it ends at offset ${highWatermark}`));
+    const batches = [...verifiedBatches(records ?? Buffer.alloc(0), `${partition.name} of the source`, fetchOffset)];
+    if (batches[0] !== undefined && batches[0].baseOffset < endOffset) {
+      if (!(await this.#isLastBatch(batches.shift()!, endOffset))) {
+        this.failure = this.#truncated(`it has other records at offset ${endOffset - 1}`);
+        return;
+      }
+      this.#isVerified = true;
+    }
+    // If the source has compacted or deleted the last batch, there is nothing to compare.
+    this.#isVerified ||= batches.length > 0 || fetchOffset >= endOffset;
+    this.#doubtSinceMs = undefined;
+    const isEmpty = fetchOffset === highWatermark;
+    const nextOffset = batches[0]?.baseOffset ?? (isEmpty ? fetchOffset : endOffset);
+    const skipped = this.#skipDeleted(endOffset, Math.min(nextOffset, logStartOffset));
+    for (const append of mirrorAppends([...skipped, ...batches], endOffset, nextOffset)) {
+      await this.append(append.records);
+    }
+    const startOffset = Math.min(logStartOffset, partition.log.highWatermark);
+    if (this.isCurrent && startOffset > partition.log.logStartOffset) partition.moveLogStart(startOffset, 'the mirror');
+    this.#sourceEndOffset = highWatermark;
+    this.problem = null;
+  }
+
+  async append(records: Buffer): Promise<void> {
+    if (!this.isCurrent) return;
+    await new Promise((appended, refused) =>
+      this.partition.startMirrorOperation('append', records, { appended, refused }),
+    );
+  }
+
+  /**
+   * The source has deleted these offsets before they were copied, perhaps with the markers of transactions that are open
+   * here. Those would block `read_committed` consumers forever, so they are aborted within the deleted range.
+   */
+  #skipDeleted(from: number, to: number): BatchView[] {
+    if (from >= to || from === 0) return [];
+    const { name, log } = this.partition;
+    this.#logger.warn(
+      { partition: name },
+      `the source deleted offsets ${from} to ${to - 1} of ${name} before they were mirrored`,
+    );
+    return allBatches(
+      Buffer.concat(abortMarkers(log.producers.entries(), from, this.#clock.now()).slice(0, to - from)),
+    );
+  }
+
+  /** Whether this is the batch that ends the local log. Compaction on either side may have removed records from it. */
+  async #isLastBatch(theirs: BatchView, endOffset: number): Promise<boolean> {
+    if (theirs.nextOffset !== endOffset) return false;
+    const { log } = this.partition;
+    if (log.logStartOffset === endOffset || theirs.magic < 2) return true;
+    const { records } = await log.read(endOffset - 1, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
+    const [ours] = allBatches(Buffer.concat(records));
+    for (const buffer of records) this.#buffers.release(buffer);
+    if (ours === undefined) return true;
+    adoptBatch(theirs, ours.partitionLeaderEpoch);
+    const fields = ['baseOffset', 'producerId', 'producerEpoch', 'baseSequence'] as const;
+    if (fields.some((field) => ours[field] !== theirs[field])) return false;
+    const isCompacted = ours.count !== theirs.count || ours.deleteHorizonMs !== theirs.deleteHorizonMs;
+    return ours.checksum === theirs.checksum || (isCompacted && log.mayHaveGaps);
+  }
+
+  #truncated(how: string): string {
+    const { name, log } = this.partition;
+    return `the source has truncated ${name}: ${how}, but offsets up to ${log.logEndOffset - 1} were mirrored`;
+  }
+}

@@ -1,0 +1,42 @@
+/** Loads the code that runs mirrors when the first one is created, so that it costs nothing otherwise. */
+import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
+import type { ConfigFollowers } from '../config/config-followers.ts';
+import type { RunningParts } from '../running-parts.ts';
+import type { Mirrors } from './mirrors.ts';
+import type { MirrorPorts } from './ports.ts';
+
+export class MirrorWatch {
+  readonly #ports: MirrorPorts;
+  readonly #stopping = new AbortController();
+  #isLoaded = false;
+  #mirrors: Mirrors | undefined;
+
+  constructor(ports: MirrorPorts) {
+    this.#ports = ports;
+    ports.view.report('mirrors', () => this.#mirrors?.report() ?? []);
+  }
+
+  /** Undefined until the cluster has a mirror. */
+  get mirrors(): Mirrors | undefined {
+    return this.#mirrors;
+  }
+
+  /** Call this once the broker is serving. */
+  start(configs: ConfigFollowers, running: RunningParts): void {
+    running.add('mirrors', () => this.#stopping.abort());
+    configs.add({ check: async () => {}, altered: () => void this.#load() });
+    void this.#load();
+  }
+
+  async #load(): Promise<void> {
+    const { view, loggers } = this.#ports;
+    if (this.#isLoaded || ![...view.alteredKeys()].some(isMirrorKey)) return;
+    this.#isLoaded = true;
+    try {
+      const { Mirrors } = await import('./mirrors.ts');
+      if (!this.#stopping.signal.aborted) this.#mirrors = new Mirrors(this.#ports, this.#stopping.signal);
+    } catch (err) {
+      loggers.named('samsa.replication').error({ err }, 'failed to start the mirrors');
+    }
+  }
+}

@@ -1,0 +1,104 @@
+import { describe, expect, it } from 'vitest';
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
+import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
+import { sourceConfig } from '../../../src/admin/mirror/definition.ts';
+import { describeMirror, promoteMirror, startMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
+import { addPartitions } from '../../../src/admin/partitions.ts';
+import { alterConfigs, describeConfigs } from '../../../src/client/configs.ts';
+import { Producer } from '../../../src/client/producer.ts';
+import { catchBug } from '../planted-bug.ts';
+import { forSeeds, overSeeds } from '../seeds.ts';
+import { plantedMirrorBugs, runMirror, TwoClusters } from './run-mirror.ts';
+
+const ORDERS = { topic: 'orders', partition: 0 };
+
+async function start(bytesPerSecond: number | null = null) {
+  const { world, source, destination, definition } = await TwoClusters.start(1, 1);
+  const create = () => world.finish(world.createTopic(world.nodes[0]!, 'orders', 1, {}, 1));
+  const produce = async (...values: string[]) => {
+    for (const value of values) await world.finish(new Producer(source).send('orders', [{ partition: 0, value }]));
+  };
+  const resume = () => world.finish(startMirror(destination, 'old', { ...definition, bytesPerSecond }, { source }));
+  await create();
+  await produce('a', 'b');
+  await resume();
+  await world.run(3000);
+  const status = () => world.finish(describeMirror(destination, 'old'));
+  const log = () => world.logs('destination', ORDERS)[0]!;
+  return { world, source, destination, definition, create, produce, resume, status, log };
+}
+
+describe('a mirror', () => {
+  it('has the records of its source after faults on both sides', forSeeds(1), () => overSeeds(1, runMirror));
+
+  it.each(Object.entries(plantedMirrorBugs))('is caught if %s', async (_, bug) => void (await catchBug(bug, 1)));
+
+  it('follows new partitions and configs, reports its lag, and hides its credentials', async () => {
+    const { world, source, destination, definition, status, log } = await start();
+    await world.finish(addPartitions(source, 'orders', 2));
+    const change = { name: 'retention.ms', value: '123456789', configOperation: AlterConfigOp.SET };
+    await world.finish(alterConfigs(source, { type: ConfigResourceType.TOPIC, name: 'orders' }, [change]));
+    await world.run(8000);
+    expect(await status()).toMatchObject({ lag: 0, topics: [{ topic: 'orders', partitions: 2, lag: 0 }] });
+    expect([log().logEndOffset, log().config.retentionMs]).toEqual([2, 123456789]);
+    const { findings } = await world.finish(clusterHealth(destination, 5000));
+    expect(findings).toContainEqual({
+      status: 'ok',
+      text: 'mirror old is copying 1 topic from node1:9092; the lag is 0 records',
+    });
+    expect(await world.metric('samsa_mirror_fetched_bytes_total')).toBeGreaterThan(0);
+    for (const name of ['', '4']) {
+      const configs = JSON.stringify(
+        await world.finish(describeConfigs(destination, { type: ConfigResourceType.BROKER, name })),
+      );
+      expect(configs).toContain('samsa.mirror.old.definition');
+      expect(configs).not.toContain('top secret');
+    }
+    const properties = {
+      ...{ 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'OAUTHBEARER' },
+      'sasl.oauthbearer.token.endpoint.url': 'file:///etc/passwd',
+    };
+    expect(() => sourceConfig({ ...definition, properties })).toThrow('cannot read files');
+  });
+
+  it('is throttled', async () => {
+    const { world, produce, log } = await start(10_000);
+    await produce(...Array(10).fill('x'.repeat(10_000)));
+    await world.run(4000);
+    expect(log().logEndOffset).toBeLessThan(9);
+    await world.run(10_000);
+    expect(log().logEndOffset).toBe(12);
+  });
+
+  it('fails if the source has replaced records that were copied, and can then only be promoted by force', async () => {
+    const { world, destination, produce, resume, status, log } = await start();
+    await world.finish(stopMirror(destination, 'old'));
+    await world.finish(world.logs('source', ORDERS)[0]!.truncateTo(1));
+    await produce('other', 'c');
+    await resume();
+    await world.run(5000);
+    expect((await status()).topics[0]).toMatchObject({
+      state: 'failed',
+      problem: expect.stringMatching('has truncated orders-0'),
+    });
+    await expect(world.finish(promoteMirror(destination, 'old'))).rejects.toThrow('use --force');
+    world.machines[0]!.kill();
+    expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual(['orders']);
+    expect([log().logEndOffset, log().config.mirror]).toEqual([2, null]);
+  });
+
+  it('fails if the source has recreated a topic', async () => {
+    const { world, source, create, produce, status, log } = await start();
+    const link = await world.finish(source.any());
+    await world.finish(link.send(DELETE_TOPICS, { timeoutMs: 1000, topics: [{ name: 'orders' }] }));
+    await create();
+    await produce('x', 'y', 'z');
+    await world.run(40_000);
+    expect((await status()).topics[0]).toMatchObject({
+      state: 'failed',
+      problem: expect.stringMatching('has recreated topic orders'),
+    });
+    expect(log().logEndOffset).toBe(2);
+  });
+});
