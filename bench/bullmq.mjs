@@ -1,0 +1,201 @@
+/**
+ * `node bench/bullmq.mjs`: measures `samsa/queue` beside BullMQ on Redis, with the same durability. Needs `redis-server`
+ * on the PATH. See bench/README.md.
+ *
+ *   --modes NAME,NAME    `written` and `synced` (both)
+ *   --systems NAME,NAME  `samsa` and `bullmq` (both)
+ *   --backlog N          jobs in the backlog (1,000,000; in the mode `synced`, a fifth of that)
+ *   --seconds S          length of each measurement (3), after a third of that to warm up
+ *   --folder DIR         parent of the data directories; it must be on a real disk (the temporary directory)
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { startSamsa } from '../compat-tests/support/broker.mjs';
+import { freePort } from '../compat-tests/support/ports.mjs';
+import { until } from '../compat-tests/support/scenarios.mjs';
+import { folder, npmInstall } from '../compat-tests/support/tools.mjs';
+import { ensureBuilt, ensureInstalled } from '../scripts/bootstrap.mjs';
+import { cpuSeconds, residentMb } from './support/proc.mjs';
+
+const { values: options } = parseArgs({
+  options: {
+    modes: { type: 'string', default: 'written,synced' },
+    systems: { type: 'string', default: 'samsa,bullmq' },
+    backlog: { type: 'string', default: '1000000' },
+    seconds: { type: 'string', default: '3' },
+    folder: { type: 'string', default: tmpdir() },
+  },
+});
+const measuredMs = 1000 * Number(options.seconds);
+
+/** When a job or its completion is confirmed: once the operating system has it, or once the disk has it. */
+const MODES = {
+  written: { appendfsync: 'no', settings: [], share: 1 },
+  synced: { appendfsync: 'always', settings: ['log.flush.interval.messages=1'], share: 1 / 5 },
+};
+const CONCURRENCIES = [1, 10, 100];
+const BULK = 1000;
+const PICKUP_INTERVAL_MS = 5;
+/** About 100 bytes of JSON. */
+const job = () => ({
+  to: 'ada@example.com',
+  template: 'order-shipped',
+  order: 'ord_0123456789',
+  at: performance.now(),
+});
+
+/** Each system resolves with `{ pid, open, stop }`. `open(name)` returns a queue with `add`, `addBulk`, `process` and `close`. */
+const SYSTEMS = {
+  async samsa({ settings }) {
+    const { queue } = await import('../dist/queue/index.js');
+    const broker = await startSamsa({ under: options.folder, settings });
+    const open = (name) => {
+      const jobs = queue(name, { brokers: broker.address });
+      return {
+        add: (value) => jobs.add(value),
+        addBulk: (values) => jobs.send(values.map((value) => ({ value: JSON.stringify(value) }))),
+        process: (handler, concurrency) => jobs.process((message) => handler(message.json()), { concurrency }),
+        close: () => jobs.close(),
+      };
+    };
+    return { pid: broker.pid, open, stop: () => broker.stop() };
+  },
+
+  async bullmq({ appendfsync }) {
+    npmInstall('bullmq');
+    const { Queue, Worker } = createRequire(folder('bullmq', 'package.json'))('bullmq');
+    const connection = { host: '127.0.0.1', port: await freePort() };
+    const dir = mkdtempSync(join(options.folder, 'samsa-bench-redis-'));
+    // No snapshots and no rewrites of the log, so that Redis does not fork during a measurement.
+    const config = { bind: connection.host, port: connection.port, dir, save: '', appendonly: 'yes', appendfsync };
+    const args = Object.entries({ ...config, 'auto-aof-rewrite-percentage': 0 }).flatMap(([key, value]) => [
+      `--${key}`,
+      value,
+    ]);
+    const redis = spawn('redis-server', args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    let log = '';
+    redis.stdout.on('data', (chunk) => (log += chunk));
+    await until('Redis', () => log.includes('Ready to accept connections'));
+    const open = (name) => {
+      // Completed jobs are removed, which is BullMQ's fastest setting.
+      const jobs = new Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } });
+      return {
+        add: (value) => jobs.add('job', value),
+        addBulk: (values) => jobs.addBulk(values.map((data) => ({ name: 'job', data }))),
+        process: (handler, concurrency) =>
+          new Worker(name, async ({ data }) => handler(data), { connection, concurrency }),
+        close: () => jobs.close(),
+      };
+    };
+    const stop = async () => {
+      redis.kill('SIGKILL');
+      await once(redis, 'exit');
+      rmSync(dir, { recursive: true });
+    };
+    return { pid: redis.pid, open, stop };
+  },
+};
+
+/** The rate at which `count()` grows, and the CPU time of the server and of this process for each job. */
+async function rateOf(label, pid, count) {
+  const sample = () => ({
+    jobs: count(),
+    ms: performance.now(),
+    server: cpuSeconds(pid),
+    client: cpuSeconds(process.pid),
+  });
+  await until('the first job', () => count() > 0);
+  await sleep(measuredMs / 3);
+  const before = sample();
+  await sleep(measuredMs);
+  const after = sample();
+  const [jobs, ms, server, client] = Object.keys(before).map((key) => after[key] - before[key]);
+  const micros = (seconds) => Math.round((1e6 * seconds) / jobs);
+  return {
+    [`${label}: jobs/s`]: Math.round((1000 * jobs) / ms),
+    [`${label}: CPU µs per job, server + client`]: `${micros(server)} + ${micros(client)}`,
+  };
+}
+
+async function adding({ pid, open }, concurrency) {
+  const jobs = open(`adding-${concurrency}`);
+  let [added, isOver] = [0, false];
+  const callers = Array.from({ length: concurrency }, async () => {
+    for (; !isOver; added++) await jobs.add(job());
+  });
+  const figures = await rateOf(`add, ${concurrency} at a time`, pid, () => added);
+  isOver = true;
+  await Promise.all(callers);
+  await jobs.close();
+  return figures;
+}
+
+/** Fills a backlog, and then processes parts of it. A job counts when the server has confirmed its completion. */
+async function backlog({ pid, open }, size) {
+  const jobs = open('backlog');
+  const figures = { 'server memory when idle, MB': Math.round(residentMb(pid)) };
+  for (let added = 0; added < size; added += BULK) await jobs.addBulk(Array.from({ length: BULK }, job));
+  figures[`server memory with a backlog of ${size}, MB`] = Math.round(residentMb(pid));
+  let left = size;
+  for (const concurrency of CONCURRENCIES) {
+    let completed = 0;
+    const worker = jobs.process(() => {}, concurrency).on('completed', () => completed++);
+    Object.assign(figures, await rateOf(`process, concurrency ${concurrency}`, pid, () => completed));
+    await worker.close();
+    left -= completed;
+    if (left <= 0) throw new Error('the backlog ran out during a measurement: raise --backlog');
+  }
+  await jobs.close();
+  return figures;
+}
+
+/** The time from calling `add` until the handler of an idle worker starts. */
+async function pickup({ open }) {
+  const jobs = open('pickup');
+  const latencies = [];
+  const worker = jobs.process(({ at }) => void latencies.push(performance.now() - at), 10);
+  let added = 0;
+  const addFor = async (durationMs) => {
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs; added++) {
+      await Promise.all([jobs.add(job()), sleep(PICKUP_INTERVAL_MS)]);
+    }
+    await until('all jobs', () => latencies.length >= added);
+  };
+  await addFor(measuredMs / 3);
+  const warmUps = latencies.length;
+  await addFor(measuredMs);
+  await worker.close();
+  await jobs.close();
+  const sorted = latencies.slice(warmUps).sort((a, b) => a - b);
+  const percentile = (share) => Number(sorted[Math.floor(share * sorted.length)].toFixed(2));
+  return { 'pickup p50, ms': percentile(0.5), 'pickup p99, ms': percentile(0.99) };
+}
+
+ensureInstalled();
+await ensureBuilt();
+for (const name of options.modes.split(',')) {
+  const mode = MODES[name];
+  const table = {};
+  for (const system of options.systems.split(',')) {
+    const server = await SYSTEMS[system](mode);
+    try {
+      const figures = {
+        ...(await backlog(server, Number(options.backlog) * mode.share)),
+        ...(await adding(server, 1)),
+        ...(await adding(server, 100)),
+        ...(await pickup(server)),
+      };
+      for (const [figure, value] of Object.entries(figures)) table[figure] = { ...table[figure], [system]: value };
+    } finally {
+      await server.stop();
+    }
+  }
+  console.log(`\nmode ${name}`);
+  console.table(table);
+}
