@@ -22,7 +22,7 @@ const EXPORTS = {
     ErrorName Json KafkaError Message NewRecord Reader Record RecordHeader RecordsOptions VersionRange Writer apis
     batches buildBatch codec decodeWhole encodeWhole errorName fromJson inVersions isRetriable messageNamed records
     toJson versionRange`,
-  'samsa/queue': `AddOptions CloseOptions ConnectionOptions Handler KafkaError Message ProducedMessage Queue QueueMessage
+  'samsa/queue': `AddOptions CloseOptions ConnectionOptions DeadLetter DeadLetterOptions Handler JobCounts KafkaError Message ProducedMessage Queue QueueMessage
     QueueOptions QueueSettings Reject SaslOptions SendOptions TlsOptions Worker WorkerEvents WorkerOptions queue`,
 };
 

@@ -108,12 +108,13 @@ await runScenarios({
         await page.getByRole('link', { name: 'emails', exact: true }).click();
         await figuresAre('1,270 16 2 3');
         const letter = page.getByRole('row').filter({ hasText: 'edsger@' });
-        await letter.getByText('failed 5 times').waitFor();
+        await letter.getByText('Error: the mail server is busy').waitFor();
         await seriousOn(page, 'a queue');
-        await letter.getByRole('button', { name: 'Send back' }).click();
-        await page.getByRole('dialog').getByRole('button', { name: 'Send back' }).click();
-        await letter.getByText('sent back').waitFor();
-        await figuresAre('1,271 16 2 3');
+        await letter.getByRole('checkbox').check();
+        await page.getByRole('button', { name: 'Retry selected' }).click();
+        await page.getByRole('dialog').getByRole('button', { name: 'Retry' }).click();
+        await letter.waitFor({ state: 'detached' });
+        await page.locator('.figure.is-danger').getByText('2', { exact: true }).waitFor();
         await page.setViewportSize({ width: 360, height: 700 });
         assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 360);
       });

@@ -1,11 +1,11 @@
 import { Button, Modal } from '@mantine/core';
 import { useState } from 'react';
-import { idOf } from '../api/messages.ts';
-import { type DeadLetter, type Queue, readDeadLetters, sendBack, setDeadLetterTopic } from '../api/queues.ts';
+import { type DeadLetter, type Queue, readDeadLetters, resolveDeadLetters, setDeadLetterTopic } from '../api/queues.ts';
 import { canWrite } from '../app/mode.ts';
 import { href } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
+import { counted } from '../format/numbers.ts';
 import { clockTime, dayOf, isoTime, kindOfDay } from '../format/times.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
@@ -33,7 +33,11 @@ export function DeadLetters({ queue, onChange }: DeadLettersProps) {
           </span>
         )}
       </div>
-      {topic === null ? <NoTopic queue={queue} onChange={onChange} /> : <Letters name={queue.queue} topic={topic} />}
+      {topic === null ? (
+        <NoTopic queue={queue} onChange={onChange} />
+      ) : (
+        <Letters name={queue.queue} onChange={onChange} />
+      )}
     </section>
   );
 }
@@ -66,49 +70,82 @@ function NoTopic({ queue: { queue: name, attempts }, onChange }: DeadLettersProp
   );
 }
 
-function Letters({ name, topic }: { readonly name: string; readonly topic: string }) {
-  const load = (signal: AbortSignal) => readDeadLetters(name, topic, signal);
-  const { data, failure, reload } = useLoaded(`dead letters ${topic} ${name}`, load, REFRESH_MS);
-  const letters = data?.letters;
-  const [chosen, setChosen] = useState<DeadLetter>();
-  const close = (): void => setChosen(undefined);
-  const send = async (letter: DeadLetter): Promise<void> => {
-    const written = await sendBack(name, letter);
-    sessionStorage.setItem(markOf(letter), '');
-    notify(`Sent back to ${written.topic} as ${idOf(written)}`);
+function Letters({ name, onChange }: { readonly name: string; readonly onChange: () => void }) {
+  const [after, setAfter] = useState<string>();
+  const load = (signal: AbortSignal) => readDeadLetters(name, after, signal);
+  const { data, failure, reload } = useLoaded(`dead letters ${after} ${name}`, load, REFRESH_MS);
+  const [checked, setChecked] = useState<readonly string[]>([]);
+  const [asked, setAsked] = useState<{ action: 'retry' | 'discard'; ids: readonly string[] | undefined }>();
+  const letters = data?.deadLetters ?? [];
+  const next = data?.next ?? undefined;
+  const close = (): void => setAsked(undefined);
+  const resolve = async ({ action, ids }: NonNullable<typeof asked>): Promise<void> => {
+    const { count } = await resolveDeadLetters(name, action, ids);
+    notify(`${counted(count, 'dead letter')} ${action === 'retry' ? 'retried' : 'discarded'}`);
+    setChecked([]);
     close();
+    reload();
+    onChange();
   };
-  const action: Column<DeadLetter> = {
-    title: 'Action',
-    isNumber: true,
-    cell: (letter) =>
-      sessionStorage.getItem(markOf(letter)) === null ? (
-        <Button variant="default" size="compact-sm" onClick={() => setChosen(letter)}>
-          Send back
-        </Button>
-      ) : (
-        <span className="badge good">sent back</span>
-      ),
+  const selection: Column<DeadLetter> = {
+    title: 'Select',
+    cell: ({ id }) => (
+      <input
+        type="checkbox"
+        aria-label={`Select dead letter ${id}`}
+        checked={checked.includes(id)}
+        onChange={({ target }) => setChecked(target.checked ? [...checked, id] : checked.filter((each) => each !== id))}
+      />
+    ),
   };
+  const ids = checked.length > 0 ? checked : undefined;
   return (
     <>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
-      {letters?.length === 0 && data?.hasMore === false && <p className="muted">None.</p>}
-      {letters !== undefined && letters.length > 0 && (
+      {data !== undefined && letters.length === 0 && next === undefined && <p className="muted">None.</p>}
+      {letters.length > 0 && (
         <DataTable
           label="Dead letters"
-          columns={canWrite ? [...columns, action] : columns}
+          columns={canWrite ? [selection, ...columns] : columns}
           rows={letters}
-          keyOf={idOf}
+          keyOf={({ id }) => id}
         />
       )}
-      {data?.hasMore === true && <p className="muted">Older messages of {topic} are not shown.</p>}
-      {chosen !== undefined && (
-        <Modal opened onClose={close} title="Send this message back?">
-          <Form action="Send back" onSubmit={() => send(chosen)} onClose={close}>
+      <div className="hint">
+        {canWrite &&
+          letters.length > 0 &&
+          (['retry', 'discard'] as const).map((action) => (
+            <Button key={action} variant="default" onClick={() => setAsked({ action, ids })}>
+              {TITLES[action]} {ids === undefined ? 'all' : 'selected'}
+            </Button>
+          ))}
+        {after !== undefined && (
+          <Button variant="default" onClick={() => setAfter(undefined)}>
+            First page
+          </Button>
+        )}
+        {next !== undefined && (
+          <Button variant="default" onClick={() => setAfter(next)}>
+            Next page
+          </Button>
+        )}
+      </div>
+      {asked !== undefined && (
+        <Modal
+          opened
+          onClose={close}
+          title={`${TITLES[asked.action]} ${asked.ids === undefined ? 'all dead letters' : counted(asked.ids.length, 'dead letter')}?`}
+        >
+          <Form
+            action={TITLES[asked.action]}
+            isDangerous={asked.action === 'discard'}
+            onSubmit={() => resolve(asked)}
+            onClose={close}
+          >
             <p>
-              It is written to {chosen.from.topic} again, so other groups on that topic also receive it twice. The dead
-              letter stays in {topic}.
+              {asked.action === 'retry'
+                ? 'Only this queue receives the messages again.'
+                : 'Discarded messages cannot be retried.'}
             </p>
           </Form>
         </Modal>
@@ -117,31 +154,24 @@ function Letters({ name, topic }: { readonly name: string; readonly topic: strin
   );
 }
 
-/**
- * The session storage key that marks a dead letter as sent back. The log is immutable, so the mark exists only in this
- * tab.
- */
-function markOf(letter: DeadLetter): string {
-  return `sent back ${letter.topic} ${idOf(letter)} ${letter.timestamp}`;
-}
-
-function reasonOf({ reason, deliveryCount }: DeadLetter): string {
-  if (/rejected/.test(reason)) return 'rejected';
-  return /delivery count/.test(reason) ? `failed ${deliveryCount === 1 ? 'once' : `${deliveryCount} times`}` : reason;
-}
+const TITLES = { retry: 'Retry', discard: 'Discard' };
 
 const columns: Column<DeadLetter>[] = [
   {
     title: 'Dead-lettered',
     isMinor: true,
-    cell: ({ timestamp }) => (
+    cell: ({ deadLetteredAt: timestamp }) => (
       <time className="one-line" dateTime={isoTime(timestamp)} title={isoTime(timestamp)}>
         {kindOfDay(timestamp, Date.now()) !== 'today' && `${dayOf(timestamp)} `}
         {clockTime(timestamp).slice(0, 8)}
       </time>
     ),
   },
-  { title: 'Message', isMinor: true, cell: ({ from }) => <MessageLink {...from} /> },
+  {
+    title: 'Message',
+    isMinor: true,
+    cell: ({ topic, partition, offset }) => <MessageLink topic={topic} partition={partition} offset={offset} />,
+  },
   {
     title: 'Value',
     isWide: true,
@@ -151,5 +181,6 @@ const columns: Column<DeadLetter>[] = [
       </code>
     ),
   },
-  { title: 'Reason', cell: reasonOf },
+  { title: 'Attempts', isNumber: true, isMinor: true, cell: ({ deliveryCount }) => deliveryCount },
+  { title: 'Error', cell: ({ error }) => <span className="handler-error">{error ?? 'none reported'}</span> },
 ];

@@ -1,7 +1,10 @@
+import { ErrorCode } from '../../protocol/errors.ts';
 import { CREATE_TOPICS, type createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS, type deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import type { Api } from './broker-connection.ts';
+import type { Cluster } from './cluster.ts';
+import { throwIfFailed } from './errors.ts';
 
 /** The CreateTopics and DeleteTopics versions to send. Topics are identified by name. */
 const CREATE_TOPICS_VERSION = 7;
@@ -60,4 +63,18 @@ export async function deleteTopics(
 ): Promise<DeletedTopic[]> {
   const body = { timeoutMs, topics: names.map((name) => ({ name })) };
   return (await send(DELETE_TOPICS, DELETE_TOPICS_VERSION, body)).responses;
+}
+
+/** Creates a topic if it is missing. Resolves when the brokers report it. */
+export function ensureTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
+  const what = `topic ${topic.name}`;
+  const find = async () => (await cluster.metadata([topic.name])).topics[0]!;
+  return cluster.retrying(async () => {
+    const found = await find();
+    if (found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return throwIfFailed(found, what);
+    const link = await cluster.any();
+    const [created] = await createTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [topic]);
+    if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, what);
+    throwIfFailed(await find(), what);
+  });
 }

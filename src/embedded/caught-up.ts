@@ -2,6 +2,7 @@ import { EARLIEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Position } from '../client/fetch.ts';
 import { findGroup, lagsOf } from '../client/groups/groups.ts';
+import { checkDrained } from '../client/share/job-counts.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { EmbeddedLink } from './link.ts';
 
@@ -14,9 +15,9 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
   try {
     const group = await findGroup(cluster, groupId);
     if (!SETTLED.includes(group.state)) throw new Error(`group ${groupId} has no assignment yet: it is ${group.state}`);
-    const lags = (await lagsOf(cluster, group)).filter(
-      ({ offset, member }) => group.type === 'share' || offset !== null || member !== undefined,
-    );
+    // The stored start offset of a share group can lag behind its completed records.
+    if (group.type === 'share') return void (await checkDrained(cluster, groupId));
+    const lags = (await lagsOf(cluster, group)).filter(({ offset, member }) => offset !== null || member !== undefined);
     if (lags.length === 0) throw new Error(`group ${groupId} has no partitions and has committed nothing`);
     for (const { topic, partition, offset, end } of lags) {
       const position = offset ?? (await client.listOffset(topic, partition, EARLIEST_TIMESTAMP));

@@ -7,6 +7,7 @@ import { type ProducedMessage, produceMessages } from '../client/produced-messag
 import type { ProduceOptions } from '../client/producer.ts';
 import { type ConnectionOptions, DEFAULT_CLIENT_ID } from '../client/queue/connection.ts';
 import { Queue, type QueueOptions } from '../client/queue/queue.ts';
+import { checkDrained, type JobCounts } from '../client/share/job-counts.ts';
 import { Transactions } from '../client/transactions/transactions.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
@@ -215,6 +216,14 @@ export abstract class EmbeddedClient {
       const { checkCaughtUp } = await import('./caught-up.ts');
       await checkCaughtUp(this.openLink(), this.wallClock, groupId);
       return this.committedOffsets(groupId);
+    }, options);
+  }
+
+  /** Waits until a queue has no waiting, active or delayed messages, and resolves to its counts. */
+  waitForQueue(name: string, options?: number | WaitOptions): Promise<JobCounts> {
+    return this.waitFor(async () => {
+      const cluster = this.openLink().cluster.apart({ clock: this.wallClock });
+      return checkDrained(cluster, name).finally(() => cluster.close());
     }, options);
   }
 

@@ -30,8 +30,13 @@ export async function deliveriesIn(shares: SharePartitions, groupId: string, par
   return {
     holders: [...held].map(([memberId, count]) => ({ memberId, count })),
     retrying: failed.reduce((sum, run) => sum + sizeOf(run), 0),
+    delayed: failed.filter(isDelayed).reduce((sum, run) => sum + sizeOf(run), 0),
     mostDelivered: mostDelivered.slice(0, MAX_LISTED),
   };
+}
+
+function isDelayed({ deliveryState, dueMs }: Run): boolean {
+  return deliveryState === AVAILABLE && dueMs !== NEVER;
 }
 
 function hasFailed({ deliveryState, deliveryCount }: Run): boolean {

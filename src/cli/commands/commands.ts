@@ -22,6 +22,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
     };
   addTopicCommands(program, run);
   addGroupCommands(program, run);
+  addQueueCommands(program, run);
   addConfigCommands(program, run);
   addAclCommands(program, run);
   addUserCommands(program, run);
@@ -99,6 +100,27 @@ function addGroupCommands(program: Command, run: Run): void {
     .description('delete empty groups and their offsets')
     .argument('<group...>')
     .action(run((actions) => actions.deleteGroups));
+}
+
+function addQueueCommands(program: Command, run: Run): void {
+  const queue = program.command('queue').description('list queues; list, retry and discard dead letters');
+  withClientOptions(queue.command('list'))
+    .description('list queues with their waiting, active, delayed and dead messages')
+    .action(run((actions) => actions.listQueues));
+  withClientOptions(queue.command('dead-letters'))
+    .description('list the dead letters of a queue, with their errors')
+    .argument('<queue>')
+    .option('--limit <n>', 'the maximum number (default: 100)', integer)
+    .option('--after <id>', 'only those after this dead letter')
+    .action(run((actions) => actions.showDeadLetters));
+  const selecting = (name: string) =>
+    withClientOptions(queue.command(name)).argument('<queue>').argument('[id...]').option('--all', 'all dead letters');
+  selecting('retry')
+    .description('deliver dead letters again, only to this queue')
+    .action(run((actions) => actions.retryDeadLetters));
+  selecting('discard')
+    .description('discard dead letters')
+    .action(run((actions) => actions.discardDeadLetters));
 }
 
 function addConfigCommands(program: Command, run: Run): void {

@@ -57,6 +57,9 @@ export function controlRoutes({ target, status, stop }: ControlOptions): Route[]
     route('POST /groups/{group}/wait', ['timeoutMs'], async (request) => ({
       offsets: await waiting(request, (options) => target.waitForConsumerGroup(request.string('group'), options)),
     })),
+    route('POST /queues/{queue}/wait', ['timeoutMs'], async (request) => ({
+      ...(await waiting(request, (options) => target.waitForQueue(request.string('queue'), options))),
+    })),
     route('POST /requests', ['api', 'version', 'body', 'nodeId'], (request) => sendRequest(target, request)),
     ...clusterRoutes(target),
   ];

@@ -10,10 +10,12 @@ import { Queue, type QueueOptions } from './queue.ts';
 export { KafkaError } from '../../../protocol/errors.ts';
 export type { Message } from '../messages.ts';
 export type { ProducedMessage } from '../produced-message.ts';
+export type { DeadLetterOptions } from '../share/dead-letters.ts';
+export type { JobCounts } from '../share/job-counts.ts';
 export type { QueueSettings } from '../share/queue-settings.ts';
 export type { ConnectionOptions, SaslOptions, TlsOptions } from './connection.ts';
 export type { AddOptions, Queue, QueueOptions, SendOptions } from './queue.ts';
-export type { QueueMessage } from './queue-message.ts';
+export type { DeadLetter, QueueMessage } from './queue-message.ts';
 export { Reject } from './reject.ts';
 export type { CloseOptions, Handler, Worker, WorkerEvents, WorkerOptions } from './worker.ts';
 

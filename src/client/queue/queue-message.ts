@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { type ConsumedMessage, toConsumed } from '../consumed-message.ts';
+import type { StoredDeadLetter } from '../share/dead-letters.ts';
 import type { Delivery } from '../share/lock.ts';
 import { Reject } from './reject.ts';
 
@@ -24,7 +25,27 @@ export interface QueueMessage<T = unknown> extends ConsumedMessage {
   json(): T;
 }
 
+/**
+ * A message that was rejected or ran out of attempts. Its position and headers are those of the original.
+ * @example for (const letter of await emails.deadLetters()) console.log(letter.id, letter.error);
+ */
+export interface DeadLetter<T = unknown> extends Omit<QueueMessage<T>, 'signal'> {
+  readonly id: string;
+  /** The handler's last error. Null if the worker died, and on Apache Kafka. */
+  readonly error: string | null;
+  /** Milliseconds since the epoch. */
+  readonly deadLetteredAt: number;
+}
+
+export function toDeadLetter<T>({ message, ...letter }: StoredDeadLetter): DeadLetter<T> {
+  return { ...letter, ...readable<T>(message) };
+}
+
 export function toQueueMessage<T>({ message, deliveryCount }: Delivery, signal: AbortSignal): QueueMessage<T> {
+  return { ...readable<T>(message), deliveryCount, signal };
+}
+
+function readable<T>(message: Delivery['message']) {
   const { topic, partition, offset, value } = message;
   const text = (): string => value?.toString() ?? '';
   const json = (): T => {
@@ -36,5 +57,5 @@ export function toQueueMessage<T>({ message, deliveryCount }: Delivery, signal: 
       throw new Reject(`the value at offset ${offset} of ${where} is not JSON`, { cause });
     }
   };
-  return { ...toConsumed(message), deliveryCount, signal, text, json };
+  return { ...toConsumed(message), text, json };
 }

@@ -5,8 +5,11 @@ import type { Message } from '../messages.ts';
 import { toRecord } from '../messages.ts';
 import { type ProducedMessage, produceMessages } from '../produced-message.ts';
 import { Producer } from '../producer.ts';
+import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../share/dead-letters.ts';
+import { type JobCounts, jobCounts } from '../share/job-counts.ts';
 import { CONFIG_OF, type QueueSettings } from '../share/queue-settings.ts';
 import { explained } from './explain.ts';
+import { type DeadLetter, toDeadLetter } from './queue-message.ts';
 import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './worker.ts';
 
 /**
@@ -117,6 +120,47 @@ export class Queue<T = unknown> implements AsyncDisposable {
     const sender = this.#sender;
     try {
       return await produceMessages(given, (messages) => sender.send(topic, messages));
+    } catch (failure) {
+      throw explained(failure, cluster.config);
+    }
+  }
+
+  /** Counts the waiting, active, delayed and dead messages. */
+  counts(): Promise<JobCounts> {
+    return this.#using((cluster) => jobCounts(cluster, this.name, this.topics, this.#settings.startAt));
+  }
+
+  /** The dead letters that are neither retried nor discarded, oldest first in each partition. */
+  async deadLetters(options: DeadLetterOptions = {}): Promise<DeadLetter<T>[]> {
+    rejectUnknown('deadLetters', options, ['limit', 'after']);
+    const { limit = 1 } = options;
+    if (!Number.isInteger(limit) || limit < 1) throw new RangeError(`limit must be a positive integer, not ${limit}`);
+    return (await this.#using((cluster) => listDeadLetters(cluster, this.name, options))).map(toDeadLetter<T>);
+  }
+
+  /**
+   * Delivers dead letters again, only to this queue. Resolves with their number, which excludes those that someone else
+   * has retried or discarded. It is safe to repeat after any error.
+   * @param ids one ID, several, or `'all'`
+   */
+  retryDeadLetters(ids: string | readonly string[]): Promise<number> {
+    return this.#resolve('retry', ids);
+  }
+
+  /** Like `retryDeadLetters`, but without delivering them. */
+  discardDeadLetters(ids: string | readonly string[]): Promise<number> {
+    return this.#resolve('discard', ids);
+  }
+
+  #resolve(action: 'retry' | 'discard', ids: string | readonly string[]): Promise<number> {
+    return this.#using((cluster) => resolveDeadLetters(cluster, this.name, action, ids === 'all' ? ids : [ids].flat()));
+  }
+
+  async #using<R>(work: (cluster: Cluster) => Promise<R>): Promise<R> {
+    if (this.#isEnded) throw this.#closedError();
+    const { cluster } = this.#parts;
+    try {
+      return await work(cluster);
     } catch (failure) {
       throw explained(failure, cluster.config);
     }

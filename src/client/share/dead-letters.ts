@@ -1,72 +1,395 @@
-/** Retries a dead letter (KIP-1191) by producing it again, since Kafka cannot redeliver the original record. */
-
-import { ConfigResourceType } from '../../../protocol/constants.ts';
+/** Lists, counts, retries and discards the dead letters of a queue (KIP-1191, ADR 0099). */
+import { ERROR_HEADER, isDeadLetterHeader, TIMESTAMP_HEADER } from '../../../protocol/dead-letters.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
-import { type Cluster, isTransientFailure } from '../cluster.ts';
-import { describeConfigs } from '../configs.ts';
-import { Fetcher, type Position } from '../fetch.ts';
-import type { ConsumedMessage } from '../messages.ts';
-import { Producer } from '../producer.ts';
-import { CONFIG_OF } from './queue-settings.ts';
+import { exponentialBackoff, retry } from '../../common/async/retry.ts';
+import type { Cluster } from '../cluster.ts';
+import { requestError } from '../errors.ts';
+import type { Position } from '../fetch.ts';
+import type { ConsumedMessage, Message } from '../messages.ts';
+import { ensureTopic } from '../topics.ts';
+import { TransactionalProducer } from '../transactions/transactional-producer.ts';
+import {
+  boundsOf,
+  type Chunk,
+  chunksOf,
+  type DeadLetterLog,
+  dlqHeader,
+  existingTopic,
+  findLog,
+  headerOf,
+  type Offsets,
+  readAt,
+  readResolved,
+  resolvedRecord,
+  resolvedTopicOf,
+  unresolved,
+} from './dead-letter-log.ts';
+import { contains, merged, type Range, rangesOf, sizeOf, without } from './offset-ranges.ts';
+import { ensureRetryTopic, fromRetry, retryTopicOf, toRetry } from './retry-topic.ts';
 import { shareOffsets } from './share-offsets.ts';
 
+const DEFAULT_PAGE_SIZE = 100;
+/** A count or a page stops reading after this many offsets or bytes. */
+const MAX_SCANNED_OFFSETS = 5000;
+const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
+/** Small segments keep the compacted topic short, since every count reads all of it. */
+const RESOLVED_TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': 1024 * 1024, 'segment.ms': 3_600_000 };
+/** The errors of a transaction that another producer with the same transactional ID has fenced. */
+const FENCED = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH', 'INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE'];
+const MAX_FENCED_ATTEMPTS = 20;
+
+export interface StoredDeadLetter {
+  /** `partition:offset` in the dead-letter topic. */
+  readonly id: string;
+  /** The original message. Its key and value are null if they were not copied and the original has been deleted. */
+  readonly message: ConsumedMessage;
+  /** Null if the worker reported none. */
+  readonly error: string | null;
+  readonly deliveryCount: number;
+  readonly deadLetteredAt: number;
+}
+
+export interface DeadLetterPage {
+  readonly letters: readonly StoredDeadLetter[];
+  /** The `after` of the next page; null if this is the last. A page can be short or empty even if more follow. */
+  readonly next: string | null;
+}
+
 /**
- * Produces a dead letter's original record to its partition again, with its key and headers. If the original is gone,
- * uses the key and value copied into the dead letter. Resolves with the new position. Rejects with RESOURCE_NOT_FOUND
- * if the queue has no such dead letter, or if there is nothing to send.
- * @param letter the position in the queue's dead-letter topic
+ * Options of `Queue.deadLetters`.
+ * @example await emails.deadLetters({ limit: 10, after: '0:41' });
  */
-export async function sendBack(
+export interface DeadLetterOptions {
+  /** The maximum number of dead letters. Default: 100. */
+  readonly limit?: number | undefined;
+  /** Lists only dead letters after the one with this ID. */
+  readonly after?: string | undefined;
+}
+
+/** Dead letter IDs, or all that exist when the operation starts. */
+export type Selection = readonly string[] | 'all';
+
+/** Unresolved dead letters, partition by partition, oldest first. Reads a bounded amount. */
+export function deadLetterPage(
   cluster: Cluster,
-  groupId: string,
-  letter: Pick<Position, 'partition' | 'offset'>,
-): Promise<Position> {
-  const group = { type: ConfigResourceType.GROUP, name: groupId };
-  const [config] = await describeConfigs(cluster, group, { keys: [CONFIG_OF.deadLetterTopic] });
-  if (!config?.value) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${groupId} has no dead-letter topic`);
-  const where = `offset ${letter.offset} of ${partitionName({ topic: config.value, partition: letter.partition })}`;
-  const dead = await messageAt(cluster, { topic: config.value, partition: letter.partition, offset: letter.offset });
-  const header = (name: string): string =>
-    dead?.headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value?.toString() ?? '';
-  const origin = { topic: header('topic'), partition: Number(header('partition')), offset: Number(header('offset')) };
-  // Anyone with write access to the dead-letter topic can forge these headers, so accept only the queue's own
-  // partitions.
-  const isOfQueue = (await shareOffsets(cluster, groupId)).some(
-    ({ topic, partition }) => topic === origin.topic && partition === origin.partition,
-  );
-  if (dead === undefined || header('group') !== groupId || !isOfQueue || !/^\d{1,15}$/.test(header('offset'))) {
-    throw new KafkaError('RESOURCE_NOT_FOUND', `there is no dead letter of queue ${groupId} at ${where}`);
-  }
-  const original = await messageAt(cluster, origin);
-  const hasCopy = dead.key !== null || dead.value !== null;
-  // The topic may have been recreated and hold a different message at that offset.
-  const isSame = original !== undefined && (!hasCopy || equal(original.value, dead.value));
-  if (!isSame && !hasCopy) {
-    throw new KafkaError(
-      'RESOURCE_NOT_FOUND',
-      `the dead letter at ${where} has no copy of the message, and the original was deleted`,
+  queue: string,
+  { limit = DEFAULT_PAGE_SIZE, after }: DeadLetterOptions,
+): Promise<DeadLetterPage> {
+  const last = after === undefined ? { partition: -1, offset: 0 } : parseId(after);
+  return cluster.retrying(async () => {
+    const log = await findLog(cluster, queue);
+    if (log === undefined) return { letters: [], next: null };
+    const wanted = log.bounds.map((range, partition) =>
+      partition < last.partition ? [] : without([range], partition === last.partition ? [[0, last.offset + 1]] : []),
     );
+    const open = await unresolved(cluster, log, wanted);
+    const originals = new Originals(cluster, queue);
+    const letters: StoredDeadLetter[] = [];
+    const budget = new Budget(open);
+    for await (const chunk of chunksOf(cluster, log, open)) {
+      budget.spend(chunk);
+      for (const letter of chunk.letters) {
+        if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES)
+          return { letters, next: letters.at(-1)!.id };
+        // A user who may not read the queue's topic can still list what the dead letter has.
+        const original = await originals.of(letter).catch((failure: unknown) => void requestError(failure));
+        letters.push(describe(letter, original));
+      }
+      if (budget.unread > 0 && (budget.isSpent || letters.length === limit)) {
+        return { letters, next: idOf({ partition: chunk.partition, offset: chunk.covered.at(-1)![1] - 1 }) };
+      }
+    }
+    return { letters, next: null };
+  });
+}
+
+/** Up to `limit` unresolved dead letters, from as many pages as necessary. */
+export async function listDeadLetters(
+  cluster: Cluster,
+  queue: string,
+  { limit = DEFAULT_PAGE_SIZE, after }: DeadLetterOptions,
+): Promise<StoredDeadLetter[]> {
+  const letters: StoredDeadLetter[] = [];
+  for (let from: string | undefined | null = after; from !== null && letters.length < limit; ) {
+    const page = await deadLetterPage(cluster, queue, { limit: limit - letters.length, after: from });
+    letters.push(...page.letters);
+    from = page.next;
   }
-  const { key, value, headers } = isSame ? original : { ...dead, headers: [] };
-  const producer = new Producer(cluster, { allowAutoTopicCreation: false });
-  const [written] = await producer.send(origin.topic, [{ key, value, headers, partition: origin.partition }]);
-  if (written!.error !== null) throw written!.error;
-  return { topic: origin.topic, partition: written!.partition, offset: written!.offset };
+  return letters;
+}
+
+/**
+ * The number of unresolved dead letters. Reads a bounded amount and counts the remaining offsets unread, so the result
+ * is too high if another queue has thousands of dead letters in the same topic. Does not retry transient errors.
+ */
+export async function countDeadLetters(cluster: Cluster, queue: string): Promise<number> {
+  const log = await findLog(cluster, queue);
+  if (log === undefined) return 0;
+  const open = await unresolved(cluster, log);
+  const budget = new Budget(open);
+  let count = 0;
+  for await (const chunk of chunksOf(cluster, log, open)) {
+    budget.spend(chunk);
+    count += chunk.letters.length;
+    if (budget.isSpent) break;
+  }
+  return count + budget.unread;
+}
+
+/**
+ * Retries or discards dead letters, and resolves with their number. Skips those that are already resolved. A retried
+ * message goes to the queue's retry topic, with all of its attempts. If some cannot be found or restored, resolves the
+ * others and then rejects with RESOURCE_NOT_FOUND.
+ */
+export async function resolveDeadLetters(
+  cluster: Cluster,
+  queue: string,
+  action: 'retry' | 'discard',
+  selection: Selection,
+  signal?: AbortSignal,
+): Promise<number> {
+  const places = selection === 'all' ? undefined : selection.map(parseId);
+  const log = await cluster.retrying(() => findLog(cluster, queue));
+  if (log === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${queue} has no dead-letter topic`);
+  if (action === 'retry' && !log.isReadCommitted) {
+    const fix = `set isolation to read_committed, or run \`samsa config set group ${queue} share.isolation.level=read_committed\``;
+    throw new KafkaError('INVALID_CONFIG', `queue ${queue} would run an interrupted retry twice: ${fix}`);
+  }
+  const resolution = new Resolution(cluster, log, action, signal);
+  await resolution.run(places);
+  if (resolution.failureCount === 0) return resolution.count;
+  const more = resolution.failureCount > 1 ? ` (and ${resolution.failureCount - 1} more)` : '';
+  const done = `${resolution.count} ${action === 'retry' ? 'retried' : 'discarded'}`;
+  throw new KafkaError('RESOURCE_NOT_FOUND', `${resolution.firstFailure}${more}; ${done}`);
+}
+
+/**
+ * One retry or discard operation. Each chunk is one transaction that writes the retried messages together with the new
+ * state. All operations on a dead-letter topic use the same transactional ID and read the state after they have
+ * acquired it, so of two concurrent transactions at most one commits.
+ */
+class Resolution {
+  count = 0;
+  firstFailure = '';
+  failureCount = 0;
+  readonly #cluster: Cluster;
+  readonly #log: DeadLetterLog;
+  readonly #action: 'retry' | 'discard';
+  readonly #signal: AbortSignal | undefined;
+  readonly #originals: Originals;
+  #producer: TransactionalProducer | undefined;
+
+  constructor(cluster: Cluster, log: DeadLetterLog, action: 'retry' | 'discard', signal: AbortSignal | undefined) {
+    this.#cluster = cluster;
+    this.#log = log;
+    this.#action = action;
+    this.#signal = signal;
+    this.#originals = new Originals(cluster, log.queue);
+  }
+
+  /** @param places undefined for all */
+  async run(places: readonly Omit<Position, 'topic'>[] | undefined): Promise<void> {
+    const [cluster, log] = [this.#cluster, this.#log];
+    const unknown = (place: Omit<Position, 'topic'>) => this.#fail(place, `does not exist in queue ${log.queue}`);
+    const isStored = ({ partition, offset }: Omit<Position, 'topic'>): boolean =>
+      contains(log.bounds.slice(partition, partition + 1), offset);
+    for (const place of places ?? []) if (!isStored(place)) unknown(place);
+    const stored = places?.filter(isStored);
+    const wanted =
+      stored && log.bounds.map((_, index) => rangesOf(stored.filter(({ partition }) => partition === index)));
+    let left: Offsets = await cluster.retrying(() => unresolved(cluster, log, wanted));
+    while (left.some((ranges) => ranges.length > 0)) {
+      this.#signal?.throwIfAborted();
+      const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left).next())).value;
+      const { partition, covered, letters } = chunk;
+      for (const [start, end] of places === undefined ? [] : without(covered, rangesOf(letters))) {
+        for (let offset = start; offset < end; offset++) unknown({ partition, offset });
+      }
+      await this.#resolve(chunk);
+      left = left.with(partition, without(left[partition]!, covered));
+    }
+  }
+
+  #fail(place: Omit<Position, 'topic'>, why: string): void {
+    if (this.failureCount++ === 0) this.firstFailure = `dead letter ${idOf(place)} ${why}`;
+  }
+
+  async #resolve({ partition, covered, letters }: Chunk): Promise<void> {
+    const retries = new Map<number, Message>();
+    const kept: ConsumedMessage[] = [];
+    for (const letter of this.#action === 'retry' ? letters : []) {
+      const original = await this.#cluster.retrying(() => this.#originals.toRetry(letter));
+      if (typeof original === 'string') {
+        kept.push(letter);
+        this.#fail(letter, `${original}, so it can only be discarded`);
+      } else retries.set(letter.offset, toRetry(original, 0));
+    }
+    // This includes the offsets of other queues' letters, which keeps the ranges few and the count exact.
+    const done = without(covered, rangesOf(kept));
+    if (done.length === 0) return;
+    const producer = await this.#prepare();
+    const commit = () =>
+      producer.run(this.#cluster, async (transaction) => {
+        const log = this.#log;
+        const resolved = (await this.#cluster.retrying(() => readResolved(this.#cluster, log, true)))[partition]!;
+        const open = without(done, resolved);
+        if (open.length === 0) return 0;
+        const fresh = letters.filter(({ offset }) => contains(open, offset));
+        // Deleted offsets count as resolved, so that the ranges of old letters merge into one.
+        const deleted: Range = [0, log.bounds[partition]![0]];
+        const state = resolvedRecord(log, partition, merged([deleted, ...resolved, ...done]));
+        await transaction.send(resolvedTopicOf(log), [state]);
+        await transaction.send(
+          retryTopicOf(log.queue),
+          fresh.flatMap(({ offset }) => retries.get(offset) ?? []),
+        );
+        return fresh.length;
+      });
+    this.count += await retry(this.#cluster.ports.clock, commit, (...args) => this.#backoffMs(...args), this.#signal);
+  }
+
+  async #prepare(): Promise<TransactionalProducer> {
+    if (this.#producer !== undefined) return this.#producer;
+    const name = resolvedTopicOf(this.#log);
+    await ensureTopic(this.#cluster, { name, numPartitions: 1, configs: RESOLVED_TOPIC_CONFIGS });
+    if (this.#action === 'retry') await ensureRetryTopic(this.#cluster, this.#log.queue);
+    this.#producer = new TransactionalProducer(name);
+    return this.#producer;
+  }
+
+  /** Random, so that two operations do not keep fencing each other. */
+  #backoffMs(cause: unknown, retries: number): number {
+    if (!(cause instanceof KafkaError) || !FENCED.includes(cause.error)) throw cause;
+    if (retries < MAX_FENCED_ATTEMPTS)
+      return exponentialBackoff(50, 2000, retries) * (1 + this.#cluster.ports.random.float());
+    const sentence = `another client is working on the dead letters in ${this.#log.topic}; try again later`;
+    throw new KafkaError('CONCURRENT_TRANSACTIONS', sentence, { cause });
+  }
+}
+
+/** Limits how much of a dead-letter topic one request reads. */
+class Budget {
+  unread: number;
+  #offsets = 0;
+  #bytes = 0;
+
+  constructor(wanted: Offsets) {
+    this.unread = sizeOf(wanted.flat());
+  }
+
+  get isSpent(): boolean {
+    return this.#offsets >= MAX_SCANNED_OFFSETS || this.#bytes >= MAX_SCANNED_BYTES;
+  }
+
+  spend({ covered, bytes }: Chunk): void {
+    this.unread -= sizeOf(covered);
+    this.#offsets += sizeOf(covered);
+    this.#bytes += bytes;
+  }
+}
+
+/**
+ * Restores the messages behind dead letters. A letter lacks the original headers if Apache Kafka wrote it or if the
+ * worker died, and also the key and value if they were too large. Those are read from the queue's topic.
+ */
+class Originals {
+  /** How much has been read from the queue's topics. */
+  bytes = 0;
+  readonly #cluster: Cluster;
+  readonly #queue: string;
+  #partitions: ReadonlySet<string> | undefined;
+  readonly #bounds = new Map<string, Range | undefined>();
+
+  constructor(cluster: Cluster, queue: string) {
+    this.#cluster = cluster;
+    this.#queue = queue;
+  }
+
+  /** The original record; undefined if the letter is complete without it, or if it has been deleted. */
+  async of(letter: ConsumedMessage): Promise<ConsumedMessage | undefined> {
+    if (isComplete(letter) || !(await this.#isOfQueue(letter))) return undefined;
+    const origin = originOf(letter);
+    const bounds = await this.#boundsOf(origin);
+    if (bounds === undefined || !contains([bounds], origin.offset)) return undefined;
+    const { messages, bytes } = await readAt(this.#cluster, origin, { maxMessages: 1 });
+    this.bytes += bytes;
+    const original = messages.find(({ offset }) => offset === origin.offset);
+    // The topic may have been recreated and hold a different message at that offset.
+    return original !== undefined && (!hasCopy(letter) || equal(original.value, letter.value)) ? original : undefined;
+  }
+
+  /** The message to deliver again, or why there is none. */
+  async toRetry(letter: ConsumedMessage): Promise<ConsumedMessage | string> {
+    if (!(await this.#isOfQueue(letter))) return `is not from a topic of queue ${this.#queue}`;
+    const original = await this.of(letter);
+    if (original !== undefined || hasCopy(letter) || isComplete(letter)) return describe(letter, original).message;
+    return 'has no copy of its message, and the original was deleted';
+  }
+
+  /** Anyone who may write to the dead-letter topic can forge its headers, so trust only the queue's own partitions. */
+  async #isOfQueue(letter: ConsumedMessage): Promise<boolean> {
+    this.#partitions ??= new Set((await shareOffsets(this.#cluster, this.#queue)).map(partitionName));
+    return this.#partitions.has(partitionName(originOf(letter)));
+  }
+
+  async #boundsOf(origin: Position): Promise<Range | undefined> {
+    const name = partitionName(origin);
+    if (!this.#bounds.has(name)) {
+      const exists = origin.partition < ((await existingTopic(this.#cluster, origin.topic))?.partitions.length ?? 0);
+      this.#bounds.set(name, exists ? (await boundsOf(this.#cluster, [origin]))[0] : undefined);
+    }
+    return this.#bounds.get(name);
+  }
+}
+
+function describe(letter: ConsumedMessage, original: ConsumedMessage | undefined): StoredDeadLetter {
+  const { message, deliveries } = fromRetry(
+    original ?? {
+      ...letter,
+      ...originOf(letter),
+      timestamp: integerOf(headerOf(letter, TIMESTAMP_HEADER)) ?? letter.timestamp,
+      headers: letter.headers.filter((header) => !isDeadLetterHeader(header)),
+    },
+  );
+  return {
+    id: idOf(letter),
+    message,
+    error: headerOf(letter, ERROR_HEADER) || null,
+    deliveryCount: deliveries + (integerOf(dlqHeader(letter, 'delivery.count')) ?? 0),
+    deadLetteredAt: letter.timestamp,
+  };
+}
+
+/** The record that was dead-lettered, which may be in the retry topic. */
+function originOf(letter: ConsumedMessage): Position {
+  const [partition = -1, offset = -1] = ['partition', 'offset'].map((name) => integerOf(dlqHeader(letter, name)));
+  return { topic: dlqHeader(letter, 'topic') ?? '', partition, offset };
+}
+
+function integerOf(text: string | undefined): number | undefined {
+  return /^-?\d{1,15}$/.test(text ?? '') ? Number(text) : undefined;
+}
+
+/** Whether the letter has the key, value, headers and timestamp of the original. */
+function isComplete(letter: ConsumedMessage): boolean {
+  return headerOf(letter, TIMESTAMP_HEADER) !== undefined;
+}
+
+function hasCopy({ key, value }: ConsumedMessage): boolean {
+  return key !== null || value !== null;
 }
 
 function equal(a: Buffer | null, b: Buffer | null): boolean {
   return a === null || b === null ? a === b : a.equals(b);
 }
 
-async function messageAt(cluster: Cluster, position: Position): Promise<ConsumedMessage | undefined> {
-  const { partitions } = await cluster.topic(position.topic);
-  if (position.partition >= partitions.length) return undefined;
-  const read = await cluster.retrying(async () => {
-    const [fetched] = await new Fetcher(cluster).fetch({ partitions: [position], maxMessages: 1 });
-    if (fetched?.error && isTransientFailure(fetched.error)) throw fetched.error;
-    return fetched;
-  });
-  if (read?.error && read.error.error !== 'OFFSET_OUT_OF_RANGE') throw read.error;
-  return read?.messages.find(({ offset }) => offset === position.offset);
+function idOf({ partition, offset }: Omit<Position, 'topic'>): string {
+  return `${partition}:${offset}`;
+}
+
+function parseId(id: string): Omit<Position, 'topic'> {
+  const [, partition, offset] = /^(\d{1,9}):(\d{1,15})$/.exec(id) ?? [];
+  if (offset !== undefined) return { partition: Number(partition), offset: Number(offset) };
+  throw new KafkaError('INVALID_REQUEST', `${JSON.stringify(id)} is not the ID of a dead letter, such as 0:17`);
 }

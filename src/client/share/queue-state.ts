@@ -1,6 +1,6 @@
 /** Collects a queue's state from its coordinator and its partition leaders. */
 
-import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { describeShareGroupOffsetsResponse } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
 import { DESCRIBE_SHARE_GROUP_OFFSETS } from '../../../protocol/schema/90-describe-share-group-offsets.ts';
@@ -11,7 +11,8 @@ import { describeConfigs } from '../configs.ts';
 import { requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
-import { groupByLeader, listOffsetsOnce } from '../offsets.ts';
+import { groupByLeader } from '../offsets.ts';
+import { countDeadLetters } from './dead-letters.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 import { shareOffsets } from './share-offsets.ts';
 
@@ -49,7 +50,7 @@ export interface QueueState extends QueueCounts {
   readonly attempts: number | null;
   readonly lockMs: number | null;
   readonly deadLetterTopic: string | null;
-  /** The number of messages in the dead-letter topic. */
+  /** The number of dead letters that are neither retried nor discarded. */
   readonly deadLetters: number | null;
   readonly workers: readonly {
     readonly member: string;
@@ -121,23 +122,12 @@ async function settingsOf(cluster: Cluster, name: string) {
     attempts: attempts ? Number(attempts) : null,
     lockMs: lockMs ? Number(lockMs) : null,
     deadLetterTopic: topic || null,
-    deadLetters: topic ? await messagesIn(cluster, topic).catch(unknown) : null,
+    deadLetters: topic ? await countDeadLetters(cluster, name).catch(unknown) : null,
   };
 }
 
-async function messagesIn(cluster: Cluster, topic: string): Promise<number | null> {
-  const { topics } = await cluster.metadata([topic]);
-  const places = topics[0]!.partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
-  const starts = await listOffsetsOnce(cluster, places, EARLIEST_TIMESTAMP);
-  const ends = await listOffsetsOnce(cluster, places, LATEST_TIMESTAMP);
-  const [start, end] = [starts, ends].map(({ found }) =>
-    totalOf(places.map((each) => found.get(partitionName(each)) ?? null)),
-  );
-  return typeof start === 'number' && typeof end === 'number' ? end - start : null;
-}
-
 /** In-flight delivery state, keyed by partition name. Omits partitions whose leader does not report it. */
-async function deliveriesOf(
+export async function deliveriesOf(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[],

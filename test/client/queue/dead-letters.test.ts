@@ -1,5 +1,6 @@
 import { once } from 'node:events';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { Transaction } from '../../../src/client/transactions/transaction.ts';
 import { type EmbeddedBroker, Reject, startBroker } from '../../../src/index.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
@@ -53,4 +54,65 @@ test.each([
   const { message } = await start().catch((error) => error);
   expect(message).toMatch(expected);
   expect(message).not.toMatch(/share\.|samsa\.|errors\./);
+});
+
+/** A queue with these dead letters and no worker. */
+async function withDeadLetters(values: readonly number[], name = 'jobs') {
+  const jobs = broker.queue<number>(name, SETTINGS);
+  for (const value of values) await jobs.add(value, { headers: { trace: 'a' } });
+  const worker = jobs.process(() => Promise.reject(new Reject('no'))).on('failed', () => {});
+  expect(await broker.waitForQueue(name, POLL_TIMEOUT_MS)).toMatchObject({ dead: values.length });
+  await worker.close();
+  return jobs;
+}
+
+/** Runs a worker until the queue is drained, and returns what it received. */
+async function drain(name = 'jobs') {
+  const seen: string[] = [];
+  await broker
+    .queue(name)
+    .process((each) => seen.push(`${each.text()} ${each.headers.trace} ${each.deliveryCount}`))
+    .ready();
+  await broker.waitForQueue(name, POLL_TIMEOUT_MS);
+  await broker.waitForConsumerGroup(name, POLL_TIMEOUT_MS);
+  return seen.sort();
+}
+
+test('concurrent retries deliver each dead letter once, and only to its queue', async () => {
+  await withDeadLetters([9], 'other');
+  const jobs = await withDeadLetters([1, 2, 3]);
+  const [first, second] = await jobs.deadLetters({ limit: 2 });
+  expect([first!.json(), first!.error, second!.json()]).toEqual([1, 'Reject: no', 2]);
+  expect(await jobs.discardDeadLetters(second!.id)).toBe(1);
+  const counts = await Promise.all([1, 2, 3].map(() => broker.queue('jobs').retryDeadLetters('all')));
+  expect(counts.sort()).toEqual([0, 0, 2]);
+  expect(await jobs.counts()).toEqual({ waiting: 2, active: 0, delayed: 0, dead: 0 });
+  expect(await drain()).toEqual(['1 a 1', '3 a 1']);
+  expect(await broker.records('jobs')).toHaveLength(3);
+  expect((await broker.queue('other').counts()).dead).toBe(1);
+});
+
+test('a client that crashes before it commits a retry neither loses nor duplicates the job', async () => {
+  const crashing = await withDeadLetters([1]);
+  const { finish } = Transaction.prototype;
+  const spy = vi.spyOn(Transaction.prototype, 'finish').mockImplementationOnce(async function (this: Transaction) {
+    await finish.call(this);
+    await crashing.close({ force: true });
+  });
+  await expect(crashing.retryDeadLetters('all')).rejects.toThrow();
+  spy.mockRestore();
+  const jobs = broker.queue('jobs');
+  expect(await jobs.deadLetters()).toHaveLength(1);
+  expect(await jobs.retryDeadLetters('0:0')).toBe(1);
+  expect(await drain()).toEqual(['1 a 1']);
+});
+
+test('counts() works before the first worker, and tells active from delayed messages', async () => {
+  const jobs = broker.queue<number>('jobs', { retryDelayMs: 60_000 });
+  for (const value of [1, 2, 3]) await jobs.add(value);
+  expect(await jobs.counts()).toEqual({ waiting: 3, active: 0, delayed: 0, dead: 0 });
+  jobs
+    .process((each) => (each.json() === 1 ? Promise.reject(new Error('no')) : new Promise(() => {})))
+    .on('failed', () => {});
+  await expect.poll(() => jobs.counts()).toEqual({ waiting: 1, active: 1, delayed: 1, dead: 0 });
 });

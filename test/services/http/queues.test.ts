@@ -177,24 +177,24 @@ describe('queue state', () => {
     await post('settings', { deadLetterTopic: 'dlq.jobs' });
     await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });
     await broker.produce('secrets', { value: 'other' });
-    await settle((await awaitMessages())[0], 'reject');
+    await post('acknowledge', { receipts: [(await awaitMessages())[0].receipt], outcome: 'reject', error: 'busy' });
     const [letter] = await broker.waitForRecords('dlq.jobs', 1, POLL_TIMEOUT_MS);
     expect((await get('/queues/jobs')).body).toMatchObject({ deadLetterTopic: 'dlq.jobs', deadLetters: 1 });
-    expect((await post('send-back', { partition: 0, offset: 0 })).body).toEqual({
-      topic: 'jobs',
-      partition: 0,
-      offset: 1,
+    expect((await get('/queues/jobs/dead-letters')).body).toMatchObject({
+      next: null,
+      deadLetters: [{ id: '0:0', topic: 'jobs', value: 'v', headers: { h: 'original' }, error: 'busy' }],
     });
+    expect((await post('dead-letters/retry', {})).status).toBe(400);
+    expect((await post('dead-letters/retry', { ids: ['0:0'] })).body).toEqual({ count: 1 });
+    expect((await get('/queues/jobs')).body.deadLetters).toBe(0);
     const [again] = await awaitMessages();
     expect([again.key, again.value, again.headers, again.deliveryCount]).toEqual(['k', 'v', { h: 'original' }, 1]);
     await broker.produce('dlq.jobs', { headers: { ...letter!.headers, '__dlq.errors.topic': 'secrets' } });
-    for (const place of [
-      { partition: 0, offset: 1 },
-      { partition: 0, offset: 9 },
-      { partition: 9, offset: 0 },
-    ]) {
-      expect((await post('send-back', place)).status).toBe(404);
-    }
+    for (const id of ['0:1', '0:9', '9:0']) expect((await post('dead-letters/retry', { ids: [id] })).status).toBe(404);
+    const samsa = async (...args: string[]) => (await cli(broker.port, ['queue', ...args])).stdout;
+    expect(await samsa('dead-letters', 'jobs')).toMatch(/\n0:1 .* busy\n$/);
+    expect(await samsa('discard', 'jobs', '--all')).toBe('1 dead letter discarded\n');
+    expect(await samsa('list')).toMatch(/\njobs +0 +1 +0 +0\n$/);
   });
 });
 

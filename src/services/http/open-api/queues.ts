@@ -140,7 +140,7 @@ export const queueDetails = objectOf({
   attempts: { ...knownCount, description: 'Null if the user may not read the configs of the group' },
   lockMs: knownCount,
   deadLetterTopic: { type: ['string', 'null'] },
-  deadLetters: { ...knownCount, description: 'The messages in the dead-letter topic' },
+  deadLetters: { ...knownCount, description: 'Dead letters that are neither retried nor discarded' },
   workers: listOf({
     member: { type: 'string', description: 'The member ID' },
     clientId: { type: 'string' },
@@ -164,11 +164,30 @@ export const queueDetails = objectOf({
   },
 });
 
-export const deadLetter = {
-  ...objectOf({ partition, offset }),
-  description: 'A message in the dead-letter topic',
-  additionalProperties: false,
-  examples: [{ partition: 0, offset: 0 }],
-} as const;
+const deadLetterId = { type: 'string', pattern: '^\\d{1,9}:\\d{1,15}$', examples: ['0:17'] } as const;
 
-export const sentBack = objectOf({ ...place, offset });
+export const deadLetterQuery = closedObject([], {
+  limit: { type: 'integer', minimum: 1, maximum: 1000, default: 100 },
+  after: { ...deadLetterId, description: 'The `next` of the previous page' },
+  format: valueFormat,
+});
+
+export const deadLetterList = objectOf({
+  next: { type: ['string', 'null'], description: 'Null on the last page. Other pages can be short or empty' },
+  deadLetters: listOf({
+    id: deadLetterId,
+    error: { type: ['string', 'null'], description: 'The last error that a worker reported' },
+    deliveryCount: { type: 'integer' },
+    deadLetteredAt: { type: 'integer', description: 'Milliseconds since the epoch' },
+    ...plainMessage.properties,
+  }),
+});
+
+export const deadLetterSelection = requestBody([], [{ ids: ['0:17'] }], {
+  ids: { type: 'array', items: deadLetterId, maxItems: 1000 },
+  all: { type: 'boolean', description: 'Selects all dead letters, instead of `ids`' },
+});
+
+export const resolvedCount = objectOf({
+  count: { type: 'integer', description: 'Excludes dead letters that were already retried or discarded' },
+});

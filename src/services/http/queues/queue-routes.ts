@@ -1,12 +1,24 @@
 /** Queue administration: state, settings and dead letters. */
 import type { FastifyInstance } from 'fastify';
-import { sendBack } from '../../../client/share/dead-letters.ts';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
 import { describeQueue } from '../../../client/share/queue-state.ts';
 import type { HttpContext } from '../context.ts';
+import { converted, messageText } from '../message-texts.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { deadLetter, queueDetails, queueParams, queueSettings, sentBack } from '../open-api/queues.ts';
+import {
+  deadLetterList,
+  deadLetterQuery,
+  deadLetterSelection,
+  queueDetails,
+  queueParams,
+  queueSettings,
+  resolvedCount,
+} from '../open-api/queues.ts';
 import { documented } from '../open-api/schemas.ts';
+import { abortSignalOf } from '../server/lifecycle.ts';
+import { listAsJson } from '../sliced-json.ts';
 import { workerRoutes } from './worker-routes.ts';
 
 interface QueueRoute {
@@ -47,17 +59,46 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     },
   );
 
-  app.post<QueueRoute & { Body: FromSchema<typeof deadLetter> }>(
-    '/queues/:queue/send-back',
+  app.get<QueueRoute & { Querystring: FromSchema<typeof deadLetterQuery> }>(
+    '/queues/:queue/dead-letters',
     documented({
-      operationId: 'sendBack',
-      summary: 'Republish a dead letter to its original topic',
-      description: 'This produces a new message, which all consumers of the topic receive. The dead letter is kept.',
+      operationId: 'listDeadLetters',
+      summary: 'List the dead letters that are neither retried nor discarded',
       params: queueParams,
-      body: deadLetter,
-      response: { 200: { description: 'The new message', ...sentBack } },
+      querystring: deadLetterQuery,
+      response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
     }),
-    (request): Promise<FromSchema<typeof sentBack>> =>
-      sendBack(context.clientOf(request).cluster, request.params.queue, request.body),
+    async (request, reply) => {
+      const { format, ...options } = request.query;
+      const { letters, next } = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
+      const body = await listAsJson(
+        letters,
+        ({ message, ...before }) => converted(messageText, { before, message, format }, context.executor),
+        context.scheduler,
+        { before: `{"next":${JSON.stringify(next)},"deadLetters":`, after: '}' },
+      );
+      return reply.type('application/json; charset=utf-8').send(body);
+    },
   );
+
+  for (const action of ['retry', 'discard'] as const) {
+    app.post<QueueRoute & { Body: FromSchema<typeof deadLetterSelection> }>(
+      `/queues/:queue/dead-letters/${action}`,
+      documented({
+        operationId: `${action}DeadLetters`,
+        summary: action === 'retry' ? 'Deliver dead letters again, only to this queue' : 'Discard dead letters',
+        description: 'Each dead letter is resolved once, so the request is safe to repeat.',
+        params: queueParams,
+        body: deadLetterSelection,
+        response: { 200: { description: 'How many were resolved', ...resolvedCount } },
+      }),
+      async (request, reply): Promise<FromSchema<typeof resolvedCount>> => {
+        const { ids, all = false } = request.body;
+        if (all === (ids !== undefined)) throw new KafkaError('INVALID_REQUEST', 'send either ids or "all": true');
+        const { cluster } = context.clientOf(request);
+        const signal = abortSignalOf(reply.raw, context.stopping);
+        return { count: await resolveDeadLetters(cluster, request.params.queue, action, ids ?? 'all', signal) };
+      },
+    );
+  }
 }

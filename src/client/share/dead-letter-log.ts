@@ -1,0 +1,180 @@
+/**
+ * Reads a queue's dead-letter topic, and the record of which dead letters have been retried or discarded (ADR 0099).
+ * Nothing here retries transient errors.
+ */
+import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { DLQ_HEADER_PREFIX } from '../../../protocol/dead-letters.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../cluster.ts';
+import { describeConfigs } from '../configs.ts';
+import { throwIfFailed } from '../errors.ts';
+import { type FetchedPartition, Fetcher, type FetchOptions, type Position } from '../fetch.ts';
+import type { ConsumedMessage, Message } from '../messages.ts';
+import { type Isolation, listOffsetsOnce } from '../offsets.ts';
+import { contains, type Range, without } from './offset-ranges.ts';
+import { CONFIG_OF } from './queue-settings.ts';
+
+/** The maximum number of dead letters in one read, and so in one transaction. */
+const CHUNK_MESSAGES = 500;
+
+export interface DeadLetterLog {
+  readonly queue: string;
+  readonly topic: string;
+  readonly topicId: string;
+  /** The start and end offset of each partition, by index. */
+  readonly bounds: readonly Range[];
+  /** Whether the queue skips the messages of aborted transactions. */
+  readonly isReadCommitted: boolean;
+}
+
+/** Offsets in each partition of a dead-letter topic, by index. */
+export type Offsets = readonly (readonly Range[])[];
+
+/** One read from a partition of the dead-letter topic. */
+export interface Chunk {
+  readonly partition: number;
+  /** The wanted offsets that the read covered. */
+  readonly covered: readonly Range[];
+  /** The queue's dead letters at those offsets. Other queues may share the topic. */
+  readonly letters: readonly ConsumedMessage[];
+  readonly bytes: number;
+}
+
+/** Undefined if the queue has no dead-letter topic, or if that topic does not exist. */
+export async function findLog(cluster: Cluster, queue: string): Promise<DeadLetterLog | undefined> {
+  const keys = [CONFIG_OF.deadLetterTopic, CONFIG_OF.isolation];
+  const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name: queue }, { keys });
+  const [topic, isolation] = keys.map((key) => configs.find(({ name }) => name === key)?.value);
+  const found = topic ? await existingTopic(cluster, topic) : undefined;
+  if (!topic || found === undefined) return undefined;
+  const bounds = await boundsOf(
+    cluster,
+    found.partitions.map((_, partition) => ({ topic, partition })),
+  );
+  return { queue, topic, topicId: found.topicId, bounds, isReadCommitted: isolation === 'read_committed' };
+}
+
+export async function existingTopic(cluster: Cluster, name: string) {
+  const found = (await cluster.metadata([name])).topics[0]!;
+  if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return undefined;
+  throwIfFailed(found, `topic ${name}`);
+  return found;
+}
+
+/** The start and end offset of each partition. */
+export async function boundsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  isolation?: Isolation,
+): Promise<Range[]> {
+  const at = async (timestamp: number): Promise<number[]> => {
+    const { found, failure } = await listOffsetsOnce(cluster, partitions, timestamp, isolation);
+    if (failure !== undefined) throw failure;
+    return partitions.map((each) => found.get(partitionName(each))!);
+  };
+  const [starts, ends] = [await at(EARLIEST_TIMESTAMP), await at(LATEST_TIMESTAMP)];
+  return starts.map((start, index) => [start, ends[index]!]);
+}
+
+/** The compacted topic that records which letters of a dead-letter topic are resolved. */
+export function resolvedTopicOf({ topic }: DeadLetterLog): string {
+  return `${topic}.resolved`;
+}
+
+/** The key has the topic ID, so that the state does not hide the letters of a recreated topic. */
+function keyOf({ queue, topicId }: DeadLetterLog, partition: number): string {
+  return JSON.stringify({ queue, topicId, partition });
+}
+
+/** The record that replaces the resolved offsets of a partition. */
+export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: readonly Range[]): Message {
+  return { partition: 0, key: keyOf(log, partition), value: JSON.stringify(ranges) };
+}
+
+/**
+ * The offsets that have been retried or discarded.
+ * @param isForUpdate fails with a retriable error instead of returning a state that may be stale, because an open
+ * transaction hides later records or the broker does not know the topic yet
+ */
+export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUpdate = false): Promise<Offsets> {
+  const state = { topic: resolvedTopicOf(log), partition: 0 };
+  const values = new Map<string, Buffer | null>();
+  if (isForUpdate || (await existingTopic(cluster, state.topic)) !== undefined) {
+    const [start, end] = (await boundsOf(cluster, [state], isForUpdate ? 'read_uncommitted' : 'read_committed'))[0]!;
+    for (let offset = start; offset < end; ) {
+      const read = await readAt(cluster, { ...state, offset }, { isolation: 'read_committed' });
+      for (const { key, value } of read.messages) values.set(String(key), value);
+      offset = read.nextOffset;
+    }
+  }
+  return log.bounds.map((_, partition) => parseRanges(values.get(keyOf(log, partition)), state.topic));
+}
+
+function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {
+  const isRange = (each: unknown) => Array.isArray(each) && each.length === 2 && each.every(Number.isSafeInteger);
+  let cause: unknown;
+  try {
+    const ranges = JSON.parse(value?.toString() ?? '[]');
+    if (ranges.every(isRange)) return ranges;
+  } catch (failure) {
+    cause = failure;
+  }
+  const sentence = `${topic} has an invalid record. Deleting that topic lists all dead letters again, also resolved ones`;
+  throw new KafkaError('INVALID_RECORD', sentence, { cause });
+}
+
+/** The offsets of `wanted` that are not resolved. Default: the whole topic. */
+export async function unresolved(
+  cluster: Cluster,
+  log: DeadLetterLog,
+  wanted: Offsets = log.bounds.map((range) => [range]),
+): Promise<Offsets> {
+  const resolved = await readResolved(cluster, log);
+  return wanted.map((ranges, partition) => without(ranges, resolved[partition]!));
+}
+
+/** Reads the given offsets, which must be within the bounds of the log, in order. */
+export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Offsets): AsyncGenerator<Chunk> {
+  const { topic, queue } = log;
+  for (let [partition, left] of wanted.entries()) {
+    while (left.length > 0) {
+      const offset = left[0]![0];
+      const maxMessages = Math.min(CHUNK_MESSAGES, left.at(-1)![1] - offset);
+      const { messages, nextOffset, bytes } = await readAt(cluster, { topic, partition, offset }, { maxMessages });
+      const covered = without(left, [[nextOffset, Number.POSITIVE_INFINITY]]);
+      const letters = messages.filter((each) => contains(covered, each.offset) && dlqHeader(each, 'group') === queue);
+      yield { partition, covered, letters, bytes };
+      left = without(left, covered);
+    }
+  }
+}
+
+/** One of Kafka's headers of a dead letter. */
+export function dlqHeader(letter: ConsumedMessage, name: string): string | undefined {
+  return headerOf(letter, DLQ_HEADER_PREFIX + name);
+}
+
+export function headerOf({ headers }: ConsumedMessage, name: string): string | undefined {
+  return headers.findLast(({ key }) => key === name)?.value?.toString();
+}
+
+/**
+ * Reads from an offset below the end of a partition. Rejects with a retriable error if it is not readable yet. If
+ * retention has deleted the offset, the result is empty and continues at the start of the log.
+ */
+export async function readAt(
+  cluster: Cluster,
+  position: Position,
+  options: Pick<FetchOptions, 'isolation' | 'maxMessages'>,
+): Promise<Pick<FetchedPartition, 'messages' | 'nextOffset' | 'bytes'>> {
+  const [read] = await new Fetcher(cluster).fetch({ partitions: [position], ...options });
+  if (read?.error?.error === 'OFFSET_OUT_OF_RANGE') {
+    const [start] = (await boundsOf(cluster, [position]))[0]!;
+    if (start > position.offset) return { messages: [], nextOffset: start, bytes: 0 };
+  }
+  if (read?.error) throw read.error;
+  if (read !== undefined && read.nextOffset > position.offset) return read;
+  const where = `offset ${position.offset} of ${partitionName(position)}`;
+  throw new KafkaError('OFFSET_NOT_AVAILABLE', `${where} is not readable yet; a transaction may be open`);
+}

@@ -1,0 +1,114 @@
+/** Counts the messages of a queue by state. */
+import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../cluster.ts';
+import { describeConfigs } from '../configs.ts';
+import { findGroup } from '../groups/groups.ts';
+import { scheduledCount } from '../scheduling.ts';
+import { boundsOf, existingTopic, readAt } from './dead-letter-log.ts';
+import { countDeadLetters } from './dead-letters.ts';
+import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
+import { deliveriesOf } from './queue-state.ts';
+import { retryTopicOf } from './retry-topic.ts';
+import { isShareGroup, shareOffsets } from './share-offsets.ts';
+
+/** A backlog in the retry topic up to this size is read, so that transaction markers are not counted. */
+const MAX_READ = 1000;
+
+/**
+ * The messages of a queue by state. The figures are read one after another, so they are not an atomic snapshot.
+ * @example const { waiting, active, delayed, dead }: JobCounts = await emails.counts();
+ */
+export interface JobCounts {
+  /** Ready for a worker. */
+  readonly waiting: number;
+  /** Held by a worker. Apache Kafka does not report these, so there they count as waiting. */
+  readonly active: number;
+  /** Scheduled for later, or waiting for a retry. */
+  readonly delayed: number;
+  /** Dead letters that are neither retried nor discarded. */
+  readonly dead: number;
+}
+
+/** @param startAt applies if the group does not exist yet */
+export function jobCounts(
+  cluster: Cluster,
+  queue: string,
+  topics: readonly string[],
+  startAt?: QueueSettings['startAt'],
+): Promise<JobCounts> {
+  return cluster.retrying(async () => {
+    const retryTopic = retryTopicOf(queue);
+    const partitions = await partitionsOf(cluster, queue, topics);
+    const exists = await isShareGroup(cluster, queue);
+    const offsets = new Map(
+      (exists ? await shareOffsets(cluster, queue) : []).map((each) => [partitionName(each), each]),
+    );
+    const known = exists ? await deliveriesOf(cluster, queue, partitions) : undefined;
+    const bounds = await boundsOf(cluster, partitions);
+    let [waiting, active, delayed] = [0, 0, 0];
+    for (const [at, each] of partitions.entries()) {
+      const [start, end] = bounds[at]!;
+      const stored = offsets.get(partitionName(each));
+      let lag = stored?.lag ?? end - start;
+      const offset = Math.max(start, stored?.offset ?? start);
+      if (each.topic === retryTopic && lag > 0 && offset < end && end - offset <= MAX_READ) {
+        const read = await readAt(cluster, { ...each, offset }, { isolation: 'read_committed' }).catch(() => undefined);
+        if (read !== undefined && read.nextOffset >= end) lag = Math.min(lag, read.messages.length);
+      } else if (each.topic !== retryTopic && lag > 0 && (stored?.offset ?? null) === null) {
+        if (await skipsBacklog(cluster, queue, exists, startAt)) lag = 0;
+      }
+      const deliveries = known?.get(partitionName(each));
+      const held = deliveries?.holders.reduce((sum, { count }) => sum + count, 0) ?? 0;
+      active += held;
+      delayed += deliveries?.delayed ?? 0;
+      waiting += Math.max(0, lag - held - (deliveries?.delayed ?? 0));
+    }
+    delayed += await scheduledCount(cluster, [...new Set([...topics, retryTopic])]);
+    return { waiting, active, delayed, dead: await countDeadLetters(cluster, queue) };
+  });
+}
+
+/** The topics that the workers of a queue subscribe to or, without workers, that it has read. */
+export async function topicsOfQueue(cluster: Cluster, queue: string): Promise<string[]> {
+  const subscribed = (await findGroup(cluster, queue)).members.flatMap(({ topics }) => topics);
+  const topics = subscribed.length > 0 ? subscribed : (await shareOffsets(cluster, queue)).map(({ topic }) => topic);
+  return [...new Set(topics)].filter((topic) => topic !== retryTopicOf(queue));
+}
+
+/** Throws unless the queue has no waiting, active or delayed messages. */
+export async function checkDrained(cluster: Cluster, queue: string): Promise<JobCounts> {
+  if (!(await isShareGroup(cluster, queue))) throw new Error(`no worker has joined queue ${queue}`);
+  const topics = await topicsOfQueue(cluster, queue);
+  const ends = async () => (await boundsOf(cluster, await partitionsOf(cluster, queue, topics))).join();
+  const before = await ends();
+  const counts = await jobCounts(cluster, queue, topics);
+  const { waiting, active, delayed } = counts;
+  if (waiting + active + delayed > 0) {
+    const advice = delayed > 0 ? '. Advance the clock to deliver delayed messages' : '';
+    throw new Error(`queue ${queue} has ${waiting} waiting, ${active} active and ${delayed} delayed messages${advice}`);
+  }
+  // A message that moved between two reads, as from the scheduler to its topic, has changed an end offset.
+  if (before !== (await ends())) throw new Error(`queue ${queue} is still receiving messages`);
+  return counts;
+}
+
+async function partitionsOf(cluster: Cluster, queue: string, topics: readonly string[]): Promise<TopicPartition[]> {
+  const partitions: TopicPartition[] = [];
+  for (const topic of new Set([...topics, retryTopicOf(queue)])) {
+    const found = await existingTopic(cluster, topic);
+    partitions.push(...(found?.partitions ?? []).map((_, partition) => ({ topic, partition })));
+  }
+  return partitions;
+}
+
+/** Whether the queue starts at the end of a partition that it has never read. */
+async function skipsBacklog(cluster: Cluster, name: string, exists: boolean, startAt: string | undefined) {
+  if (!exists && startAt !== undefined) return startAt === 'latest';
+  const [config] = await describeConfigs(
+    cluster,
+    { type: ConfigResourceType.GROUP, name },
+    { keys: [CONFIG_OF.startAt] },
+  );
+  return config?.value === 'latest' && (exists || config.configSource === ConfigSource.GROUP_CONFIG);
+}

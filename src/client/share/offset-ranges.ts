@@ -1,0 +1,44 @@
+/** Sets of offsets, as ascending ranges that do not touch. */
+
+/** The start is inclusive and the end is exclusive. */
+export type Range = readonly [start: number, end: number];
+
+/** The union of ranges in any order. */
+export function merged(ranges: readonly Range[]): Range[] {
+  const result: [number, number][] = [];
+  for (const [start, end] of ranges.toSorted((a, b) => a[0] - b[0])) {
+    const last = result.at(-1);
+    if (last !== undefined && start <= last[1]) last[1] = Math.max(last[1], end);
+    else if (start < end) result.push([start, end]);
+  }
+  return result;
+}
+
+/** The offsets of `ranges` that are not in `removed`. */
+export function without(ranges: readonly Range[], removed: readonly Range[]): Range[] {
+  const result: Range[] = [];
+  let at = 0;
+  for (let [start, end] of ranges) {
+    for (; at < removed.length && removed[at]![0] < end; at++) {
+      const [from, to] = removed[at]!;
+      if (from > start) result.push([start, from]);
+      start = Math.max(start, to);
+      // This range may overlap the next one, too.
+      if (to > end) break;
+    }
+    if (start < end) result.push([start, end]);
+  }
+  return result;
+}
+
+export function contains(ranges: readonly Range[], offset: number): boolean {
+  return ranges.some(([start, end]) => start <= offset && offset < end);
+}
+
+export function sizeOf(ranges: readonly Range[]): number {
+  return ranges.reduce((sum, [start, end]) => sum + end - start, 0);
+}
+
+export function rangesOf(messages: readonly { readonly offset: number }[]): Range[] {
+  return merged(messages.map(({ offset }) => [offset, offset + 1]));
+}
