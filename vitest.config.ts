@@ -42,6 +42,8 @@ export default defineConfig({
     exclude: process.env.FUZZ_SECONDS === undefined ? ['test/fuzz/broker.fuzz.test.ts'] : [],
     // Worker threads run the built code, even when everything else runs from source.
     globalSetup: ['scripts/ensure-built.mjs'],
+    // The build disables this warning too, but tests load the AWS SDK from node_modules.
+    env: { AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED: 'true' },
     // Processes, not threads: tests send signals and load native modules.
     pool: 'forks',
     // Raises V8's optimization threshold 15-fold, which saves a sixth of the time because most test code runs briefly.
