@@ -4,8 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
-import { startBroker } from '../../../src/index.ts';
+import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
+import { Client } from '../../services/http/websocket-client.ts';
+import { avro, registryAt } from '../../services/schema-registry/support.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
@@ -20,14 +22,19 @@ async function change(path: string, edit: (bytes: Buffer) => void): Promise<void
 
 const pay900 = (bytes: Buffer) => void bytes.write('pay 900', bytes.indexOf('pay 100'));
 
-/** A broker with three batches of equal size in `orders`, which were edited after a clean shutdown. */
-async function corrupted(edit: (bytes: Buffer) => void = pay900) {
+/** Writes three batches of equal size. */
+async function writeOrders(broker: EmbeddedBroker): Promise<void> {
+  for (const value of ['pay 001', 'pay 100', 'pay 002']) await broker.produce('orders', { value });
+}
+
+/** A broker with a topic whose segment was edited after a clean shutdown. */
+async function corrupted(edit: (bytes: Buffer) => void = pay900, topic = 'orders', write = writeOrders) {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   const configs = { 'http.listeners': 'http://127.0.0.1:0' };
   const first = await startBroker({ storage: { directory }, topics: { orders: 1 }, configs });
-  for (const value of ['pay 001', 'pay 100', 'pay 002']) await first.produce('orders', { value });
+  await write(first);
   await first.close();
-  await change(join(directory, 'orders-0', SEGMENT), edit);
+  await change(join(directory, `${topic}-0`, SEGMENT), edit);
   const broker = await startBroker({ storage: { directory }, configs });
   onTestFinished(async () => {
     await broker.close();
@@ -60,6 +67,57 @@ test('HTTP and the embedded API report a corrupt batch', async () => {
   await expect(broker.records('orders')).rejects.toThrow(ERROR);
   const response = await fetch(`${broker.httpUrl}/consume?topic=orders&offset=1`);
   expect(await response.json()).toMatchObject({ error: 'CORRUPT_MESSAGE', detail: expect.stringContaining(ERROR) });
+});
+
+async function get(url: string, accept = 'application/json'): Promise<string> {
+  return (await fetch(url, { headers: { accept } })).text();
+}
+
+/** Returns the frames up to the first error or the last record. */
+async function overWebSocket({ httpUrl }: EmbeddedBroker, query: string): Promise<string> {
+  const client = await Client.open(`${httpUrl}/topics/orders/consume/ws?${query}`);
+  client.send({ type: 'permit', count: 3 });
+  return JSON.stringify(await client.until((frame) => /corrupt|pay 002/.test(JSON.stringify(frame))));
+}
+
+async function overRestProxy({ httpUrl }: EmbeddedBroker): Promise<string> {
+  const headers = { 'content-type': 'application/vnd.kafka.v2+json' };
+  const post = (path: string, body: object) =>
+    fetch(`${httpUrl}/consumers/billing${path}`, { method: 'POST', headers, body: JSON.stringify(body) });
+  await post('', { name: 'a', format: 'binary' });
+  await post('/instances/a/assignments', { partitions: [{ topic: 'orders', partition: 0 }] });
+  await post('/instances/a/positions', { offsets: [{ topic: 'orders', partition: 0, offset: 1 }] });
+  const url = `${httpUrl}/consumers/billing/instances/a/records?timeout=30000`;
+  return get(url, 'application/vnd.kafka.binary.v2+json');
+}
+
+async function registerSchemas({ schemaRegistryUrl }: EmbeddedBroker): Promise<void> {
+  await registryAt(schemaRegistryUrl)('POST /subjects/a/versions', avro([{ name: 'a', type: 'int', doc: 'pay 100' }]));
+}
+
+interface Reader {
+  readonly name: string;
+  readonly read: (broker: EmbeddedBroker) => Promise<string>;
+  readonly topic?: string;
+  readonly write?: typeof writeOrders;
+}
+
+test.each<Reader>([
+  { name: 'a WebSocket consumer', read: (broker) => overWebSocket(broker, 'offset=earliest') },
+  { name: 'a WebSocket group member', read: (broker) => overWebSocket(broker, 'offset=earliest&group=billing') },
+  { name: 'a search', read: ({ httpUrl }) => get(`${httpUrl}/consume?topic=orders&offset=1&search=pay`) },
+  { name: 'the REST Proxy', read: overRestProxy },
+  {
+    name: 'the schema registry',
+    topic: '_schemas',
+    write: registerSchemas,
+    read: ({ schemaRegistryUrl }) => get(`${schemaRegistryUrl}/subjects/a/versions/1`),
+  },
+])('$name reports a corrupt batch instead of serving it', async ({ read, topic = 'orders', write }) => {
+  const response = await read(await corrupted(pay900, topic, write));
+  expect(response).toContain(`corrupt record batch in ${topic}-0`);
+  expect(response).not.toContain('pay 900');
+  expect(response).not.toContain(btoa('pay 900'));
 });
 
 test('a corrupt base offset, which the checksum does not cover, is reported', async () => {
