@@ -4,6 +4,8 @@ import { type BatchView, batches } from './batch.ts';
 
 /** Stored data is corrupt. Unlike a CORRUPT_MESSAGE in response to a Produce request, a retry does not help. */
 export class CorruptBatchError extends KafkaError {
+  readonly offset: number;
+
   /** @param partition in `topic-partition` form */
   constructor(partition: string, offset: number, fault = 'invalid checksum') {
     super(
@@ -11,7 +13,13 @@ export class CorruptBatchError extends KafkaError {
       `corrupt record batch in ${partition} at offset ${offset}: ${fault}. ` +
         'Check the log with samsa dump-log, and see "Damaged files" in docs/troubleshooting.md',
     );
+    this.offset = offset;
   }
+}
+
+/** Whether a read of stored batches failed because of an invalid frame, checksum or offset. */
+export function isCorruption(error: unknown): boolean {
+  return error instanceof KafkaError && error.error === 'CORRUPT_MESSAGE';
 }
 
 /**

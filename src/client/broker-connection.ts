@@ -4,6 +4,7 @@ import { SASL_HANDSHAKE } from '../../protocol/schema/17-sasl-handshake.ts';
 import { API_VERSIONS, apiVersionsRequest, apiVersionsResponse } from '../../protocol/schema/18-api-versions.ts';
 import { SASL_AUTHENTICATE } from '../../protocol/schema/36-sasl-authenticate.ts';
 import { type Decoded, type Encodable, type Message, versionRange } from '../../protocol/schema/table.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Scheduler } from '../common/async/scheduler.ts';
 import { unlessAborted } from '../common/async/unless-aborted.ts';
 import { ClientSocket, ConnectionError, type ReceivingMemory } from '../common/net/client-socket.ts';
@@ -32,6 +33,8 @@ export interface ClientPorts {
   readonly network?: Network;
   /** Called with the last error when `Cluster.retrying` keeps failing, so that the user can be notified. */
   readonly onTrouble?: (failure: unknown) => void;
+  /** Called when a batch that was fetched from this broker is corrupt, so that it can be repaired. */
+  readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
   /** Decompresses fetched batches on another thread. Default: the current thread. */
   readonly excerpt?: Excerpt;
   /** Lets reads yield to the event loop periodically. Default: they never yield. */

@@ -181,7 +181,9 @@ async function fetchFrom(
           throw new CorruptBatchError(name, position.offset, 'the broker cannot read it');
         }
         throwIfFailed(each, `Fetch for ${name}`);
-        fetched[at] = await withMessages(position, each, options, unpacker);
+        const onCorruption = (offset: number) => cluster.ports.onCorruption?.(leader, position, offset);
+        const records = intactPrefix(each.records ?? Buffer.alloc(0), position, onCorruption);
+        fetched[at] = await withMessages(position, { ...each, records }, options, unpacker);
       } catch (failure) {
         const error = requestError(failure);
         if (error.error !== 'OFFSET_OUT_OF_RANGE') cluster.forgetLeader(position.topic, position.partition);
@@ -198,17 +200,16 @@ async function fetchFrom(
 
 async function withMessages(
   position: Position,
-  response: PartitionResponse,
+  response: PartitionResponse & { readonly records: Buffer },
   { maxMessages = Number.POSITIVE_INFINITY, maxBytes = DEFAULT_MAX_BYTES, isolation, wants }: FetchOptions,
   unpacker: Unpacker,
 ): Promise<FetchedPartition> {
   const { topic, partition } = position;
   const isCommitted = isolation === 'read_committed';
-  const stored = intactPrefix(response.records ?? Buffer.alloc(0), position);
   const wanted = { fromOffset: position.offset, maxRecords: maxMessages, maxBytes };
   const abortedTransactions = isCommitted ? (response.abortedTransactions ?? []) : null;
   const isAborted = abortedTransactions === null ? undefined : abortedFilter(abortedTransactions);
-  const bytes = await unpacker.uncompressed(stored, wanted, isAborted);
+  const bytes = await unpacker.uncompressed(response.records, wanted, isAborted);
   const isWanted = wants === undefined || (await wants(bytes));
   const { records, nextOffset, leftOut } = isWanted
     ? {
@@ -238,12 +239,14 @@ async function withMessages(
 }
 
 /** The batches before the first corrupt one, at which the next read fails. Throws if there are none. */
-function intactPrefix(bytes: Buffer, position: Position): Buffer {
+function intactPrefix(bytes: Buffer, position: Position, onCorruption: (offset: number) => void): Buffer {
   let end = 0;
   try {
     for (const batch of verifiedBatches(bytes, partitionName(position), position.offset)) end += batch.sizeInBytes;
   } catch (error) {
-    if (end === 0 || !(error instanceof CorruptBatchError)) throw error;
+    if (!(error instanceof CorruptBatchError)) throw error;
+    onCorruption(error.offset);
+    if (end === 0) throw error;
   }
   return bytes.subarray(0, end);
 }

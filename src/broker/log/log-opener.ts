@@ -35,11 +35,15 @@ export interface LogLocation {
   readonly directory?: string;
 }
 
+/** Receives the offset range `[from, to)` in which a reader has found a corrupt batch. */
+export type CorruptionListener = (topicPartition: TopicPartition, from: number, to: number) => void;
+
 export interface LogOpenerOptions extends LogManagerOptions {
   readonly random: Random;
   readonly executor: Executor;
   /** All logs whose offsets are written to the directory's checkpoints. */
   readonly logsIn: (home: LogDirectory) => readonly Log[];
+  readonly onCorruption: CorruptionListener;
   /** Called when a log's disk fails. */
   readonly onStorageFailure: (home: LogDirectory, error: KafkaError) => void;
 }
@@ -134,6 +138,7 @@ export class LogOpener {
       writes: getOrInsert(this.#writes, home, () => new DiskWrites(clock)),
       journal: this.journalOf(home),
       diskSpace: diskSpaces?.get(home.path),
+      onCorruption: (from, to) => this.#options.onCorruption(topicPartition, from, to),
       onStorageFailure: (error) => this.#options.onStorageFailure(home, error),
       ...(producerIdExpirationMs === undefined ? {} : { producerIdExpirationMs: producerIdExpirationMs() }),
     });

@@ -61,6 +61,8 @@ export interface LogOptions {
   readonly journal?: Journal;
   /** Rejects appends when the disk is nearly full. Default: the log may fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
+  /** See `Log.reportCorruption`. */
+  readonly onCorruption?: (from: number, to: number) => void;
   /** Called once when the disk fails. The log then rejects all operations. */
   readonly onStorageFailure?: (error: KafkaError) => void;
 }

@@ -1,6 +1,7 @@
 /** Reads a log by offset or timestamp, from memory, local segments or remote storage. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { BatchView } from '../../../protocol/records/batch.ts';
+import { isCorruption } from '../../../protocol/records/verified-batches.ts';
 import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 import { isFileSystemError } from '../../common/platform/files/file-system.ts';
 import type { Executor } from '../../common/platform/workers/executor.ts';
@@ -25,12 +26,19 @@ export class LogReader {
   readonly #log: LogState;
   readonly #requireRemote: () => RemotePart;
   readonly #executor: Executor | undefined;
+  readonly #onCorruption: (offset: number) => void;
 
   /** @param executor searches large compressed batches; without it, the search runs on the event loop */
-  constructor(log: LogState, requireRemote: () => RemotePart, executor: Executor | undefined) {
+  constructor(
+    log: LogState,
+    requireRemote: () => RemotePart,
+    executor: Executor | undefined,
+    onCorruption: (offset: number) => void,
+  ) {
     this.#log = log;
     this.#requireRemote = requireRemote;
     this.#executor = executor;
+    this.#onCorruption = onCorruption;
   }
 
   /** See `Log.read`. */
@@ -48,7 +56,10 @@ export class LogReader {
     const segment = this.#log.segments.floor(from)?.[1];
     const tail = this.#log.tail.read(from, bound, limits.maxBytes, limits.minOneMessage);
     const data = await (tail === undefined
-      ? this.#readSegments(from, bound, limits)
+      ? this.#readSegments(from, bound, limits).catch((error: unknown) => {
+          if (isCorruption(error)) this.#onCorruption(from);
+          throw error;
+        })
       : this.#withAborted(tail.records, tail.sizeInBytes, from, tail.nextOffset));
     // If the segment was deleted or compacted during the read, its list of aborted transactions is unreliable, so
     // retry.

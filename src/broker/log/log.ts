@@ -52,6 +52,7 @@ export class Log {
   readonly #queue: WorkQueue<PendingAppend>;
   /** The log that has replaced this one. */
   #successor: Log | undefined;
+  #repairs = 0;
 
   /** Loads the log in an existing directory. Creates no files before the first append. */
   static async open(options: LogOptions): Promise<Log> {
@@ -66,7 +67,12 @@ export class Log {
     this.topicPartition = options.topicPartition;
     this.#options = options;
     this.#state = new LogState(options, loaded);
-    this.#reader = new LogReader(this.#state, () => this.tiered.requireRemote(), options.executor);
+    this.#reader = new LogReader(
+      this.#state,
+      () => this.tiered.requireRemote(),
+      options.executor,
+      (offset) => this.reportCorruption(offset),
+    );
     this.#shortener = new LogShortener(this.#state, options);
     this.discarded = new DiscardedRecords(this.#state, options, loaded.discardedFiles);
     const writes = options.writes ?? new DiskWrites(options.clock);
@@ -383,6 +389,16 @@ export class Log {
 
   // Repair
 
+  /** The number of corrupt ranges that were overwritten since the log was opened. */
+  get repairs(): number {
+    return this.#repairs;
+  }
+
+  /** Requests that the segments with the offsets `[from, to)` are verified and repaired in the background. */
+  reportCorruption(from: number, to = from + 1): void {
+    this.#options.onCorruption?.(from, to);
+  }
+
   /** Whether the log is open and still has this sealed segment. */
   hasSealed({ segment, nextOffset }: SealedSegment): boolean {
     const { segments, life } = this.#state;
@@ -398,6 +414,7 @@ export class Log {
     return this.#alone('repair', async () => {
       if (!isCurrent()) return false;
       await segment.overwrite(bytes, position);
+      this.#repairs++;
       return true;
     });
   }

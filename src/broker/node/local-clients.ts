@@ -1,4 +1,4 @@
-import { BrokerConnection, type Excerpt } from '../../client/broker-connection.ts';
+import { BrokerConnection, type ClientPorts, type Excerpt } from '../../client/broker-connection.ts';
 import { LocalClient } from '../../client/local/local-client.ts';
 import { Throttles } from '../../client/throttles.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -30,7 +30,7 @@ export interface LocalClientOptions {
   readonly maxRecordBytes?: number;
 }
 
-export interface LocalClientsOptions {
+export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption'> {
   /** The handler that also serves socket connections. */
   readonly serve: FrameHandler;
   readonly config: BrokerConfig;
@@ -76,6 +76,7 @@ export class LocalClients {
       tracing,
       excerpt: (batch, limits) => excerpt(batch, { ...limits, maxRecordBytes }),
       scheduler,
+      onCorruption: this.#options.onCorruption,
       throttles: this.throttles.of(user.principal.name).of(clientId),
       address,
       newestVersions: this.#newestVersions,

@@ -4,6 +4,7 @@
  * arrive earlier are queued in order.
  */
 
+import type { ClientPorts } from '../../client/broker-connection.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
@@ -100,7 +101,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   const fetchMemory = new FetchMemory(config.samsaFetchMaxInFlightBytes);
   const shared = { replicas, topics, fetchMemory, brokerClient: peers.brokerClient, parked: waiters.parked };
   const shares = openShares(ports, { ...shared, image, persister: coordinating.persister });
-  const { repair, scrub } = openScrub(ports, { ...shared, image }, running);
+  const { repair, scrub } = openScrub(ports, { ...shared, logs: storage.logs, image }, running);
   const tier = await openTier(ports, { ...shared, metadata, channel, repair }, makeTier);
   if (tier !== null) running.add('tiered storage', () => tier.close());
   const logger = ports.loggers.named('samsa.broker');
@@ -229,11 +230,14 @@ async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running
 
 function openLocalClients(
   { config, clock, random, network, scheduler, executor }: BrokerPorts,
-  { advertisedListeners, brokerClient }: Parts,
+  { advertisedListeners, brokerClient, logs }: Parts,
   apis: NodeApis,
   tracing: Tracing | undefined,
 ): LocalClients {
-  const ports = { clock, random, network, scheduler, tracing, excerpt: excerptsBy(executor) };
+  const onCorruption: ClientPorts['onCorruption'] = (brokerId, partition, offset) => {
+    if (brokerId === config.nodeId) logs.get(partition)?.reportCorruption(offset);
+  };
+  const ports = { clock, random, network, scheduler, tracing, excerpt: excerptsBy(executor), onCorruption };
   return new LocalClients({ ...ports, serve: apis.serveLocal, config, advertisedListeners, brokerClient });
 }
 

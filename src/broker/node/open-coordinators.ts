@@ -212,6 +212,10 @@ class CoordinatorPartitions implements PartitionWriter {
     return { records };
   }
 
+  reportCorruption({ topic, partition }: TopicPartition, offset: number): void {
+    this.#replicas.find(topic, partition)?.log.reportCorruption(offset);
+  }
+
   maxBatchBytes(topicPartition: TopicPartition): number {
     return this.#replicas.get(topicPartition).log.config.maxMessageBytes;
   }

@@ -1,6 +1,7 @@
 /** Connects segment repair to the other replicas and to remote storage, and schedules the scrub (ADR 0087). */
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
@@ -13,6 +14,7 @@ import type { RunningParts } from './running-parts.ts';
 const READ_BYTES = 1024 ** 2;
 
 interface Dependencies {
+  readonly logs: LogManager;
   readonly replicas: ReplicaManager;
   readonly brokerClient: BrokerClient;
   readonly image: () => MetadataImage;
@@ -20,7 +22,7 @@ interface Dependencies {
 
 export function openScrub(
   { config, view, clock, loggers }: BrokerPorts,
-  { replicas, brokerClient, image }: Dependencies,
+  { logs, replicas, brokerClient, image }: Dependencies,
   running: RunningParts,
 ): { readonly repair: SegmentRepair; readonly scrub: Scrub } {
   const { nodeId } = config;
@@ -39,6 +41,7 @@ export function openScrub(
     intervalMs: config.samsaLogScrubIntervalMs,
     bytesPerSecond: config.samsaLogScrubBytesPerSecond,
   });
+  logs.watchCorruption((...report) => scrub.verifySoon(...report));
   view.report('corruption', () => repair.findings());
   running.add('scrub', () => scrub.stop());
   return { repair, scrub };

@@ -79,8 +79,13 @@ export class SegmentRepair {
     return this.#unrepaired().some(({ sealed }) => sealed.segment === segment);
   }
 
+  /** Whether there is a copy to repair `offset` from, reachable or not. */
+  hasOtherCopy(partition: Partition, offset: number): boolean {
+    return this.#options.sourcesOf(partition, offset).length > 0;
+  }
+
   /**
-   * Reads the whole segment, which must be below the high watermark, and repairs it if necessary and possible.
+   * Reads the whole segment, and repairs it if necessary and possible. Only committed records can be repaired.
    * @param pace called with the size of each chunk that was read
    */
   async verify(

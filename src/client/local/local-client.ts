@@ -5,7 +5,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import type { Network } from '../../common/platform/network/network.ts';
 import type { Random } from '../../common/platform/random.ts';
 import { type Attributes, type SpanKind, type Tracing, traced } from '../../common/platform/tracing.ts';
-import type { Excerpt } from '../broker-connection.ts';
+import type { ClientPorts, Excerpt } from '../broker-connection.ts';
 import { type Address, type ClientConfig, clientConfig } from '../client-config.ts';
 import { Cluster, type ClusterMetadata, type OpenBroker, type TopicMetadata } from '../cluster.ts';
 import type { BrokerLink } from '../connection-pool.ts';
@@ -33,7 +33,7 @@ const SPANS = {
   poll: { type: 'receive', kind: 'client' },
 } as const satisfies Record<string, { readonly type: string; readonly kind: SpanKind }>;
 
-export interface LocalClientOptions extends LocalRequestsOptions {
+export interface LocalClientOptions extends LocalRequestsOptions, Pick<ClientPorts, 'onCorruption'> {
   readonly clock: Clock;
   readonly random: Random;
   /** Used to reach other brokers. Default: the operating system's network. */

@@ -1,7 +1,9 @@
-/** Bit rot in sealed segments is found before an upload and by the scrub, and repaired from another copy (ADR 0087). */
+/** Bit rot is found before an upload, by reads and by the scrub, and repaired from another copy (ADR 0087). */
 import { describe, expect, it } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { reassign } from '../../support/reassign.ts';
 import type { Node } from '../broker-cluster.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
@@ -10,6 +12,8 @@ import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 const SEGMENT = '/data/orders-0/00000000000000000000.log';
 const KEEP_LOCAL = { 'local.retention.bytes': '-1' };
 const NOT_TIERED = { 'remote.storage.enable': 'false', 'local.retention.bytes': '-2' };
+const COMPACTED = { ...NOT_TIERED, 'cleanup.policy': 'compact' };
+const NO_SCRUB = { 'samsa.log.scrub.bytes.per.second': '0' };
 const SCRUB_OFTEN = { 'samsa.log.scrub.interval.ms': String(MINUTE_MS) };
 
 type Rot = (bytes: Buffer, batchBytes: number) => unknown;
@@ -32,6 +36,14 @@ async function emptyCaches(world: TieredCluster): Promise<void> {
   for (const node of [...world.nodes]) {
     world.restart(node);
     await world.run(MINUTE_MS);
+  }
+}
+
+/** Writes one batch for each letter, which is its key. */
+async function writeKeys(world: TieredCluster, keys: string): Promise<void> {
+  for (const key of keys) {
+    const record = { key: Buffer.from(key), value: Buffer.alloc(200), timestamp: Math.floor(world.time.now()) };
+    await world.append(() => buildBatch([record]));
   }
 }
 
@@ -101,6 +113,83 @@ describe('before an upload', () => {
   });
 });
 
+describe('without the scrub', () => {
+  /** Two replicas of `count` records, with empty caches. */
+  async function started(count: number): Promise<TieredCluster> {
+    const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: NO_SCRUB });
+    await world.write(count);
+    await emptyCaches(world);
+    return world;
+  }
+
+  it.each([
+    ['a sealed segment', 6],
+    ['the active segment', 4],
+  ])('a read by a local client triggers the repair of %s', async (_, count) => {
+    const world = await started(count);
+    const leader = world.leader();
+    const original = bytesOn(leader);
+    await rot(world, leader, inValue(1));
+    const partitions = [{ topic: TOPIC, partition: 0, offset: 0 }];
+    await world.within(leader.broker.localClient().fetch({ partitions }));
+    await world.run(1000);
+    expect(bytesOn(leader)).toEqual(original);
+  });
+
+  it('a Fetch request that fails at a corrupt batch length triggers the repair', async () => {
+    const world = await started(6);
+    await rot(world, world.leader(), (bytes, batchBytes) => bytes.writeInt32BE(1 << 20, batchBytes + 8));
+    expect(await world.fetch([1])).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }]);
+    await world.run(1000);
+    expect(await world.readAll()).toEqual(world.written[0]);
+  });
+
+  it('a compaction triggers the repair, and resumes after it', async () => {
+    const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: NO_SCRUB });
+    await writeKeys(world, 'abcdcdefg');
+    await emptyCaches(world);
+    const leader = world.leader();
+    // The first batch survives the follower's compaction.
+    await rot(world, leader, inValue(0));
+    await world.alter({ 'cleanup.policy': 'compact' });
+    await world.run(2 * MINUTE_MS);
+    expect(await world.metric('samsa_log_repairs_total')).toBe(1);
+    expect([...(await world.readAll(leader)).keys()]).toEqual([0, 1, 4, 5, 6, 7, 8]);
+  });
+
+  it('retention deletes a corrupt segment of a compacted log, and compaction then resumes', async () => {
+    const world = await TieredCluster.start({ configs: NOT_TIERED, settings: NO_SCRUB });
+    await writeKeys(world, 'abcd');
+    await world.run(10 * MINUTE_MS);
+    await writeKeys(world, 'efefg');
+    await rot(world, world.leader(), inValue(0));
+    await world.alter({ 'cleanup.policy': 'compact,delete', 'retention.ms': String(15 * MINUTE_MS) });
+    await world.run(2 * MINUTE_MS);
+    expect(await world.metric('samsa_log_corrupt_segments')).toBe(1);
+    await world.run(5 * MINUTE_MS);
+    expect([...(await world.readAll()).keys()]).toEqual([6, 7, 8]);
+  });
+
+  it('a coordinator triggers the repair, and loads its partition after it', async () => {
+    const settings = { ...NO_SCRUB, 'offsets.topic.num.partitions': '1', 'offsets.topic.replication.factor': '2' };
+    const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings });
+    const commit = () =>
+      world.within(commitOffsets(world.client, 'pay 100', [{ topic: TOPIC, partition: 0, offset: 0 }]));
+    await commit();
+    await emptyCaches(world);
+    // Broker 2 becomes the coordinator while broker 1 restarts.
+    const { disk } = world.node(2).machine;
+    const path = SEGMENT.replace(TOPIC, '__consumer_offsets');
+    const bytes = Buffer.from(disk.startup.readFile(path)!);
+    bytes.write('pay 900', bytes.indexOf('pay 100'));
+    await world.within(disk.writeFile(path, bytes, { sync: true }));
+    world.restart(world.node(1));
+    await world.run(3 * MINUTE_MS);
+    expect(String(disk.startup.readFile(path))).not.toContain('pay 900');
+    await commit();
+  });
+});
+
 describe('the scrub', () => {
   it('repairs all replicas even if none of them is fully intact', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
@@ -158,16 +247,28 @@ describe('the scrub', () => {
   });
 
   it('accepts the gaps that compaction leaves', async () => {
-    const configs = { ...NOT_TIERED, 'cleanup.policy': 'compact' };
-    const world = await TieredCluster.start({ brokers: 2, configs, settings: SCRUB_OFTEN });
-    for (const key of 'abcdcdefefghi') {
-      const record = { key: Buffer.from(key), value: Buffer.alloc(200), timestamp: Math.floor(world.time.now()) };
-      await world.append(() => buildBatch([record]));
-    }
+    const world = await TieredCluster.start({ brokers: 2, configs: COMPACTED, settings: SCRUB_OFTEN });
+    await writeKeys(world, 'abcdcdefefghi');
     await world.run(3 * MINUTE_MS);
     expect((await world.readAll()).size).toBeLessThan(13);
     expect(await world.metric('samsa_log_scrubbed_bytes_total')).toBeGreaterThan(0);
     expect((await findings(world)).join()).not.toContain('corrupt');
+  });
+
+  it('accepts the gaps on a replica that was added after the topic stopped being compacted', async () => {
+    const world = await TieredCluster.start({ brokers: 2, configs: COMPACTED, settings: SCRUB_OFTEN });
+    await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [2] }]));
+    await world.run(MINUTE_MS);
+    // Compaction removes offsets 4 and 5, so a gap follows the first segment.
+    await writeKeys(world, 'abcdefefghijk');
+    await world.run(MINUTE_MS);
+    await world.alter({ 'cleanup.policy': 'delete' });
+    await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [1, 2] }]));
+    await world.until('the new replica is in sync', () => world.registration().isr.length === 2, MINUTE_MS);
+    world.node(2).machine.kill();
+    await world.run(10 * MINUTE_MS);
+    expect((await findings(world)).join()).not.toContain('corrupt');
+    expect([...(await world.readAll()).keys()]).toEqual([0, 1, 2, 3, 6, 7, 8, 9, 10, 11, 12]);
   });
 
   it('starts ten minutes after startup, respects its rate limit, and pauses between passes', async () => {

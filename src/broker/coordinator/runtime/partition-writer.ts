@@ -50,6 +50,8 @@ export interface PartitionWriter {
     startOffset: Offset,
     maxBytes: number,
   ): Promise<{ readonly records: readonly Buffer[] }>;
+  /** Requests the repair of the batch at `offset`, in the background. */
+  reportCorruption(partition: TopicPartition, offset: Offset): void;
   /** The topic's current `max.message.bytes`. */
   maxBatchBytes(partition: TopicPartition): number;
   logStartOffset(partition: TopicPartition): Offset;

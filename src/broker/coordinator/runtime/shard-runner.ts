@@ -4,9 +4,11 @@
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
+import { CorruptBatchError, isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
+import { exponentialBackoff } from '../../../common/async/retry.ts';
 import type { Scheduler } from '../../../common/async/scheduler.ts';
-import type { Clock } from '../../../common/platform/clock.ts';
+import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import { AppendPipeline } from './append-pipeline.ts';
@@ -30,6 +32,10 @@ const VALID_PREDECESSORS: Record<ShardState, readonly ShardState[]> = {
   FAILED: ['LOADING', 'ACTIVE'],
   CLOSED: ['INITIAL', 'LOADING', 'ACTIVE', 'FAILED'],
 };
+
+/** The backoff before loading a corrupt partition again. It doubles, since a repair may have to wait for a replica. */
+const FIRST_RELOAD_MS = 1000;
+const MAX_RELOAD_MS = 60_000;
 
 export interface RunnerOptions<S extends Shard<R>, R> {
   readonly writer: PartitionWriter;
@@ -72,6 +78,7 @@ export class ShardRunner<S extends Shard<R>, R> {
   #queue: (() => void)[] = [];
   #isDraining = false;
   #loading: Promise<void> = Promise.resolve();
+  #reloadTimer: Timer | undefined;
 
   constructor(partition: TopicPartition, options: RunnerOptions<S, R>) {
     this.partition = partition;
@@ -161,6 +168,7 @@ export class ShardRunner<S extends Shard<R>, R> {
       throw new Error(`coordinator partition cannot transition from ${this.#state} to ${state}`);
     }
     this.#state = state;
+    this.#reloadTimer?.cancel();
   }
 
   /** Runs work immediately, or queues it if other work is running. */
@@ -207,7 +215,8 @@ export class ShardRunner<S extends Shard<R>, R> {
     return { shard: live.shard, pipeline: live.pipeline };
   }
 
-  async #load(): Promise<void> {
+  /** @param retries how many earlier attempts have failed at a corrupt batch */
+  async #load(retries = 0): Promise<void> {
     const { writer, serde, loadBufferBytes, clock } = this.#options;
     const startMs = clock.monotonic();
     this.#transition('LOADING');
@@ -235,10 +244,24 @@ export class ShardRunner<S extends Shard<R>, R> {
           { err: failure },
           'failed to load a coordinator partition; its groups or transactions are unavailable',
         );
-        this.#enqueue(() => this.#fail());
+        if (failure instanceof CorruptBatchError) writer.reportCorruption(this.partition, failure.offset);
+        this.#enqueue(() => {
+          this.#fail();
+          if (isCorruption(failure)) this.#retryLoad(retries);
+        });
       }
       throw failure;
     }
+  }
+
+  #retryLoad(retries: number): void {
+    const delayMs = exponentialBackoff(FIRST_RELOAD_MS, MAX_RELOAD_MS, retries);
+    const reload = (): void => {
+      this.#loading = this.#load(retries + 1);
+      // `#load` logs its failures.
+      this.#loading.catch(() => {});
+    };
+    this.#reloadTimer = this.#options.clock.after(delayMs, reload, 'upkeep');
   }
 
   #build(): Live<S, R> {

@@ -9,7 +9,7 @@ import { allBatches, type BatchView } from '../../../../protocol/records/batch.t
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
 import type { LogState } from '../log-state.ts';
-import type { Segment } from '../segments/segment.ts';
+import { MAX_RELATIVE_OFFSET, type Segment } from '../segments/segment.ts';
 import { validateForFollower, validateForLeader } from './batch-validator.ts';
 import type { DiskWrites } from './disk-writes.ts';
 import { adoptBatch, mirrorBatches } from './mirror-batches.ts';
@@ -307,7 +307,11 @@ export class Appender {
       for (const batch of found) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
     }
     const isNeeded = this.#log.active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, this.#log.config);
-    this.#rollOffset = assignedBase ?? Math.max(found[0]!.baseOffset, this.#log.nextOffset);
+    // A follower puts a compaction gap at the start of the new segment. At the end of the old one, recovery and the scrub
+    // would take it for a lost tail, because this replica may never have been compacted itself (ADR 0087).
+    const { nextOffset } = this.#log;
+    const isTooFar = lastOffset - nextOffset > MAX_RELATIVE_OFFSET;
+    this.#rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);
     return isNeeded && this.#rollOffset > this.#log.active.baseOffset;
   }
 

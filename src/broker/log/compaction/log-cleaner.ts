@@ -6,13 +6,13 @@
 
 import { setMaxListeners } from 'node:events';
 import { KafkaError } from '../../../../protocol/errors.ts';
+import { isCorruption } from '../../../../protocol/records/verified-batches.ts';
 import { sleep } from '../../../common/async/sleep.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import { isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { type Executor, ExecutorError } from '../../../common/platform/workers/executor.ts';
 import type { Log } from '../log.ts';
-import type { LogConfig } from '../log-config.ts';
 import { Throttle } from '../throttle.ts';
 import { cleanLog } from './cleaner.ts';
 import { CompactionAborted } from './compactable-log.ts';
@@ -68,6 +68,16 @@ const RETRIES = 2;
 
 class Stopped extends CompactionAborted {}
 
+type Work = 'compaction' | 'retention';
+
+/**
+ * What may remove the cause of a failure: a new config (such as `max.decompressed.message.bytes`), or the repair,
+ * deletion or truncation of a corrupt batch.
+ */
+function conditionsOf({ config, repairs, localStartOffset, truncations }: Log): readonly unknown[] {
+  return [config, repairs, localStartOffset, truncations];
+}
+
 export class LogCleaner {
   readonly #options: LogCleanerOptions;
   readonly #throttle: Throttle;
@@ -75,11 +85,13 @@ export class LogCleaner {
   /** Logs that compaction or retention is currently working on. */
   readonly #busy = new Set<Log>();
   /**
-   * Logs whose compaction failed, with their config at the time. They are skipped until the config changes, since the
-   * cause may be a record that exceeds `max.decompressed.message.bytes`. Apache Kafka skips them until the broker
-   * restarts.
+   * Logs whose compaction or retention failed, with their conditions at the time. That work is skipped until the
+   * conditions change. Apache Kafka skips both until the broker restarts.
    */
-  readonly #uncleanable = new WeakMap<Log, LogConfig>();
+  readonly #failed: Record<Work, WeakMap<Log, readonly unknown[]>> = {
+    compaction: new WeakMap(),
+    retention: new WeakMap(),
+  };
   /** Consecutive compaction failures per log that were caused by a dead worker. */
   readonly #failures = new WeakMap<Log, number>();
   readonly #stop = new AbortController();
@@ -123,10 +135,10 @@ export class LogCleaner {
   /** Finds the dirtiest log that is due and marks it as busy. */
   async #filthiest(): Promise<{ cleanable: Cleanable; range: DirtyRange } | undefined> {
     let filthiest: { cleanable: Cleanable; range: DirtyRange } | undefined;
-    for (const cleanable of [...this.#free()]) {
+    for (const cleanable of [...this.#eligible('compaction')]) {
       const { log, checkpoint } = cleanable;
       if (this.#stop.signal.aborted || log.isClosed || this.#busy.has(log)) continue;
-      await this.#guarded(log, async () => {
+      await this.#guarded(log, 'compaction', async () => {
         const { topicPartition, config } = log;
         const range = await dirtyRange(log.compactable, checkpoint.cleanerOffset(topicPartition), this.#now());
         if (range.resetReason !== null) await this.#reset(cleanable, range);
@@ -155,7 +167,7 @@ export class LogCleaner {
     const { clock, executor, logger } = this.#options;
     const config = this.#options.config();
     const startMs = clock.monotonic();
-    await this.#whileBusy(log, async () => {
+    await this.#whileBusy(log, 'compaction', async () => {
       const { endOffset, readBytes, writtenBytes } = await cleanLog(log.compactable, range, {
         clock,
         executor,
@@ -182,30 +194,32 @@ export class LogCleaner {
   }
 
   async #deleteOldSegments(): Promise<void> {
-    for (const { log } of [...this.#free()]) {
+    for (const { log } of [...this.#eligible('retention')]) {
       if (this.#stop.signal.aborted || log.isClosed || this.#busy.has(log)) continue;
       this.#busy.add(log);
-      await this.#whileBusy(log, async () => void (await log.deleteOldSegments()));
+      await this.#whileBusy(log, 'retention', async () => void (await log.deleteOldSegments()));
     }
   }
 
-  *#free(): Generator<Cleanable> {
+  *#eligible(work: Work): Generator<Cleanable> {
     for (const cleanable of this.#options.logs()) {
       const { log } = cleanable;
-      if (log.config.cleanupPolicy.has('compact') && this.#uncleanable.get(log) !== log.config) yield cleanable;
+      if (!log.config.cleanupPolicy.has('compact')) continue;
+      const failedWith = this.#failed[work].get(log);
+      if (failedWith === undefined || conditionsOf(log).some((each, at) => each !== failedWith[at])) yield cleanable;
     }
   }
 
-  async #whileBusy(log: Log, run: () => Promise<void>): Promise<void> {
+  async #whileBusy(log: Log, work: Work, run: () => Promise<void>): Promise<void> {
     try {
-      await this.#guarded(log, run);
+      await this.#guarded(log, work, run);
     } finally {
       this.#busy.delete(log);
     }
   }
 
-  async #guarded(log: Log, run: () => Promise<void>): Promise<void> {
-    const { config } = log;
+  async #guarded(log: Log, work: Work, run: () => Promise<void>): Promise<void> {
+    const conditions = conditionsOf(log);
     try {
       await run();
     } catch (error) {
@@ -216,10 +230,11 @@ export class LogCleaner {
         log.compactable.fail(error);
         return;
       }
-      this.#uncleanable.set(log, config);
+      this.#failed[work].set(log, conditions);
+      if (isCorruption(error)) log.reportCorruption(log.localStartOffset, log.compactable.activeOffset);
       this.#options.logger.error(
         { log: log.compactable.name, err: error },
-        'compaction failed; skipping the log until its config changes or the broker restarts; check its segments with samsa dump-log',
+        `${work} failed; skipping it until the log is repaired or its config changes; check its segments with samsa dump-log`,
       );
     }
   }

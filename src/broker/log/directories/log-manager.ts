@@ -15,7 +15,7 @@ import { systemRandom } from '../../../common/platform/random.ts';
 import { InlineExecutor } from '../../../common/platform/workers/executor.ts';
 import { defaultCleanerConfig, LogCleaner } from '../compaction/log-cleaner.ts';
 import type { Log } from '../log.ts';
-import { type HeldLog, LogOpener, logStarts, pathOf, recoveryPoints } from '../log-opener.ts';
+import { type CorruptionListener, type HeldLog, LogOpener, logStarts, pathOf, recoveryPoints } from '../log-opener.ts';
 import { NO_BROKER_EPOCH } from './clean-shutdown.ts';
 import { closeLogs } from './close-logs.ts';
 import { METADATA_PARTITION } from './file-names.ts';
@@ -62,6 +62,7 @@ export class LogManager {
   readonly #remover: LogRemover;
   readonly #tasks: BackgroundTasks;
   readonly #cleaner: LogCleaner | undefined;
+  #onCorruption: CorruptionListener = () => {};
   #metadataOffset: number | undefined;
   #isClosed = false;
 
@@ -97,6 +98,7 @@ export class LogManager {
       random,
       executor,
       logsIn: (home) => this.#logsIn(home),
+      onCorruption: (...report) => this.#onCorruption(...report),
       onStorageFailure: (home, error) => this.#directories.takeOffline(home, error),
     });
     this.futures = new FutureLogs({
@@ -123,6 +125,11 @@ export class LogManager {
 
   get(tp: TopicPartition): Log | undefined {
     return this.#logs.get(partitionName(tp))?.log;
+  }
+
+  /** Sets the receiver of `Log.reportCorruption` for all logs. */
+  watchCorruption(listener: CorruptionListener): void {
+    this.#onCorruption = listener;
   }
 
   /** Whether the partition has a local log that is too corrupt to load. */

@@ -18,7 +18,7 @@ import type { AbortedTransaction, TransactionIndex } from './transaction-index.t
  * Reads start at the index entry before the requested offset, so this many extra bytes are read to cover the distance.
  */
 const READ_SLACK_BYTES = 8192;
-const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
+export const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 /** The position just past the max timestamp field in a batch header or legacy message. */
 const MAX_TIMESTAMP_END = 43;
 /** The position just past the last offset delta field in a batch header. */

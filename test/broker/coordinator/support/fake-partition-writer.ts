@@ -135,6 +135,8 @@ export class FakePartitionWriter implements PartitionWriter {
     return { records };
   }
 
+  reportCorruption(): void {}
+
   maxBatchBytes(): number {
     return this.largestBatchBytes;
   }
