@@ -157,6 +157,10 @@ export const suites = {
     programs: ['http/browser.mjs', 'http/login.mjs'],
     short: '',
   },
+  mirror: {
+    does: 'a Kafka Streams application moves from Apache Kafka to Samsa with a mirror, while both are killed',
+    programs: ['mirror/mirror.mjs'],
+  },
   'mirror-maker': {
     does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
     programs: ['mirror-maker/mirror-maker.mjs'],
