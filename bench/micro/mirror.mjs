@@ -1,0 +1,105 @@
+/**
+ * Copies a backlog from Apache Kafka into Samsa with a mirror and with MirrorMaker 2: `node bench/micro/mirror.mjs [MB]`.
+ * The CPU time is that of the destination broker plus MirrorMaker. Each is measured on a second backlog, after it has
+ * copied a first one of the same size, so that startup and JIT compilation do not count.
+ */
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { startSamsa } from '../../compat-tests/support/broker.mjs';
+import { startJavaProcess } from '../../compat-tests/support/java-process.mjs';
+import { startKafka } from '../../compat-tests/support/kafka.mjs';
+import { until } from '../../compat-tests/support/scenarios.mjs';
+import { connectClassPath } from '../../compat-tests/support/tools.mjs';
+import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
+import { cpuSeconds } from '../support/proc.mjs';
+
+ensureInstalled();
+await ensureBuilt();
+// Imported dynamically, after the build that they depend on.
+const { Raw } = await import('../../compat-tests/support/raw.mjs');
+const { buildBatch } = await import('../../dist/protocol/index.js');
+
+const PARTITIONS = [0, 1, 2, 3, 4, 5];
+const RECORDS_PER_BATCH = 100;
+const FULL_JIT = ['-Xmx1g', '-XX:TieredStopAtLevel=4'];
+const rounds = Math.ceil((Number(process.argv[2] ?? 1000) * 10) / PARTITIONS.length);
+const megabytes = (rounds * PARTITIONS.length) / 10;
+const under = mkdtempSync('/dev/shm/mirror-');
+const samsa = (at, line) =>
+  promisify(execFile)(process.execPath, [join(root, 'dist/cli/main.js'), ...line.split(' '), '-b', at.address]);
+
+const copiers = {
+  async mirror(source, destination, topic) {
+    await samsa(destination, `mirror start old --from ${source.address} --topics ${topic}`);
+  },
+  async 'MirrorMaker 2'(source, destination, topic) {
+    const lines = [
+      ...['clusters=a,b', `a.bootstrap.servers=${source.address}`, `b.bootstrap.servers=${destination.address}`],
+      ...['a->b.enabled=true', `a->b.topics=${topic}`, 'tasks.max=2', 'plugin.discovery=service_load'],
+      'replication.policy.class=org.apache.kafka.connect.mirror.IdentityReplicationPolicy',
+      ...['b.producer.batch.size=262144', 'b.producer.linger.ms=10', 'replication.factor=1'],
+      ...['offset-syncs', 'checkpoints', 'heartbeats'].map((what) => `${what}.topic.replication.factor=1`),
+      ...['config', 'offset', 'status'].map((what) => `${what}.storage.replication.factor=1`),
+    ];
+    const file = join(under, 'mm2.properties');
+    writeFileSync(file, lines.join('\n'));
+    return startJavaProcess(connectClassPath(), 'org.apache.kafka.connect.mirror.MirrorMaker', [file], FULL_JIT);
+  },
+};
+
+const source = await startKafka({ under, java: FULL_JIT });
+try {
+  for (const [at, [name, start]] of Object.entries(copiers).entries()) await measure(name, start, `topic${at}`);
+} finally {
+  await source.kill();
+  rmSync(under, { recursive: true, force: true });
+}
+
+async function measure(name, start, topic) {
+  const destination = await startSamsa({ under, startLimitMs: 60_000 });
+  let copier;
+  try {
+    await samsa(source, `topic create ${topic} -p ${PARTITIONS.length}`);
+    await fill(topic);
+    copier = await start(source, destination, topic);
+    const raw = await Raw.connect(destination.address, { responseTimeoutMs: 300_000 });
+    const partitions = PARTITIONS.map((partitionIndex) => ({ partitionIndex, timestamp: -1n }));
+    const hasCopied = (backlogs) => async () => {
+      const { topics } = await raw.request('ListOffsets', 6, { replicaId: -1, topics: [{ name: topic, partitions }] });
+      return topics[0].partitions.every(({ offset }) => offset >= backlogs * rounds * RECORDS_PER_BATCH);
+    };
+    await until('the first backlog', hasCopied(1), 300_000);
+    const pids = [destination.pid, ...(copier === undefined ? [] : [copier.pid])];
+    // Paused processes keep their JIT state while the second backlog builds up.
+    process.kill(pids.at(-1), 'SIGSTOP');
+    await fill(topic);
+    const [startMs, startCpu] = [performance.now(), cpuSeconds(pids)];
+    process.kill(pids.at(-1), 'SIGCONT');
+    await until('the second backlog', hasCopied(2), 300_000);
+    const rate = (1000 * megabytes) / (performance.now() - startMs);
+    const cpu = (1000 * (cpuSeconds(pids) - startCpu)) / megabytes;
+    console.log(`${name}: ${rate.toFixed(0)} MB/s, ${cpu.toFixed(2)} CPU s/GB`);
+    raw.close();
+  } finally {
+    await Promise.all([copier?.kill(), destination.kill()]);
+    rmSync(destination.home.data, { recursive: true, force: true });
+  }
+}
+
+async function fill(name) {
+  const raw = await Raw.connect(source.address, { responseTimeoutMs: 60_000 });
+  const record = { timestamp: Date.now(), key: null, value: Buffer.alloc(1000, 'x') };
+  const records = buildBatch(Array(RECORDS_PER_BATCH).fill(record));
+  for (let round = 0; round < rounds; round++) {
+    let left = PARTITIONS;
+    while (left.length > 0) {
+      const topicData = [{ name, partitionData: left.map((index) => ({ index, records })) }];
+      const { responses } = await raw.request('Produce', 9, { acks: 1, timeoutMs: 30_000, topicData });
+      // A new topic's leaders may not be ready yet.
+      left = responses[0].partitionResponses.flatMap(({ index, errorCode }) => (errorCode === 0 ? [] : [index]));
+    }
+  }
+  raw.close();
+}
