@@ -1,6 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
+import { deleteAcls } from '../../../src/admin/acls.ts';
+import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
+import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { sourceConfig } from '../../../src/admin/mirror/definition.ts';
 import { describeMirror, promoteMirror, startMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
@@ -101,4 +105,32 @@ describe('a mirror', () => {
     });
     expect(log().logEndOffset).toBe(2);
   });
+});
+
+it('a mirror copies schemas with their IDs and the ACLs of clients, and revokes what the source revokes', async () => {
+  const { world, source, destination, definition } = await TwoClusters.start(1, 1, {
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  });
+  const rule = { principal: 'User:alice', host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW };
+  const patternType = PatternType.LITERAL;
+  const onTopic = { ...rule, patternType, resourceType: ResourceType.TOPIC, resourceName: 'orders' };
+  const onCluster = { ...rule, patternType, resourceType: ResourceType.CLUSTER, resourceName: 'kafka-cluster' };
+  const schema = {
+    key: '{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}',
+    value: '{"subject":"orders-value","version":1,"id":41,"schema":"\\"string\\""}',
+  };
+  await world.finish(addAcls(source, [onTopic, onCluster]));
+  await world.finish(addSchemas(source, [schema]));
+  await world.finish(startMirror(destination, 'old', definition));
+  await world.run(3000);
+  expect(await world.finish(readAcls(destination))).toEqual([onTopic]);
+  expect(await world.finish(readSchemas(destination))).toEqual([schema]);
+  const anyAcl = { resourceNameFilter: null, principalFilter: null, hostFilter: null, patternTypeFilter: patternType };
+  const { operation, permissionType } = rule;
+  await world.finish(
+    deleteAcls(source, [{ ...anyAcl, resourceTypeFilter: ResourceType.TOPIC, operation, permissionType }]),
+  );
+  await world.run(6000);
+  expect(await world.finish(readAcls(destination))).toEqual([]);
 });

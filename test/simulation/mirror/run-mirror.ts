@@ -21,11 +21,11 @@ const TIMEOUTS = { 'request.timeout.ms': '3000', 'socket.connection.setup.timeou
 
 /** The source has the nodes from 1, and the destination those from 4. */
 export class TwoClusters extends BrokerCluster {
-  static async start(seed: number, size: number) {
+  static async start(seed: number, size: number, settings: Readonly<Record<string, string>> = {}) {
     const world = new TwoClusters(seed);
     const open = async (first: number) => {
       const ids = Array.from({ length: size }, (_, at) => first + at);
-      await world.boot(ids, ids, SETTINGS);
+      await world.boot(ids, ids, { ...SETTINGS, ...settings });
       return world.newClient({ ...TIMEOUTS, 'bootstrap.servers': ids.map((id) => `node${id}:9092`).join() });
     };
     const [source, destination] = [await open(1), await open(4)];
