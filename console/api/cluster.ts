@@ -1,5 +1,5 @@
 import type { broker, history } from '../../src/services/http/open-api/broker.ts';
-import type { cluster, clusterHistory } from '../../src/services/http/open-api/cluster.ts';
+import type { cluster, clusterHistory, mirrorList } from '../../src/services/http/open-api/cluster.ts';
 import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts';
 import type { elected, election } from '../../src/services/http/open-api/operations.ts';
 import { get, post } from './request.ts';
@@ -17,6 +17,13 @@ export type Histories = FromSchema<typeof clusterHistory>['brokers'];
 
 export function describeCluster(signal?: AbortSignal): Promise<Cluster> {
   return get('cluster', { signal });
+}
+
+type Mirror = FromSchema<typeof mirrorList>['mirrors'][number];
+export type MirrorTopic = Mirror['topics'][number];
+
+export async function listMirrors(signal?: AbortSignal): Promise<readonly Mirror[]> {
+  return (await get<FromSchema<typeof mirrorList>>('cluster/mirrors', { signal })).mirrors;
 }
 
 export function describeBroker(signal?: AbortSignal): Promise<Broker> {

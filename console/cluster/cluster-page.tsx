@@ -9,6 +9,7 @@ import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
 import { Activity } from './activity.tsx';
 import { Findings } from './findings.tsx';
+import { Mirrors } from './mirrors.tsx';
 import { Listeners, LogDirs, Nodes } from './nodes.tsx';
 import { Operations } from './operations.tsx';
 
@@ -43,6 +44,7 @@ export default function ClusterPage() {
             <>
               <Findings cluster={cluster} onChanged={reload} />
               <Nodes cluster={cluster} />
+              <Mirrors />
               <Activity />
               <LogDirs nodes={cluster.nodes} />
               {broker !== undefined && <Listeners broker={broker} />}

@@ -19,6 +19,7 @@ const own: Call[] = [
   ['GET /consume?topic=NAME&order=newest&search=k&since=0&until=2000&decode=true'],
   ['GET /topics/NAME/stream?offset=0:0,1:0&key=k&format=base64'],
   ['GET /topics/NAME'],
+  ['GET /cluster/mirrors'],
   ['PATCH /topics/NAME/configs', { configs: { 'retention.ms': '100000' }, preview: false }],
   ['POST /groups/NAME/offsets', { to: 'earliest', topic: 'NAME', partition: 0, preview: false }],
   ['GET /groups/NAME'],

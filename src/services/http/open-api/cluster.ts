@@ -73,3 +73,23 @@ export const throttledClient = objectOf({
 export const throttledList = objectOf({
   clients: listOf({ broker: { type: 'integer' }, ...throttledClient.properties }),
 });
+
+const lag = { type: ['integer', 'null'], description: 'Offsets not yet committed here; null while unknown' } as const;
+
+export const mirrorList = objectOf({
+  mirrors: listOf({
+    name: { type: 'string' },
+    source: { type: ['string', 'null'], description: 'The bootstrap servers; null unless the mirror is running' },
+    state: { type: 'string', enum: ['mirroring', 'paused', 'promoting', 'stopping'] },
+    lag,
+    waitingFor: { type: ['string', 'null'], description: 'What a promotion is waiting for' },
+    problems: { type: 'array', items: { type: 'string' } },
+    topics: listOf({
+      topic: { type: 'string' },
+      partitions: { type: 'integer' },
+      state: { type: 'string', enum: ['mirroring', 'paused', 'stopping', 'failed'] },
+      lag,
+      problem: { type: ['string', 'null'] },
+    }),
+  }),
+});

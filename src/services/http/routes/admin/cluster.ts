@@ -2,11 +2,18 @@
 
 import type { FastifyInstance } from 'fastify';
 import { clusterHealth } from '../../../../admin/health/cluster-health.ts';
+import { describeMirrors } from '../../../../admin/mirror/mirror-status.ts';
 import { fromBrokers, readReport } from '../../../../client/reports.ts';
 import { hostAndPort } from '../../../../common/net/address.ts';
 import type { HttpContext } from '../../context.ts';
 import { history as historySchema } from '../../open-api/broker.ts';
-import { clusterHistory, cluster as clusterSchema, throttledClient, throttledList } from '../../open-api/cluster.ts';
+import {
+  clusterHistory,
+  cluster as clusterSchema,
+  mirrorList,
+  throttledClient,
+  throttledList,
+} from '../../open-api/cluster.ts';
 import type { FromSchema } from '../../open-api/from-schema.ts';
 import { documented } from '../../open-api/schemas.ts';
 import { Schemas } from '../../schemas.ts';
@@ -51,6 +58,21 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
         id === context.config.nodeId ? history.columns() : readHistory(await readReport(cluster, id, 'history')),
       );
       return { brokers: reports.map(({ id, report }) => ({ id, history: report })) };
+    },
+  );
+
+  app.get(
+    '/cluster/mirrors',
+    documented({
+      operationId: 'listMirrors',
+      summary: 'The mirrors, with the state and lag of each topic',
+      description: 'Needs DESCRIBE and DESCRIBE_CONFIGS on the cluster if ACLs are enforced.',
+      response: { 200: { description: 'Sorted by name', ...mirrorList } },
+    }),
+    async (request): Promise<FromSchema<typeof mirrorList>> => {
+      context.checkClusterAccess(request, 'DESCRIBE');
+      const mirrors = await describeMirrors(context.clientOf(request).cluster, TIMEOUT.timeoutMs);
+      return { mirrors: mirrors.map(({ notes: _, ...mirror }) => mirror) };
     },
   );
 
