@@ -56,6 +56,8 @@ export class ClientConfigError extends Error {
 
 const PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'];
 const DEFAULT_PORT = 9092;
+const MSK_PACKAGE = 'software.amazon.msk.auth.iam.';
+const MSK_REGION = /\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com/;
 
 /**
  * Parses Java client properties and ignores unknown keys. `readFile` returns the text of a PEM file. Throws
@@ -157,6 +159,9 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
     throw new ClientConfigError('SASL needs a mechanism: set sasl.mechanism to PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512');
   }
   const jaas = jaasOptions(properties.get('sasl.jaas.config') ?? '');
+  if (mechanism === 'AWS_MSK_IAM' || properties.get('sasl.login.callback.handler.class')?.startsWith(MSK_PACKAGE)) {
+    return mskCredentials(properties, jaas);
+  }
   if (mechanism === 'OAUTHBEARER') {
     const token = jaas.get('token') ?? properties.get('sasl.oauthbearer.token');
     if (token !== undefined) return { mechanism, token };
@@ -181,6 +186,17 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
   }
   const tokenAuth = jaas.get('tokenauth')?.toLowerCase() === 'true';
   return { mechanism, username, password, ...(tokenAuth ? { tokenAuth } : {}) };
+}
+
+/** Amazon MSK accepts the same IAM identity over OAUTHBEARER as over its own mechanism, AWS_MSK_IAM. */
+function mskCredentials(properties: ReadonlyMap<string, string>, jaas: ReadonlyMap<string, string>): SaslCredentials {
+  const region = properties.get('aws.region') ?? MSK_REGION.exec(properties.get('bootstrap.servers') ?? '')?.[1];
+  if (region === undefined) {
+    throw new ClientConfigError(
+      'the broker address does not name an AWS region for IAM authentication: set aws.region',
+    );
+  }
+  return { mechanism: 'OAUTHBEARER', token: async () => (await import('./msk-token.ts')).mskToken(region, jaas) };
 }
 
 /** The options of the single JAAS entry. */

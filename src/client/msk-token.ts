@@ -1,0 +1,13 @@
+/** Signs IAM tokens for Amazon MSK with AWS's own library. Loaded lazily on first use. */
+import { generateAuthToken, generateAuthTokenFromProfile, generateAuthTokenFromRole } from 'aws-msk-iam-sasl-signer-js';
+
+/** @param options the JAAS options of `aws-msk-iam-auth`. Without any, AWS's default credential chain is used */
+export async function mskToken(region: string, options: ReadonlyMap<string, string>): Promise<string> {
+  const [awsRoleArn, awsProfileName] = [options.get('awsRoleArn'), options.get('awsProfileName')];
+  if (awsRoleArn !== undefined) {
+    const awsRoleSessionName = options.get('awsRoleSessionName') ?? 'samsa';
+    return (await generateAuthTokenFromRole({ region, awsRoleArn, awsRoleSessionName })).token;
+  }
+  if (awsProfileName !== undefined) return (await generateAuthTokenFromProfile({ region, awsProfileName })).token;
+  return (await generateAuthToken({ region })).token;
+}
