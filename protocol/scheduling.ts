@@ -10,6 +10,9 @@ export const DELIVER_AT_HEADER = 'samsa-deliver-at';
 /** Cancels the scheduled message with this number. Valid only in a scheduler request. */
 export const CANCEL_HEADER = 'samsa-cancel';
 
+/** The largest number in a schedule header: 15 digits. */
+export const MAX_SCHEDULE_MS = 10 ** 15 - 1;
+
 export function isScheduleHeader({ key }: { readonly key: string }): boolean {
   return key === DELAY_HEADER || key === DELIVER_AT_HEADER;
 }
@@ -24,6 +27,11 @@ export const SCHEDULER_REQUEST_OFFSET = 0x53_43_48_45_44;
 
 /** Asks ListOffsets for a partition's count of scheduled messages. Apache Kafka responds with UNSUPPORTED_VERSION. */
 export const SCHEDULED_COUNT_TIMESTAMP = -10_000;
+
+/** Identifies a scheduled message to users. Topic names cannot contain a colon. */
+export function scheduleId(topic: string, partition: number, number: number): string {
+  return `${topic}:${partition}:${number}`;
+}
 
 /** The headers of a record in a retry topic: where the original was, and how often it has been delivered. */
 export const RETRY_HEADERS = {

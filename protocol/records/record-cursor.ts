@@ -116,6 +116,27 @@ export class RecordCursor {
     return longest;
   }
 
+  /** Whether the current record has a header with one of these keys. */
+  hasHeader(keys: readonly Buffer[]): boolean {
+    const bytes = this.#bytes;
+    for (let at = skipVarint(bytes, this.#headersAt); at < this.end; ) {
+      const keyBytes = uvarint(bytes, at) >>> 1;
+      at = skipVarint(bytes, at);
+      for (const key of keys) {
+        if (key.length === keyBytes && key[0] === bytes[at] && key.compare(bytes, at, at + keyBytes) === 0) return true;
+      }
+      at += keyBytes;
+      const value = uvarint(bytes, at);
+      at = skipVarint(bytes, at) + (isNegative(value) ? 0 : value >>> 1);
+    }
+    return false;
+  }
+
+  /** Whether the current record has any headers. */
+  get hasHeaders(): boolean {
+    return this.#bytes[this.#headersAt] !== 0;
+  }
+
   /** The current record's size, as given by its size prefix. */
   get sizeInBytes(): number {
     return this.end - skipVarint(this.#bytes, this.start);

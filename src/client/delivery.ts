@@ -1,5 +1,6 @@
 import { isRetriable, KafkaError } from '../../protocol/errors.ts';
 import type { NewRecord } from '../../protocol/records/batch.ts';
+import { CANCEL_HEADER, isScheduleHeader, scheduleId } from '../../protocol/scheduling.ts';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { getOrInsert } from '../common/collections/get-or-insert.ts';
 import { errorOf, requestError } from './errors.ts';
@@ -11,10 +12,12 @@ const BATCH_BYTES = 512 * 1024;
 /** The result of producing a message. It was written if `error` is null. */
 export interface ProduceOutcome {
   readonly partition: number;
-  /** −1 if there is an error. */
+  /** −1 if there is an error or the message is scheduled. For a cancellation, the number of cancelled messages. */
   readonly offset: number;
   /** In milliseconds. With LogAppendTime, this is the broker's append time. */
   readonly timestamp: number;
+  /** Set only for a scheduled message. */
+  readonly id?: string;
   readonly error: KafkaError | null;
 }
 
@@ -30,6 +33,8 @@ export interface PlacedRecord {
 export interface PartitionBatch {
   readonly partition: number;
   readonly records: readonly NewRecord[];
+  /** See `SCHEDULER_REQUEST_OFFSET`. */
+  readonly isForScheduler?: boolean;
 }
 
 export interface BatchResponse {
@@ -123,6 +128,7 @@ export class Delivery {
         wave.map(({ partition, places }) => ({
           partition,
           records: places.map((place) => this.#placed[place]!.record),
+          isForScheduler: kindOf(this.#placed[places[0]!]!.record) !== 'ordinary',
         })),
       );
       const responses = await sent.catch(requestError);
@@ -152,9 +158,11 @@ export class Delivery {
     const { baseOffset, logAppendTimeMs } = response instanceof KafkaError ? UNWRITTEN : response;
     places.forEach((place, i) => {
       const { partition, record } = this.#placed[place]!;
+      const isScheduled = error === null && kindOf(record) === 'scheduled';
       this.#outcomes[place] = {
         partition,
-        offset: error === null ? baseOffset + i : -1,
+        offset: error === null && !isScheduled ? baseOffset + i : -1,
+        ...(isScheduled && { id: scheduleId(this.topic, partition, baseOffset + i) }),
         timestamp: logAppendTimeMs < 0 ? record.timestamp : logAppendTimeMs,
         error,
       };
@@ -162,15 +170,24 @@ export class Delivery {
   }
 }
 
+type RecordKind = 'ordinary' | 'scheduled' | 'cancellation';
+
+function kindOf({ headers = [], key, value }: NewRecord): RecordKind {
+  if (headers.some(isScheduleHeader)) return 'scheduled';
+  return key === null && value === null && headers[0]?.key === CANCEL_HEADER ? 'cancellation' : 'ordinary';
+}
+
+/** A batch has records of only one kind, and a cancellation is alone in its batch. */
 function batchesByPartition(placed: readonly PlacedRecord[]): Map<number, Batch[]> {
-  const byPartition = new Map<number, { bytes: number; places: number[] }[]>();
+  const byPartition = new Map<number, { kind: RecordKind; bytes: number; places: number[] }[]>();
   placed.forEach(({ partition, record, refusal }, place) => {
     if (refusal !== undefined) return;
     const batches = getOrInsert(byPartition, partition, () => []);
     const bytes = recordSizeBound(record);
-    const last = batches.at(-1);
+    const kind = kindOf(record);
+    const last = kind === 'cancellation' ? undefined : batches.findLast((batch) => batch.kind === kind);
     if (last === undefined || last.bytes + bytes > BATCH_BYTES) {
-      batches.push({ bytes, places: [place] });
+      batches.push({ kind, bytes, places: [place] });
     } else {
       last.bytes += bytes;
       last.places.push(place);

@@ -71,16 +71,21 @@ export class IdempotentProducer {
     this.#sequences.clear();
   }
 
-  stamp(topic: string, partition: number): ProducerStamp {
-    const baseSequence = this.#sequences.get(partitionName({ topic, partition })) ?? 0;
+  stamp(topic: string, partition: number, isForScheduler = false): ProducerStamp {
+    const baseSequence = this.#sequences.get(sequenceKey(topic, partition, isForScheduler)) ?? 0;
     return { ...this.#identity, baseSequence, isTransactional: this.transactionalId !== null };
   }
 
   responded(topic: string, batches: readonly PartitionBatch[], responses: BatchResponses): void {
-    for (const { partition, records } of batches) {
+    for (const { partition, records, isForScheduler = false } of batches) {
       if (responses.get(partition)?.errorCode !== ErrorCode.NONE) continue;
-      const { baseSequence } = this.stamp(topic, partition);
-      this.#sequences.set(partitionName({ topic, partition }), (baseSequence + records.length) % SEQUENCES);
+      const { baseSequence } = this.stamp(topic, partition, isForScheduler);
+      this.#sequences.set(sequenceKey(topic, partition, isForScheduler), (baseSequence + records.length) % SEQUENCES);
     }
   }
+}
+
+/** Scheduler requests have their own sequence numbers, because they never reach the partition's log. */
+function sequenceKey(topic: string, partition: number, isForScheduler: boolean): string {
+  return partitionName({ topic, partition }) + (isForScheduler ? ' scheduler' : '');
 }

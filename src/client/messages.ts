@@ -8,6 +8,7 @@ import {
   records,
 } from '../../protocol/records/batch.ts';
 import { controlType } from '../../protocol/records/control.ts';
+import { DELAY_HEADER, DELIVER_AT_HEADER, MAX_SCHEDULE_MS } from '../../protocol/scheduling.ts';
 
 export type MessageBytes = string | Uint8Array;
 
@@ -31,6 +32,10 @@ export interface Message {
   readonly partition?: number | undefined;
   /** Milliseconds since the epoch. Default: now. */
   readonly timestamp?: number | Date | undefined;
+  /** Delivers the message to its topic after this many milliseconds. Requires Samsa. */
+  readonly delayMs?: number | undefined;
+  /** Delivers the message to its topic at this time, or at once if it has passed. Requires Samsa. */
+  readonly at?: number | Date | undefined;
 }
 
 /** A consumed message. */
@@ -63,11 +68,28 @@ export function toRecord(message: Message, nowMs: number): NewRecord {
     timestamp: timestampMs,
     key: toBytes('key', key),
     value: toBytes('value', value),
-    headers: headerEntries(headers ?? []).map(([name, each]) => ({
+    headers: [...headerEntries(headers ?? []), ...scheduleHeaders(message)].map(([name, each]) => ({
       key: headerName(name),
       value: toBytes(`header ${name}`, each),
     })),
   };
+}
+
+function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, value: string])[] {
+  if (delayMs === undefined && at === undefined) return [];
+  if (delayMs !== undefined && at !== undefined) throw new TypeError('set either delayMs or at, not both');
+  if (at === undefined) return [[DELAY_HEADER, String(checkedDelayMs(delayMs))]];
+  // A `Date` from another realm, such as Jest's sandbox, fails `instanceof`.
+  const atMs = typeof at === 'number' || (typeof at === 'object' && at !== null) ? Number(at) : Number.NaN;
+  if (atMs >= 0 && atMs <= MAX_SCHEDULE_MS) return [[DELIVER_AT_HEADER, String(Math.ceil(atMs))]];
+  throw new TypeError(`at must be a Date or a number of milliseconds since 1970, not ${at}`);
+}
+
+/** Rounds a delay up to whole milliseconds. Throws a `TypeError` if it is invalid. */
+export function checkedDelayMs(delayMs: unknown): number {
+  if (typeof delayMs === 'number' && delayMs >= 0 && delayMs <= MAX_SCHEDULE_MS) return Math.ceil(delayMs);
+  const given = typeof delayMs === 'number' ? delayMs : kindOf(delayMs);
+  throw new TypeError(`delayMs must be a number of milliseconds, 0 or more, not ${given}`);
 }
 
 function headerName(name: string): string {

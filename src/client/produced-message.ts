@@ -5,7 +5,7 @@ import { isList, type Message } from './messages.ts';
 /**
  * The accepted fields. They include `topic` and `offset`, so that consumed messages can be produced again unchanged.
  */
-const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'topic', 'offset'];
+const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at', 'topic', 'offset'];
 
 /**
  * Where and when a message was written.
@@ -13,9 +13,12 @@ const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'to
  */
 export interface ProducedMessage {
   readonly partition: number;
+  /** −1 for a delayed message, which gets its offset when it is due. */
   readonly offset: number;
   /** Milliseconds since the epoch. */
   readonly timestamp: number;
+  /** Identifies a delayed message, for `cancel`. Other messages have none. */
+  readonly id?: string;
 }
 
 /**

@@ -1,7 +1,8 @@
-import { errorName, isRetriable, KafkaError } from '../../protocol/errors.ts';
+import { ErrorCode, errorName, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../protocol/produce.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';
 import type { CompressionType } from '../../protocol/records/compression.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../protocol/scheduling.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 import type { Cluster } from './cluster.ts';
 import {
@@ -126,9 +127,12 @@ export class Producer {
       leader: number,
       led: readonly (PartitionBatch & { readonly topic: string })[],
     ): Promise<void> => {
-      const partitionData = led.map(({ partition, records }) => ({
+      const partitionData = led.map(({ partition, records, isForScheduler }) => ({
         index: partition,
-        records: buildBatch(records, { compression, ...identity?.stamp(topic, partition) }),
+        records: buildBatch(records, {
+          ...(isForScheduler ? { baseOffset: SCHEDULER_REQUEST_OFFSET } : { compression }),
+          ...identity?.stamp(topic, partition, isForScheduler),
+        }),
       }));
       const transactionalId = identity?.transactionalId ?? null;
       const options = { maxVersion: PRODUCE_BY_NAME_VERSION, timeoutMs };
@@ -139,7 +143,8 @@ export class Producer {
           { transactionalId, acks, timeoutMs },
         );
         for (const each of responses) {
-          results.set(each.index, each);
+          const isForScheduler = led.some((batch) => batch.isForScheduler && batch.partition === each.index);
+          results.set(each.index, isForScheduler ? schedulerResponse(each, leader) : each);
           if (isRetriable(errorName(each.errorCode))) this.#cluster.forgetLeader(topic, each.index);
         }
       } catch (failure) {
@@ -151,4 +156,12 @@ export class Producer {
     identity?.responded(topic, batches, results);
     return results;
   }
+}
+
+/** A broker without a scheduler rejects the base offset of a scheduler request, usually without an error message. */
+function schedulerResponse(response: BatchResponse, leader: number): BatchResponse {
+  const { errorCode, errorMessage } = response;
+  if (errorCode !== ErrorCode.INVALID_RECORD || (errorMessage && !/base ?offset/i.test(errorMessage))) return response;
+  const why = `delayed messages (delayMs, at and cancel) need Samsa, but broker ${leader} does not support them`;
+  return { ...response, errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: why };
 }

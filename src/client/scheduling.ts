@@ -1,8 +1,38 @@
 /** Counts and cancels scheduled messages (ADR 0098). */
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
-import { SCHEDULED_COUNT_TIMESTAMP } from '../../protocol/scheduling.ts';
+import { CANCEL_HEADER, SCHEDULED_COUNT_TIMESTAMP } from '../../protocol/scheduling.ts';
 import type { Cluster } from './cluster.ts';
+import type { ProduceOutcome } from './delivery.ts';
+import { throwIfFailed } from './errors.ts';
+import type { Message } from './messages.ts';
 import { listOffsets } from './offsets.ts';
+
+/** The parts of a `scheduleId`. Throws a `TypeError` for anything else. */
+export function parseScheduleId(id: unknown): { topic: string; partition: number; number: string } {
+  const [, topic, partition, number] =
+    (typeof id === 'string' && /^([\w.-]{1,249}):(\d{1,9}):(\d{1,15})$/.exec(id)) || [];
+  if (topic !== undefined && number !== undefined) return { topic, partition: Number(partition), number };
+  throw new TypeError(`expected the ID of a delayed message, such as emails:0:17, not ${id}`);
+}
+
+/**
+ * Resolves with true if the message will never be delivered, and with false if it is already delivered or cancelled.
+ * @param send produces idempotently, so that a retry reports the original outcome
+ */
+export async function cancelScheduled(
+  cluster: Pick<Cluster, 'metadata' | 'retrying'>,
+  id: string,
+  send: (topic: string, messages: readonly Message[]) => Promise<readonly ProduceOutcome[]>,
+): Promise<boolean> {
+  const { topic, partition, number } = parseScheduleId(id);
+  // Producing would create a missing topic.
+  const found = (await cluster.retrying(() => cluster.metadata([topic]))).topics[0]!;
+  if (found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throwIfFailed(found, `topic ${topic}`);
+  if (partition >= found.partitions.length) return false;
+  const [outcome] = await send(topic, [{ partition, headers: { [CANCEL_HEADER]: number } }]);
+  if (outcome!.error !== null) throw outcome!.error;
+  return outcome!.offset > 0;
+}
 
 /**
  * The number of messages that are scheduled for these topics. Topics that are missing or hidden by ACLs, and partitions

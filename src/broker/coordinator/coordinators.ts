@@ -47,7 +47,8 @@ export interface Coordinator {
 }
 
 export interface RegisteredCoordinator {
-  readonly keyType: number;
+  /** Null if clients do not look the coordinator up. */
+  readonly keyType: number | null;
   readonly topic: CoordinatorTopic;
   readonly coordinator: Coordinator;
 }

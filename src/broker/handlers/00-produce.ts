@@ -4,23 +4,25 @@
  */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
-import { ErrorCode, type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { type MirrorOperation, mirrorOperationOf } from '../../../protocol/mirror.ts';
 import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
 import { SyncPromise } from '../../common/async/sync-promise.ts';
-import { isInternalTopic } from '../../common/config/system-topics.ts';
+import { isInternalTopic, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { InvalidRecordError } from '../log/appends/invalid-record-error.ts';
 import type { AppendInfo, AppendListener, TransactionRules } from '../log/log.ts';
 import type { Leader, UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
+import type { SchedulerResponse } from '../scheduler/records.ts';
 import { checkTopicAccess, mayDoToCluster } from './access/access.ts';
 import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
+import { isSchedulerRequest, serveBroker, serveClient, storeScheduled } from './shared/scheduled-produce.ts';
 import {
   checkTransaction,
   isTransactional,
@@ -69,8 +71,9 @@ export const produce = handler({
   pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],
 
   handle(request, context, broker) {
-    context.quota?.produced();
-    if (request.acks === 0) context.quota?.exempt();
+    const isFromBroker = isBroker(context, broker);
+    if (!isFromBroker) context.quota?.produced();
+    if (request.acks === 0 || isFromBroker) context.quota?.exempt();
     if (context.apiVersion < FIRST_SERVED_VERSION) {
       throw new KafkaError(
         'UNSUPPORTED_VERSION',
@@ -82,7 +85,7 @@ export const produce = handler({
     }
     if (mirrorOperationOf(request.transactionalId) === undefined) checkTransaction(request, context, broker);
     else if (!mayDoToCluster(broker, context, AclOperation.ALTER)) throw clusterForbidden();
-    return new RunningProduce(request, context, broker).start();
+    return new RunningProduce(request, context, broker, isFromBroker).start();
   },
 
   failed(request, error) {
@@ -97,21 +100,37 @@ export const produce = handler({
   },
 });
 
+/**
+ * Whether another broker is writing messages that were already authorized and charged to a client's quota: scheduled
+ * messages and dead letters.
+ */
+function isBroker(context: RequestContext, broker: BrokerContext): boolean {
+  return (
+    context.clientId.startsWith('broker-') &&
+    context.listenerName === broker.config.interBrokerListenerName &&
+    mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION)
+  );
+}
+
 /** An in-flight Produce request. It settles when its last append completes. */
 class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | null> {
   readonly request: Request;
   readonly context: RequestContext;
   readonly broker: BrokerContext;
+  readonly isFromBroker: boolean;
   readonly #appends: PartitionProduce[] = [];
   #pending = 0;
   #hasFailures = false;
+  /** Set if the connection must be closed instead of responding. */
+  #closing: CloseConnection | undefined;
   /** Removes the request from the purgatory. Set once any append waits for followers. */
   #stopWaiting: (() => void) | undefined;
   /** The error that ended the wait for followers (timeout or shutdown). */
   #abortError: KafkaError | undefined;
 
-  constructor(request: Request, context: RequestContext, broker: BrokerContext) {
+  constructor(request: Request, context: RequestContext, broker: BrokerContext, isFromBroker: boolean) {
     super();
+    this.isFromBroker = isFromBroker;
     this.request = request;
     this.context = context;
     this.broker = broker;
@@ -158,7 +177,9 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     if (--this.#pending > 0) return;
     this.#stopWaiting?.();
     const failures = this.#hasFailures ? this.#failures() : [];
-    if (this.request.acks !== 0) {
+    if (this.#closing !== undefined) {
+      this.reject(this.#closing);
+    } else if (this.request.acks !== 0) {
       this.resolve(this.#response(failures));
     } else if (failures.length === 0) {
       this.resolve(null);
@@ -171,6 +192,14 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   failed(): void {
     this.#hasFailures = true;
     this.responded();
+  }
+
+  /**
+   * Makes the producer resend this request and all later ones. An error response is not enough: librdkafka considers a
+   * batch written once a later batch of the partition has been acknowledged.
+   */
+  disconnect(cause: KafkaError): void {
+    this.#closing = new CloseConnection(`scheduled records may not have been stored: ${cause.message}`, { cause });
   }
 
   #failures(): PartitionResponse[] {
@@ -200,6 +229,9 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   /** The leader that reports when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
+  /** The records that the log took out of the batch. */
+  #scheduled: Buffer | undefined;
+  #isScheduling = false;
 
   constructor(produce: RunningProduce, topic: Topic, index: number) {
     this.#produce = produce;
@@ -218,9 +250,13 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       if (topic === undefined) {
         throw new KafkaError('UNKNOWN_TOPIC_ID', `there is no topic with ID ${this.#topic.topicId}`);
       }
-      checkTopicAccess(broker, context, AclOperation.WRITE, topic);
+      if (topic === SCHEDULED_MESSAGES_TOPIC && isSchedulerRequest(records)) {
+        this.#respondWith(serveBroker(this.#index, records, context, broker));
+        return;
+      }
+      if (!this.#produce.isFromBroker) checkTopicAccess(broker, context, AclOperation.WRITE, topic);
       this.#partition = broker.replicas.get({ topic, partition: this.#index });
-      if (isInternalTopic(topic) && context.clientId !== ADMIN_CLIENT_ID) {
+      if (isInternalTopic(topic) && (context.clientId !== ADMIN_CLIENT_ID || topic === SCHEDULED_MESSAGES_TOPIC)) {
         throw new KafkaError('INVALID_TOPIC_EXCEPTION', `cannot produce to internal topic ${topic}`);
       }
       if (records === null) throw new KafkaError('INVALID_RECORD', 'a produce request needs a record batch');
@@ -230,11 +266,24 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
         return;
       }
       checkBatch(records, context.apiVersion);
-      if (isTransactional(records)) this.#appendInTransaction(this.#partition, records);
+      if (isSchedulerRequest(records)) {
+        const served = serveClient(this.#partition, records, this.#produce.request, broker);
+        this.#respondWith(served.then((result) => ({ result, refusal: null })));
+      } else if (isTransactional(records)) this.#appendInTransaction(this.#partition, records);
       else this.#append(this.#partition, records);
     } catch (thrown) {
       this.refused(thrown);
     }
+  }
+
+  #respondWith(served: Promise<SchedulerResponse>): void {
+    served.then(
+      ({ result: baseOffset, refusal: errorMessage }) => {
+        this.response = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, errorMessage };
+        this.#produce.responded();
+      },
+      (thrown) => this.refused(thrown),
+    );
   }
 
   /** Appends once the coordinator has confirmed that the partition is part of the transaction. */
@@ -263,6 +312,13 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     }
   }
 
+  scheduled(records: Buffer, isDuplicate: boolean): void {
+    if (!isDuplicate) this.#produce.broker.schedulerClient.checkAccepts(this.#partition!);
+    this.#scheduled = records;
+    // Wait for the followers even with acks=1, or a batch that is later truncated could still be delivered.
+    this.#leader ??= this.#partition!.leader;
+  }
+
   appended(info: AppendInfo): void {
     this.#appended = info;
     if (this.#leader === undefined) {
@@ -278,6 +334,19 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   }
 
   committed(): void {
+    if (this.#scheduled === undefined) {
+      this.#succeed();
+      return;
+    }
+    const { request, broker } = this.#produce;
+    this.#isScheduling = true;
+    storeScheduled(this.#partition!, this.#scheduled, this.#appended!.baseOffset, request, broker).then(
+      () => this.#succeed(),
+      (thrown) => this.refused(thrown),
+    );
+  }
+
+  #succeed(): void {
     const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended!;
     this.response = { index: this.#index, errorCode: ErrorCode.NONE, baseOffset, logAppendTimeMs, logStartOffset };
     this.#produce.responded();
@@ -285,7 +354,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
 
   /** Fails the append if it is still waiting for followers. */
   abortWait(error: KafkaError): void {
-    if (this.#appended === undefined || this.response !== undefined) return;
+    if (this.#appended === undefined || this.response !== undefined || this.#isScheduling) return;
     this.#leader?.forget(this);
     this.refused(error);
   }
@@ -293,6 +362,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   refused(thrown: unknown): void {
     const { context, broker } = this.#produce;
     const error = toKafkaError(thrown);
+    if (this.#scheduled !== undefined && isRetriable(error.error)) this.#produce.disconnect(error);
     if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
     if (error.error === 'UNKNOWN_SERVER_ERROR') {
       broker.logger.error({ err: thrown, topic: this.#topicName(), partition: this.#index }, 'append failed');

@@ -12,6 +12,7 @@ import {
   MAX_TIMESTAMP,
 } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { SCHEDULED_COUNT_TIMESTAMP } from '../../../protocol/scheduling.ts';
 import {
   LIST_OFFSETS,
   type listOffsetsRequest,
@@ -72,6 +73,9 @@ export const listOffsets = handler({
                 checkTopicAccess(broker, context, AclOperation.DESCRIBE, name);
                 const partition = broker.replicas.get({ topic: name, partition: partitionIndex });
                 partition.checkLeader(currentLeaderEpoch);
+                if (Number(timestamp) === SCHEDULED_COUNT_TIMESTAMP) {
+                  return { partitionIndex, offset: await broker.schedulerClient.count(partition) };
+                }
                 if (
                   context.apiVersion < (FIRST_VERSION.get(Number(timestamp)) ?? 0) ||
                   timestamp < EARLIEST_PENDING_UPLOAD_TIMESTAMP

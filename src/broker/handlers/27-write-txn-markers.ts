@@ -9,7 +9,7 @@ import { buildEndTxnMarker } from '../../../protocol/records/control.ts';
 import { WRITE_TXN_MARKERS, type writeTxnMarkersRequest } from '../../../protocol/schema/27-write-txn-markers.ts';
 import type { Decoded } from '../../../protocol/schema/table.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
-import { GROUP_METADATA_TOPIC } from '../../common/config/system-topics.ts';
+import { GROUP_METADATA_TOPIC, SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import type { TransactionRules } from '../log/log.ts';
 import type { UncommittedAppend } from '../replication/leader.ts';
 import type { Partition } from '../replication/partition.ts';
@@ -90,6 +90,10 @@ async function write(marker: Marker, { topic, partition }: TopicPartition, broke
   const end = { producerId, producerEpoch, coordinatorEpoch };
   if (topic === GROUP_METADATA_TOPIC) {
     await broker.groups.endTransaction({ ...end, partition, committed, transactionVersion });
+    return;
+  }
+  if (topic === SCHEDULED_MESSAGES_TOPIC) {
+    await broker.messageScheduler.endTransaction(partition, { ...end, committed, transactionVersion });
     return;
   }
   // A local transaction cannot have written to a mirror partition, and its marker would take an offset of the source.

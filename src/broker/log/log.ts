@@ -344,7 +344,10 @@ export class Log {
   // Producers
 
   /** The producer state at the log end offset, including in-flight writes. */
-  get producers(): Pick<ProducerState, 'size' | 'entries' | 'beginVerification' | 'oldestTransactionTimestamp'> {
+  get producers(): Pick<
+    ProducerState,
+    'size' | 'entries' | 'beginVerification' | 'oldestTransactionTimestamp' | 'transactionFirstOffset'
+  > {
     return this.#state.producers;
   }
 

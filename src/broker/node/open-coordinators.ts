@@ -23,15 +23,21 @@ import type { MetadataNode } from '../metadata/metadata-node.ts';
 import type { Partition } from '../replication/partition.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { TransactionalWrite, TransactionalWrites } from '../replication/transactions/transactional-writes.ts';
-import { offsetsTopic, shareStateTopic, transactionTopic } from './config/coordinator-topics.ts';
+import {
+  offsetsTopic,
+  scheduledMessagesTopic,
+  shareStateTopic,
+  transactionTopic,
+} from './config/coordinator-topics.ts';
 import { groupCoordinatorConfig, shareCoordinatorConfig, transactionCoordinatorConfig } from './config/settings.ts';
+import { openScheduler } from './open-scheduler.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { ProducerIds } from './producer-ids.ts';
 import { sharePositions } from './share-positions.ts';
 import { openTransactionalWrites, VerificationStats } from './transaction-checks.ts';
 
-export interface OpenCoordinators {
+export interface OpenCoordinators extends ReturnType<typeof openScheduler> {
   readonly groups: GroupCoordinator;
   readonly transactions: TransactionCoordinator;
   readonly shareStates: ShareCoordinator;
@@ -127,17 +133,29 @@ export function openCoordinators(
     transactionVersion: () => image().features.get(TRANSACTION_VERSION) ?? 0,
     markers: markerChannel(brokerClient, image),
   });
+  const ofScheduler = scheduledMessagesTopic(config);
+  const scheduling = openScheduler(ports, {
+    image,
+    writer,
+    brokerClient,
+    producerIds,
+    numPartitions: numPartitions(ofScheduler),
+    createTopic: () => createInternalTopic(ofScheduler.name),
+  });
   const registered = [
     { keyType: CoordinatorType.GROUP, topic: ofGroups, coordinator: groups },
     { keyType: CoordinatorType.TRANSACTION, topic: ofTransactions, coordinator: transactions },
     { keyType: CoordinatorType.SHARE, topic: ofShares, coordinator: shareStates },
+    { keyType: null, topic: ofScheduler, coordinator: scheduling.messageScheduler },
   ];
   const coordinators = new Coordinators(registered, loggers.named('samsa.coordinator'));
   const abortCoordinatorRequests = (): void => {
     stopping.abort(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping'));
     persister.stopRetrying();
+    scheduling.schedulerClient.stop();
   };
   return {
+    ...scheduling,
     groups,
     transactions,
     shareStates,

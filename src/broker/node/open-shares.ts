@@ -1,9 +1,5 @@
 /** Wires the share partitions to the rest of the broker. */
 
-import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
-import { produce } from '../../../protocol/produce.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
-import { ConnectionError } from '../../common/net/client-socket.ts';
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import { excerptsBy } from '../log/excerpt.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';
@@ -12,6 +8,7 @@ import { type DeadLetterPorts, writeDeadLetters } from '../share/dead-letters.ts
 import { SharePartitions } from '../share/share-partitions.ts';
 import { type SharePorts, ShareStats } from '../share/share-ports.ts';
 import type { BrokerClient } from './peers/broker-client.ts';
+import { brokerProducer } from './peers/broker-producer.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { TopicCreation } from './topic-creation.ts';
 
@@ -36,7 +33,7 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
     maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
     excerpt: excerptsBy(executor),
     createTopic: (name, configs) => topics.createWith(name, configs),
-    produce: producer(brokerClient),
+    produce: brokerProducer(brokerClient),
   };
   const shares = new SharePartitions({
     image,
@@ -53,18 +50,4 @@ export function openShares(ports: BrokerPorts, neighbours: Dependencies): ShareP
   });
   replicas.onPartitionChange((partition) => shares.partitionChanged(partition));
   return shares;
-}
-
-function producer(brokerClient: BrokerClient): DeadLetterPorts['produce'] {
-  return async (leaderId, { name, id: topicId }, index, records) => {
-    const topic = { name, topicId, partitionData: [{ index, records }] };
-    const [response] = await produce((api, body) => brokerClient.send(leaderId, api, body), topic).catch((cause) => {
-      throw cause instanceof ConnectionError ? new KafkaError('NETWORK_EXCEPTION', cause.message, { cause }) : cause;
-    });
-    const { errorCode = ErrorCode.UNKNOWN_SERVER_ERROR, errorMessage } = response ?? {};
-    if (errorCode === ErrorCode.NONE) return;
-    const error = errorName(errorCode);
-    const where = partitionName({ topic: name, partition: index });
-    throw new KafkaError(error, `${where} rejected the records: ${errorMessage ?? error}`);
-  };
 }

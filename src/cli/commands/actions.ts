@@ -14,7 +14,7 @@ export { consume, tail } from './consume.ts';
 export { doctor } from './doctor.ts';
 export { deleteGroups, describeGroups, listGroups, resetGroup } from './group.ts';
 export { mirrorStatus, promoteMirror, startMirror, stopMirror } from './mirror.ts';
-export { produce } from './produce.ts';
+export { cancel, produce } from './produce.ts';
 export { discardDeadLetters, listQueues, retryDeadLetters, showDeadLetters } from './queue.ts';
 export { withCluster } from './session.ts';
 export { alterTopics, createTopic, deleteTopics, describeTopics, listTopics } from './topic.ts';

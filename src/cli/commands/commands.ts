@@ -268,12 +268,18 @@ function addProduceCommand(program: Command, run: Run): void {
       choice('none', 'gzip', 'snappy', 'lz4', 'zstd'),
     )
     .option('--acks <n>', 'all or 1', 'all')
+    .option('--delay <duration>', 'deliver the messages after this time, such as 90s or 2h, and print their IDs')
+    .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
     .option('--key-schema <subject>', 'encode JSON keys with a schema, specified the same way')
     .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
     .option(...SCHEMAS_TOPIC)
     .action(run((actions) => actions.produce));
+  withClientOptions(program.command('cancel'))
+    .description('cancel delayed messages')
+    .argument('<id...>', 'as printed by samsa produce --delay')
+    .action(run((actions) => actions.cancel));
 }
 
 function addConsumeCommands(program: Command, run: Run): void {

@@ -5,7 +5,10 @@ import { Ajv } from 'ajv';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { CompressionType } from '../../../protocol/records/compression.ts';
 import type { Message } from '../../client/messages.ts';
+import { parseTime } from '../../client/offset-spec.ts';
 import { Producer } from '../../client/producer.ts';
+import { cancelScheduled } from '../../client/scheduling.ts';
+import { withoutUnit } from '../../common/config/units.ts';
 import { keepText } from '../../services/http/json-text.ts';
 import { isJsonValue } from '../../services/http/json-values.ts';
 import { type JsonRecord, toMessage } from '../../services/http/messages.ts';
@@ -22,6 +25,8 @@ export interface ProduceFlags extends SchemaFlags {
   readonly header?: readonly string[];
   readonly compression?: CompressionType;
   readonly acks?: string;
+  readonly delay?: string;
+  readonly at?: string;
   readonly emptyAsNull?: boolean;
 }
 
@@ -32,6 +37,8 @@ const BATCH_BYTES = 4 * 1024 * 1024;
 export async function produce(session: Session, topic: string, flags: ProduceFlags): Promise<void> {
   const { cluster, output, stdin } = session;
   const acks = parseAcks(flags.acks ?? 'all');
+  const schedule = scheduleOf(flags);
+  const ids: string[] = [];
   const delimiter = delimiterBytes(flags.delimiter ?? '\\n', '--delimiter');
   const producer = new Producer(cluster, { acks, compression: flags.compression ?? 'none' });
   // Report an unavailable topic before the user types anything.
@@ -42,14 +49,49 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   for await (const lines of batchesOf(stdin, delimiter, session.signal())) {
     const parsed = lines.map((line, at) => parse(line, written + at + 1));
     const messages = await encode(parsed, written + 1);
-    const outcomes = await producer.send(topic, messages);
+    const outcomes = await producer.send(
+      topic,
+      messages.map((message) => ({ ...message, ...schedule })),
+    );
+    for (const { id } of outcomes) {
+      if (id === undefined) continue;
+      if (output.isJson) ids.push(id);
+      else output.line(id);
+    }
     const failed = outcomes.find(({ error }) => error !== null);
     written += outcomes.filter(({ error }) => error === null).length;
     if (failed?.error) {
       throw new KafkaError(failed.error.error, `${failed.error.message}; ${written} messages were already written`);
     }
   }
-  output.json({ topic, written });
+  output.json({ topic, written, ...(ids.length > 0 && { ids }) });
+}
+
+/** `samsa cancel` */
+export async function cancel({ cluster, output }: Session, ids: readonly string[]): Promise<void> {
+  const producer = new Producer(cluster);
+  for (const id of ids) {
+    const cancelled = await cancelScheduled(cluster, id, (topic, messages) => producer.send(topic, messages)).catch(
+      (failure: unknown) => {
+        throw failure instanceof TypeError ? new UsageError(failure.message) : failure;
+      },
+    );
+    if (output.isJson) output.json({ id, cancelled });
+    else output.line(cancelled ? `cancelled ${id}` : `${id} was already delivered or cancelled`);
+  }
+}
+
+function scheduleOf({ delay, at }: ProduceFlags): Pick<Message, 'delayMs' | 'at'> {
+  if (delay !== undefined && at !== undefined) throw new UsageError('--delay and --at cannot be used together');
+  if (delay !== undefined) {
+    const ms = withoutUnit(delay, 'ms');
+    if (ms !== delay && /^\d{1,15}$/.test(ms)) return { delayMs: Number(ms) };
+    throw new UsageError(`--delay ${delay} is invalid: expected a duration such as 500ms, 90s or 2h`);
+  }
+  if (at === undefined) return {};
+  const atMs = at.includes('-') ? parseTime(at, 0) : undefined;
+  if (atMs !== undefined) return { at: atMs };
+  throw new UsageError(`--at ${at} is invalid: expected a date such as 2030-01-31T09:00Z`);
 }
 
 function parseAcks(text: string): 1 | -1 {

@@ -5,6 +5,7 @@ import type { Message } from '../messages.ts';
 import { toRecord } from '../messages.ts';
 import { type ProducedMessage, produceMessages } from '../produced-message.ts';
 import { Producer } from '../producer.ts';
+import { cancelScheduled } from '../scheduling.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../share/dead-letters.ts';
 import { type JobCounts, jobCounts } from '../share/job-counts.ts';
 import { CONFIG_OF, type QueueSettings } from '../share/queue-settings.ts';
@@ -34,7 +35,7 @@ export interface SendOptions {
  * Options of `Queue.add`.
  * @example await emails.add({ to: 'ada@example.com' }, { key: 'ada' });
  */
-export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers'>;
+export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers' | 'delayMs' | 'at'>;
 
 export interface QueueParts {
   /** An unconnected cluster client. The queue owns and closes it. */
@@ -91,7 +92,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
 
   /** Sends a value as JSON. See `send`. */
   async add(value: T, options: AddOptions = {}): Promise<ProducedMessage> {
-    rejectUnknown('add', options, ['topic', 'key', 'headers']);
+    rejectUnknown('add', options, ['topic', 'key', 'headers', 'delayMs', 'at']);
     const { topic, ...message } = options;
     const json: string | undefined = JSON.stringify(value, throwOnDataLoss);
     if (json === undefined) throw new TypeError(`add needs a value that JSON can represent, not ${typeof value}`);
@@ -123,6 +124,20 @@ export class Queue<T = unknown> implements AsyncDisposable {
     } catch (failure) {
       throw explained(failure, cluster.config);
     }
+  }
+
+  /**
+   * Cancels a delayed message by the `id` that `add` or `send` returned. Resolves with true if it will never be
+   * delivered, and with false if it was already delivered or cancelled.
+   */
+  async cancel(id: string): Promise<boolean> {
+    if (this.#isEnded) throw this.#closedError();
+    const { cluster } = this.#parts;
+    this.#sender ??= new Sender(cluster);
+    const sender = this.#sender;
+    return cancelScheduled(cluster, id, (topic, messages) => sender.send(topic, messages)).catch((failure: unknown) => {
+      throw explained(failure, cluster.config);
+    });
   }
 
   /** Counts the waiting, active, delayed and dead messages. */

@@ -259,6 +259,7 @@ export const ACTED_ON = [
   'samsa.remote.storage.s3.region',
   'samsa.remote.storage.s3.secret.access.key',
   'samsa.remote.storage.timeout.ms',
+  'samsa.scheduler.max.messages',
   'sasl.enabled.mechanisms',
   'sasl.jaas.config',
   'sasl.mechanism.controller.protocol',

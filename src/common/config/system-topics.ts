@@ -8,6 +8,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 export const GROUP_METADATA_TOPIC = '__consumer_offsets';
 export const TRANSACTION_STATE_TOPIC = '__transaction_state';
 export const SHARE_GROUP_STATE_TOPIC = '__share_group_state';
+export const SCHEDULED_MESSAGES_TOPIC = '__scheduled_messages';
 export const REMOTE_METADATA_TOPIC = '__remote_log_metadata';
 /** The default for `schema.registry.topic`, same as in Confluent Schema Registry and Karapace. */
 export const SCHEMAS_TOPIC = '_schemas';
@@ -29,6 +30,7 @@ const SYSTEM_TOPICS: ReadonlyMap<string, SystemTopic> = new Map<string, SystemTo
   [GROUP_METADATA_TOPIC, { content: 'consumer groups and offsets', requiredConfigs: COMPACTED, isInternal: true }],
   [TRANSACTION_STATE_TOPIC, { content: 'transactions', requiredConfigs: COMPACTED, isInternal: true }],
   [SHARE_GROUP_STATE_TOPIC, { content: 'the state of queues', requiredConfigs: RETAINED, isInternal: true }],
+  [SCHEDULED_MESSAGES_TOPIC, { content: 'delayed messages and retries', requiredConfigs: COMPACTED, isInternal: true }],
   // Without this index, the remote segments of topics deleted by a reset would never be cleaned up.
   [REMOTE_METADATA_TOPIC, { content: 'the index of tiered records', requiredConfigs: RETAINED, survivesReset: true }],
   [SCHEMAS_TOPIC, { content: 'the schemas that records refer to', requiredConfigs: COMPACTED }],

@@ -1,4 +1,5 @@
 /** Converts between JSON and messages. The other HTTP APIs map their field names to the native ones used here. */
+import { KafkaError } from '../../../protocol/errors.ts';
 import type { ProduceOutcome } from '../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
@@ -19,13 +20,18 @@ export type JsonRecord = FromSchema<typeof record>;
  * Throws INVALID_REQUEST for invalid text or base64.
  * @param where prefix for property names in errors, such as `records[0].`
  */
-export function toMessage({ key, value, headers, partition, timestamp }: JsonRecord, where = '') {
+export function toMessage({ key, value, headers, partition, timestamp, delayMs, at }: JsonRecord, where = '') {
+  if (delayMs !== undefined && at !== undefined) {
+    throw new KafkaError('INVALID_REQUEST', `set either ${where}delayMs or ${where}at, not both`);
+  }
   return {
     key: toBytes(key, `${where}key`),
     value: toBytes(value, `${where}value`),
     headers: toHeaders(headers, `${where}headers`),
     partition,
     timestamp,
+    ...(delayMs !== undefined && { delayMs }),
+    ...(at !== undefined && { at }),
   } satisfies Message;
 }
 
@@ -64,7 +70,8 @@ export function messageBytes({ key, value, headers }: ConsumedMessage): number {
   return bytes;
 }
 
-export function toJsonOutcome({ partition, offset, timestamp, error }: ProduceOutcome) {
+export function toJsonOutcome({ partition, offset, timestamp, id, error }: ProduceOutcome) {
+  if (id !== undefined) return { partition, scheduleId: id };
   if (error === null) return { partition, offset, timestamp };
   return { partition, error: error.error, errorCode: error.errorCode, detail: error.message };
 }

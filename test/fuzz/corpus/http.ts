@@ -10,6 +10,7 @@ const acl = { principal: 'User:NAME', permission: 'allow', operation: 'read', re
 
 const own: Call[] = [
   ['POST /produce', { topic: 'NAME', ...record }],
+  ['POST /cancel', { scheduleId: 'NAME:0:17' }],
   ['POST /produce', { topic: 'NAME', records: [record, { value: { base64: 'AAEC' } }] }],
   [
     'POST /transaction',

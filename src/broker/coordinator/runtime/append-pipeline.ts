@@ -5,6 +5,7 @@
  * Only one batch is written at a time. If it fails, later batches are reverted too, because they depend on it.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
+import type { NewRecord } from '../../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import { buildEndTxnMarker } from '../../../../protocol/records/control.ts';
@@ -309,6 +310,7 @@ const RECORD_OVERHEAD_BYTES = 5 + 1 + 10 + 5 + 5 + 5 + 1;
 interface SerializedRecord {
   readonly key: Buffer;
   readonly value: Buffer | null;
+  readonly startsBatch?: boolean;
 }
 
 /** An upper bound on a record's size in a batch. */
@@ -370,11 +372,18 @@ class CoordinatorBatch {
     if (transaction?.kind === 'end') {
       return buildEndTxnMarker({ ...transaction.end, type: transaction.end.committed ? 'commit' : 'abort', timestamp });
     }
-    const records = this.#records.map(({ key, value }) => ({ timestamp, key, value }));
+    const parts: NewRecord[][] = [];
+    for (const { key, value, startsBatch } of this.#records) {
+      if (startsBatch === true || parts.length === 0) parts.push([]);
+      parts.at(-1)!.push({ timestamp, key, value });
+    }
+    const producer = transaction && {
+      producerId: transaction.producer.producerId,
+      producerEpoch: transaction.producer.producerEpoch,
+      isTransactional: true,
+    };
     // Like Kafka's coordinators, always write sequence 0, even without a producer ID.
-    const options = { baseSequence: 0, compression };
-    if (transaction === null) return buildBatch(records, options);
-    const { producerId, producerEpoch } = transaction.producer;
-    return buildBatch(records, { ...options, producerId, producerEpoch, isTransactional: true });
+    const batches = parts.map((records) => buildBatch(records, { baseSequence: 0, compression, ...producer }));
+    return batches.length === 1 ? batches[0]! : Buffer.concat(batches);
   }
 }

@@ -30,7 +30,11 @@ export interface Shard<R> {
 }
 
 export interface RecordSerde<R> {
-  encode(record: R): { readonly key: Buffer; readonly value: Buffer | null };
+  /**
+   * `startsBatch` begins a new batch within the same append, even inside an indivisible decision. A new leader may then
+   * have the earlier records without this one.
+   */
+  encode(record: R): { readonly key: Buffer; readonly value: Buffer | null; readonly startsBatch?: boolean };
   /** Returns null for unknown records that can be skipped. Throws for corrupt records. */
   decode(key: Buffer | null, value: Buffer | null): R | null;
   /**

@@ -36,6 +36,11 @@ export interface AppendInfo {
 export interface AppendListener {
   /** See `RunOptions.client`. Used only if the batches need a worker thread. */
   readonly client?: string;
+  /**
+   * Receives the scheduled records that were taken out of a client batch, before the rest is appended. The listener
+   * must store them. It may throw to reject the batch, unless that is a duplicate.
+   */
+  scheduled?(records: Buffer, isDuplicate: boolean): void;
   appended(info: AppendInfo): void;
   refused(error: unknown): void;
 }
@@ -181,12 +186,20 @@ export class Appender {
       );
     }
     const sent = validateForLeader(pending.records, origin, config, name);
-    const records =
+    let records =
       pending.preparation?.outcome(config) ?? prepare(pending.records, sent, { origin, config, nowMs, name });
+    const scheduled = origin === 'client' && records !== pending.records ? allBatches(records)[1] : undefined;
+    if (scheduled !== undefined) {
+      if (pending.listener.scheduled === undefined) {
+        throw new KafkaError('INVALID_RECORD', `only a Produce request can schedule records for ${name}`);
+      }
+      records = Buffer.from(records.subarray(0, scheduled.start));
+    }
     const baseOffset = this.#log.nextOffset;
     for (const batch of sent) {
       const repeated = this.#log.producers.check(batch, leader, baseOffset);
       if (repeated === undefined) continue;
+      if (scheduled !== undefined) pending.listener.scheduled?.(scheduled.bytes(), true);
       const { lastOffset, offsetDelta, timestamp } = repeated;
       const info = {
         baseOffset: lastOffset - offsetDelta,
@@ -197,6 +210,7 @@ export class Appender {
       };
       return { pending, info, bytes: null };
     }
+    if (scheduled !== undefined) pending.listener.scheduled?.(scheduled.bytes(), false);
     const found = records === pending.records ? sent : allBatches(records);
     const isStamped = config.messageTimestampType === 'LogAppendTime';
     if (this.#needsRoll(found, records.length, baseOffset, isStamped, nowMs)) return 'roll';

@@ -10,6 +10,7 @@ import { defaultLogConfig, type LogConfig } from '../log-config.ts';
 import { checkRecordSizes } from '../record-sizes.ts';
 import type { BatchOrigin } from './producer-checks.ts';
 import { checkRecords, type RecordRules } from './record-check.ts';
+import { splitScheduled } from './scheduled-records.ts';
 
 export interface PrepareRules extends RecordRules {
   readonly origin: BatchOrigin;
@@ -17,7 +18,7 @@ export interface PrepareRules extends RecordRules {
 
 /**
  * Returns the batches to write: the same buffer, or a new one if a batch needed another codec. May correct max
- * timestamps in place.
+ * timestamps in place. A client batch with scheduled records becomes two batches: the rest, and the scheduled records.
  * @param maxBytes the limit on the decompressed size of each batch
  * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`, and MESSAGE_TOO_LARGE if a converted batch
  * exceeds `max.message.bytes`
@@ -45,8 +46,12 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
       ? recordBytes(batch, maxBytes, work === 'check' ? reused : undefined)
       : undefined;
   if (body !== undefined) checkRecordSizes(batch, body, rules.config.maxDecompressedMessageBytes);
-  if (rules.origin === 'client') checkRecords(batch, rules, body);
-  return work === 'convert' ? convert(batch, body!, rules) : undefined;
+  if (rules.origin === 'client' && checkRecords(batch, rules, body)) {
+    const { rest, scheduled } = splitScheduled(batch, body ?? recordBytes(batch, maxBytes), rules.config);
+    const target = rest.count === 0 ? 'none' : targetOf(batch, rules.config);
+    return Buffer.concat([convert(rest, target, rest.bytes().subarray(BATCH_HEADER_BYTES), rules), scheduled]);
+  }
+  return work === 'convert' ? convert(batch, targetOf(batch, rules.config), body!, rules) : undefined;
 }
 
 let lastMemory: WeakRef<Buffer> | undefined;
@@ -85,8 +90,7 @@ function mustCheck(batch: BatchView, { config, nowMs }: PrepareRules): boolean {
   return hasLowerBound || batch.maxTimestamp - nowMs > config.messageTimestampAfterMaxMs;
 }
 
-function convert(batch: BatchView, body: Buffer, { config, name }: PrepareRules): Buffer {
-  const target = targetOf(batch, config);
+function convert(batch: BatchView, target: CompressionType, body: Buffer, { config, name }: PrepareRules): Buffer {
   const level = config.compressionLevels[target];
   const stored = compress(target, body, level === undefined ? {} : { level });
   const sizeInBytes = BATCH_HEADER_BYTES + stored.length;

@@ -136,6 +136,11 @@ export class ProducerState {
     return oldest === undefined ? undefined : this.#producers.get(integerKey(oldest[1]))?.lastTimestamp;
   }
 
+  /** The first offset of the producer's open transaction, or −1 if it has none. */
+  transactionFirstOffset(producerId: number): number {
+    return this.#producers.get(integerKey(producerId))?.currentTransactionFirstOffset ?? NO_OFFSET;
+  }
+
   /** Marks transactions with markers below `offset` as stable. */
   onHighWatermark(offset: number): void {
     if (this.#unreplicated.size === 0) return;

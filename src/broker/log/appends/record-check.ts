@@ -7,6 +7,7 @@ import { NO_TIMESTAMP } from '../../../../protocol/records/record.ts';
 import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
 import type { LogConfig } from '../log-config.ts';
 import { InvalidRecordError, type RecordError } from './invalid-record-error.ts';
+import { SCHEDULE_HEADER_KEYS } from './scheduled-records.ts';
 
 export interface RecordRules {
   readonly config: LogConfig;
@@ -21,21 +22,24 @@ const MAX_RECORD_ERRORS = 1000;
 /**
  * Validates the structure, offsets, keys and timestamps. Like Kafka, corrects a wrong max timestamp in the header.
  * @param body the batch's decompressed records; omit it for an uncompressed batch
+ * @returns whether a record has a schedule header
  * @throws INVALID_RECORD, INVALID_TIMESTAMP
  */
-export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer): void {
+export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer): boolean {
   const cursor = new RecordCursor(batch, body);
   const { baseTimestamp } = batch;
   const absentDelta = NO_TIMESTAMP - baseTimestamp;
   let lowest = Number.POSITIVE_INFINITY;
   let highest = Number.NEGATIVE_INFINITY;
   let hasKeys = true;
+  let hasScheduled = false;
   while (cursor.next()) {
     if (cursor.offsetDelta !== cursor.index) throw outOfOrder(cursor, rules);
     const delta = cursor.timestampDelta;
     if (delta > highest) highest = delta;
     if (delta < lowest && delta !== absentDelta) lowest = delta;
     if (!cursor.hasKey) hasKeys = false;
+    if (cursor.hasHeaders && cursor.hasHeader(SCHEDULE_HEADER_KEYS)) hasScheduled = true;
   }
   const { config, nowMs } = rules;
   const { messageTimestampType, messageTimestampBeforeMaxMs: beforeMs, messageTimestampAfterMaxMs: afterMs } = config;
@@ -44,15 +48,16 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   const isInRange =
     !isCreateTime || (baseTimestamp + lowest >= nowMs - beforeMs && baseTimestamp + highest <= nowMs + afterMs);
   if (isStamped || !isInRange || (!hasKeys && config.cleanupPolicy.has('compact'))) checkEach(batch, rules, body);
-  if (!isCreateTime) return;
+  if (!isCreateTime) return hasScheduled;
   if (isStamped) {
     // Kafka accepts client batches marked LogAppendTime, such as copies from another topic.
     batch.setMaxTimestamp('CreateTime', batch.exactMaxTimestamp);
-    return;
+    return hasScheduled;
   }
   const max = Math.max(baseTimestamp + highest, NO_TIMESTAMP);
   if (!Number.isSafeInteger(baseTimestamp) || !Number.isSafeInteger(max)) correctExactly(batch, body);
   else if (max !== batch.maxTimestamp) batch.setMaxTimestamp('CreateTime', max);
+  return hasScheduled;
 }
 
 /** Corrects the max timestamp when timestamps are outside ±(2^53 − 1). */

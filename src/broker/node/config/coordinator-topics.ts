@@ -4,6 +4,7 @@ import { ConfigError } from '../../../common/config/config-error.ts';
 import {
   GROUP_METADATA_TOPIC,
   REMOTE_METADATA_TOPIC,
+  SCHEDULED_MESSAGES_TOPIC,
   SHARE_GROUP_STATE_TOPIC,
   TRANSACTION_STATE_TOPIC,
 } from '../../../common/config/system-topics.ts';
@@ -17,7 +18,12 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
   // The schema registry creates its own topic as a client. That topic gets the same replication factor as the offsets
   // topic.
   const schemas = { ...offsetsTopic(config), name: config.schemaRegistryTopic, configs: [] };
-  const ofCoordinators = [offsetsTopic(config), transactionTopic(config), shareStateTopic(config)];
+  const ofCoordinators = [
+    offsetsTopic(config),
+    transactionTopic(config),
+    shareStateTopic(config),
+    scheduledMessagesTopic(config),
+  ];
   const ofTier = allowsTieredTopics(config) ? [remoteMetadataTopic(config)] : [];
   return [...ofCoordinators, ...ofTier, ...(config.schemaRegistry === 'full' ? [schemas] : [])]
     .filter(({ isReplicationSet }) => !isReplicationSet)
@@ -98,6 +104,25 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
     ],
     configPrefix,
     users: 'tiered topics',
+  };
+}
+
+/** Replicated like the state of queues. Unclean leader election is disabled, because it could repeat deliveries. */
+export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
+  return {
+    ...shareStateTopic(config),
+    name: SCHEDULED_MESSAGES_TOPIC,
+    numPartitions: 6,
+    configs: [
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'compression.type', value: 'producer' },
+      // Twice the bytes that one produced batch can schedule.
+      { name: 'max.message.bytes', value: String(32 * 1024 ** 2) },
+      { name: 'min.insync.replicas', value: String(config.shareCoordinatorStateTopicMinIsr) },
+      { name: 'segment.bytes', value: String(100 * 1024 ** 2) },
+      { name: 'unclean.leader.election.enable', value: 'false' },
+    ],
+    users: 'delayed messages',
   };
 }
 

@@ -12,6 +12,7 @@ import { mirrorMetrics } from './mirror-metrics.ts';
 import { networkMetrics, quotaMetrics } from './network-metrics.ts';
 import type { ObservedNode, ObservedParts } from './observed-parts.ts';
 import { purgatoryMetrics, replicationMetrics } from './replication-metrics.ts';
+import { schedulerMetrics } from './scheduler-metrics.ts';
 import { shareCoordinatorMetrics, shareMetrics } from './share-metrics.ts';
 import { tierMetrics } from './tier-metrics.ts';
 import { topicMetrics } from './topic-metrics.ts';
@@ -43,6 +44,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ...(await groupMetrics(parts)),
     ...(await transactionMetrics(parts)),
     ...(await shareCoordinatorMetrics(parts)),
+    ...schedulerMetrics(parts),
     ...(await clientPushMetrics(parts)),
   ];
 }

@@ -15,6 +15,7 @@ import type { ParkedRequests } from '../../replication/parked-requests.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { Scrub } from '../../replication/scrub.ts';
 import type { SegmentRepair } from '../../replication/segment-repair.ts';
+import type { MessageScheduler } from '../../scheduler/message-scheduler.ts';
 import type { Quotas } from '../../security/quotas/quotas.ts';
 import type { SharePartitions } from '../../share/share-partitions.ts';
 import type { Tier } from '../../tier/tier.ts';
@@ -53,6 +54,7 @@ export interface ObservedParts extends ObservedNode {
   readonly groups: GroupCoordinator;
   readonly transactions: Pick<TransactionCoordinator, 'summary'>;
   readonly shareStates: Pick<ShareCoordinator, 'summary'>;
+  readonly messageScheduler: Pick<MessageScheduler, 'summary' | 'stats'>;
   readonly shareWriteTimes: TimeHistogram;
   readonly verifications: VerificationStats;
   readonly parked: Pick<ParkedRequests, 'sizes'>;

@@ -29,6 +29,8 @@ import type { LogDirMoves } from '../../replication/log-dir-moves.ts';
 import type { ParkedRequests } from '../../replication/parked-requests.ts';
 import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TransactionalWrites } from '../../replication/transactions/transactional-writes.ts';
+import type { MessageScheduler } from '../../scheduler/message-scheduler.ts';
+import type { SchedulerClient } from '../../scheduler/scheduler-client.ts';
 import type { Authorizer } from '../../security/authorizer.ts';
 import type { Quotas } from '../../security/quotas/quotas.ts';
 import type { SharePartitions } from '../../share/share-partitions.ts';
@@ -151,6 +153,8 @@ export interface BrokerParts extends NodeParts {
   readonly transactions: TransactionCoordinator;
   readonly shareStates: ShareCoordinator;
   readonly sharePositions: SharePositions;
+  readonly messageScheduler: MessageScheduler;
+  readonly schedulerClient: SchedulerClient;
   readonly transactionalWrites: TransactionalWrites;
   readonly parked: ParkedRequests;
   readonly shares: SharePartitions;

@@ -105,6 +105,7 @@ export const samsaKeys = {
   'samsa.remote.storage.s3.region': { type: 'STRING', default: null, importance: 'LOW' },
   'samsa.remote.storage.s3.secret.access.key': { type: 'PASSWORD', default: null, importance: 'LOW' },
   'samsa.remote.storage.timeout.ms': { type: 'INT', default: '30000', importance: 'LOW', valid: '[1,...]' },
+  'samsa.scheduler.max.messages': { type: 'INT', default: '4000000', importance: 'LOW', valid: '[0,...]' },
   'schema.registry': { type: 'STRING', default: 'full', importance: 'MEDIUM', valid: '[full, read-only, off]' },
   'schema.registry.listeners': { type: 'LIST', default: '', importance: 'MEDIUM' },
   'schema.registry.topic': { type: 'STRING', default: SCHEMAS_TOPIC, importance: 'LOW' },

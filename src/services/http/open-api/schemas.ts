@@ -129,6 +129,8 @@ export const headers = {
   ],
 } as const;
 
+const schedule = { type: 'integer', minimum: 0, maximum: 10 ** 15 - 1 } as const;
+
 /** A record to produce, without its topic. */
 export const record = closedObject([], {
   key: { ...bytes, description: 'Determines the partition, as in the Java client (murmur2)' },
@@ -136,7 +138,15 @@ export const record = closedObject([], {
   headers,
   partition,
   timestamp: { ...timestamp, minimum: 0, maximum: MAX_OFFSET },
+  delayMs: { ...schedule, description: 'Delivers the record after this many milliseconds' },
+  at: { ...schedule, description: 'Delivers the record at this time, in milliseconds since the epoch' },
 });
+
+export const scheduleId = {
+  type: 'string',
+  pattern: '^[a-zA-Z0-9._-]{1,249}:[0-9]{1,9}:[0-9]{1,15}$',
+  description: 'Identifies a delayed record',
+} as const;
 
 export const problemSchema = {
   ...objectOf({
@@ -154,7 +164,8 @@ export const written = {
   type: 'object',
   properties: {
     partition,
-    offset: { ...offset, description: 'Absent if the record was not written' },
+    offset: { ...offset, description: 'Absent if the record was not written, or is delayed' },
+    scheduleId,
     timestamp,
     error: { type: 'string', description: 'The Kafka error, if the record was not written' },
     errorCode: { type: 'integer' },

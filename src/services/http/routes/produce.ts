@@ -3,18 +3,28 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
 import type { Message } from '../../../client/messages.ts';
+import { cancelScheduled } from '../../../client/scheduling.ts';
 import type { HttpContext } from '../context.ts';
 import type { CachedResponse, Outcome } from '../idempotence.ts';
 import { type IdempotencyHeaders, idempotencyHeaders, respondOnce, send } from '../idempotent-requests.ts';
 import { type JsonRecord, MANY_RECORDS, toJsonOutcome, toMessage, toMessages } from '../messages.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
-import { documented, record, requestBody, schemaChoice, topicName, writtenOffsets } from '../open-api/schemas.ts';
+import {
+  documented,
+  objectOf,
+  record,
+  requestBody,
+  scheduleId,
+  schemaChoice,
+  topicName,
+  writtenOffsets,
+} from '../open-api/schemas.ts';
 import { Producers, type UnfinishedProduce } from '../producers.ts';
 import { encoded } from '../schema-messages.ts';
 
 type ProduceBody = FromSchema<ReturnType<typeof bodySchema>>;
 
-const SINGLE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp'] as const;
+const SINGLE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at'] as const;
 
 export function produceRoutes(app: FastifyInstance, context: HttpContext): void {
   const producers = new Producers();
@@ -47,6 +57,22 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       return respondOnce(context, request, reply, key, (client, unfinished) =>
         writeOnce(client, body.topic, messagesFor, producers, unfinished),
       );
+    },
+  );
+
+  app.post<{ Body: { scheduleId: string } }>(
+    '/cancel',
+    documented({
+      operationId: 'cancel',
+      summary: 'Cancel a delayed record',
+      description: '`cancelled` is false if the record was already delivered or cancelled.',
+      body: requestBody(['scheduleId'], [{ scheduleId: 'greetings:0:17' }], { scheduleId }),
+      response: { 200: { description: 'The outcome', ...objectOf({ cancelled: { type: 'boolean' } }) } },
+    }),
+    async (request) => {
+      const client = context.clientOf(request);
+      const produce = (topic: string, messages: readonly Message[]) => client.produce(topic, messages);
+      return { cancelled: await cancelScheduled(client.cluster, request.body.scheduleId, produce) };
     },
   );
 }

@@ -1,0 +1,108 @@
+/** Handling of scheduled records in Produce requests (ADR 0098). */
+import { clusterForbidden } from '../../../../protocol/acls.ts';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, BatchView, records } from '../../../../protocol/records/batch.ts';
+import { CANCEL_HEADER, SCHEDULER_REQUEST_OFFSET } from '../../../../protocol/scheduling.ts';
+import { validateForLeader } from '../../log/appends/batch-validator.ts';
+import { checkRecords } from '../../log/appends/record-check.ts';
+import { splitScheduled } from '../../log/appends/scheduled-records.ts';
+import type { Partition } from '../../replication/partition.ts';
+import { decodeRequest, type SchedulerResponse } from '../../scheduler/records.ts';
+import { mayActAsNode } from '../access/access.ts';
+import type { BrokerContext } from '../context.ts';
+import type { RequestContext } from '../request-context.ts';
+
+/** Enough to create the scheduler's topic. Producers with acks=0 often send a timeout of 0. */
+const MIN_TIMEOUT_MS = 5_000;
+const MAX_CANCEL_BYTES = 256;
+
+interface ProduceRequest {
+  readonly transactionalId: string | null;
+  readonly timeoutMs: number;
+}
+
+/** Whether the batch has the base offset `SCHEDULER_REQUEST_OFFSET`. */
+export function isSchedulerRequest(batch: Buffer | null): batch is Buffer {
+  if (batch === null || batch.length < BATCH_HEADER_BYTES || batch[7] === 0) return false;
+  return batch.readBigInt64BE(0) === BigInt(SCHEDULER_REQUEST_OFFSET);
+}
+
+/** Handles another broker's request to the scheduler. */
+export async function serveBroker(
+  partition: number,
+  bytes: Buffer,
+  context: RequestContext,
+  broker: BrokerContext,
+): Promise<SchedulerResponse> {
+  if (!mayActAsNode(broker, context)) throw clusterForbidden();
+  // Copy the request, because its frame is reused, possibly before the scheduler has encoded its records.
+  const batch = new BatchView(Buffer.from(bytes));
+  const [record] = batch.compression === 'none' && batch.count === 1 && batch.isValid() ? records(batch) : [];
+  if (!record?.value) throw new KafkaError('CORRUPT_MESSAGE', 'the scheduler request is corrupt');
+  return broker.messageScheduler.handle(partition, decodeRequest(record.value));
+}
+
+/**
+ * Handles a client's scheduler request, which has the same checks as any batch but is not appended. Resolves with the
+ * ID of the first message, or with the number of cancelled messages.
+ */
+export async function serveClient(
+  partition: Partition,
+  bytes: Buffer,
+  request: ProduceRequest,
+  { clock, schedulerClient }: BrokerContext,
+): Promise<number> {
+  partition.checkLeader(-1);
+  const { name, log } = partition;
+  if (log.config.mirror !== null)
+    throw new KafkaError('POLICY_VIOLATION', `${name} is a mirror and accepts no messages`);
+  new BatchView(bytes).setBaseOffset(0);
+  const batch = validateForLeader(bytes, 'client', log.config, name)[0]!;
+  if (batch.compression !== 'none') throw new KafkaError('INVALID_RECORD', 'a scheduler request cannot be compressed');
+  const producer = producerOf(batch, request);
+  const timeoutMs = Math.max(request.timeoutMs, MIN_TIMEOUT_MS);
+  const cancelledId = cancelledIdOf(batch);
+  if (cancelledId !== undefined) return schedulerClient.request(partition, { ...producer, cancelledId }, timeoutMs);
+  checkRecords(batch, { config: log.config, nowMs: clock.now(), name });
+  const { rest, scheduled } = splitScheduled(batch, bytes.subarray(BATCH_HEADER_BYTES), log.config);
+  if (rest.count > 0)
+    throw new KafkaError('INVALID_RECORD', 'all records of a scheduler request need a schedule header');
+  return schedulerClient.request(partition, { ...producer, batch: scheduled }, timeoutMs, () =>
+    partition.checkOnline(),
+  );
+}
+
+/** Stores the records that the log took out of a batch, once the rest of it is committed at `baseOffset`. */
+export async function storeScheduled(
+  partition: Partition,
+  scheduled: Buffer,
+  baseOffset: number,
+  request: ProduceRequest,
+  { schedulerClient }: BrokerContext,
+): Promise<void> {
+  const producer = producerOf(new BatchView(scheduled), request);
+  const check = (): void => {
+    partition.checkLeader(-1);
+    if (producer.transactionalId === null) return;
+    // Before transaction version 2, a late write would otherwise join the producer's next transaction.
+    const firstOffset = partition.log.producers.transactionFirstOffset(producer.producerId);
+    if (firstOffset >= 0 && firstOffset <= baseOffset) return;
+    throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
+  };
+  const timeoutMs = Math.max(request.timeoutMs, MIN_TIMEOUT_MS);
+  await schedulerClient.request(partition, { ...producer, batch: scheduled, isAppended: true }, timeoutMs, check);
+}
+
+function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }: BatchView, request: ProduceRequest) {
+  const transactionalId = isTransactional && producerId >= 0 ? request.transactionalId : null;
+  return { producerId, producerEpoch, baseSequence, transactionalId };
+}
+
+function cancelledIdOf(batch: BatchView): number | undefined {
+  if (batch.count !== 1 || batch.sizeInBytes > MAX_CANCEL_BYTES) return undefined;
+  const [record] = records(batch);
+  const header = record!.headers.find(({ key }) => key === CANCEL_HEADER);
+  if (header === undefined) return undefined;
+  if (/^\d{1,15}$/.test(String(header.value)) && !batch.isTransactional) return Number(String(header.value));
+  throw new KafkaError('INVALID_RECORD', 'a cancellation needs the number of a message, and cannot be transactional');
+}

@@ -1,0 +1,103 @@
+/** Takes the records with a schedule header out of a client batch, so that they never reach the log (ADR 0098). */
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES, BatchView, type RecordHeader, records } from '../../../../protocol/records/batch.ts';
+import { withCodec } from '../../../../protocol/records/builder.ts';
+import { COUNT } from '../../../../protocol/records/layout.ts';
+import { RecordCursor } from '../../../../protocol/records/record-cursor.ts';
+import { DELAY_HEADER, DELIVER_AT_HEADER, isScheduleHeader } from '../../../../protocol/scheduling.ts';
+import type { LogConfig } from '../log-config.ts';
+import { InvalidRecordError } from './invalid-record-error.ts';
+
+export const SCHEDULE_HEADER_KEYS = [DELAY_HEADER, DELIVER_AT_HEADER].map((key) => Buffer.from(key));
+
+/** Limits per batch, because the scheduler decodes the records on the event loop. */
+const MAX_RECORDS = 20_000;
+const MAX_OBJECTS = 100_000;
+const MAX_BYTES = 16 * 1024 ** 2;
+const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)$/;
+
+/**
+ * The delay or the time in a record's schedule header.
+ * @throws INVALID_RECORD
+ */
+export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay: boolean; readonly ms: number } {
+  const [header, second] = headers.filter(isScheduleHeader);
+  if (header === undefined || second !== undefined) {
+    throw new KafkaError('INVALID_RECORD', `expected one header ${DELAY_HEADER} or ${DELIVER_AT_HEADER}`);
+  }
+  const isDelay = header.key === DELAY_HEADER;
+  const text = header.value?.toString('latin1', 0, 64) ?? '';
+  if (/^\d{1,15}$/.test(text)) return { isDelay, ms: Number(text) };
+  const ms = !isDelay && ISO_TIME.test(text) ? Date.parse(text) : Number.NaN;
+  if (Number.isFinite(ms)) return { isDelay, ms };
+  const expected = isDelay ? 'such as "60000"' : 'since 1970, or a time such as "2030-01-31T09:00:00Z"';
+  const message = `header ${header.key} must be text with a number of milliseconds ${expected}, not ${JSON.stringify(text)}`;
+  throw new KafkaError('INVALID_RECORD', message);
+}
+
+export interface SplitBatch {
+  /**
+   * The other records, uncompressed. As after compaction, the batch keeps its offsets and sequence numbers, even if it
+   * is empty.
+   */
+  readonly rest: BatchView;
+  readonly scheduled: Buffer;
+}
+
+/**
+ * @param body the decompressed records of a batch that `checkRecords` has accepted
+ * @throws INVALID_RECORD, MESSAGE_TOO_LARGE
+ */
+export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes }: LogConfig): SplitBatch {
+  /** Runs of adjacent records. */
+  const kept: Buffer[] = [];
+  const taken: Buffer[] = [];
+  let keptFrom = 0;
+  let keptMaxTimestamp: number | bigint = -1;
+  let [objects, bytes] = [0, 0];
+  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+    const { start, end, timestamp } = cursor;
+    if (!cursor.hasHeader(SCHEDULE_HEADER_KEYS)) {
+      if (timestamp > keptMaxTimestamp) keptMaxTimestamp = timestamp;
+      continue;
+    }
+    // It is delivered without compression, and possibly alone.
+    if (BATCH_HEADER_BYTES + end - start > maxMessageBytes) {
+      const why = `exceeds max.message.bytes (${maxMessageBytes})`;
+      throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record of ${end - start} bytes before compression ${why}`);
+    }
+    objects += cursor.objects;
+    bytes += end - start;
+    if (taken.length === MAX_RECORDS || objects > MAX_OBJECTS || bytes > MAX_BYTES) {
+      const limits = `${MAX_RECORDS} records, ${MAX_OBJECTS} records and headers, and ${MAX_BYTES} bytes`;
+      throw new KafkaError('MESSAGE_TOO_LARGE', `one batch can schedule at most ${limits}`);
+    }
+    kept.push(body.subarray(keptFrom, start));
+    taken.push(body.subarray(start, end));
+    keptFrom = end;
+  }
+  kept.push(body.subarray(keptFrom));
+  const scheduled = withRecords(batch, taken, taken.length);
+  checkHeaders(new BatchView(scheduled));
+  const rest = new BatchView(withRecords(batch, kept, batch.count - taken.length));
+  // An empty batch keeps its timestamp, which decides when its producer expires.
+  if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
+  return { rest, scheduled };
+}
+
+function withRecords(batch: BatchView, parts: readonly Buffer[], count: number): Buffer {
+  const header = Buffer.from(batch.bytes().subarray(0, BATCH_HEADER_BYTES));
+  header.writeInt32BE(count, COUNT);
+  return withCodec(new BatchView(header), 'none', Buffer.concat(parts));
+}
+
+function checkHeaders(scheduled: BatchView): void {
+  for (const { offset, headers } of records(scheduled)) {
+    try {
+      scheduleOf(headers);
+    } catch (failure) {
+      if (!(failure instanceof KafkaError)) throw failure;
+      throw new InvalidRecordError('INVALID_RECORD', [{ batchIndex: offset, message: failure.message }]);
+    }
+  }
+}

@@ -1,0 +1,49 @@
+/** Wires the scheduler of delayed messages to the rest of the broker. */
+import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
+import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
+import type { MetadataImage } from '../metadata/image/image.ts';
+import { MessageScheduler } from '../scheduler/message-scheduler.ts';
+import { SchedulerClient } from '../scheduler/scheduler-client.ts';
+import type { BrokerClient } from './peers/broker-client.ts';
+import { brokerProducer, sendBatch } from './peers/broker-producer.ts';
+import type { BrokerPorts } from './ports.ts';
+import type { ProducerIds } from './producer-ids.ts';
+
+/** Short, because a partition that waits for its followers delays the other responses on its connection. */
+const DELIVERY_TIMEOUT_MS = 1_000;
+
+interface Dependencies {
+  readonly image: () => MetadataImage;
+  readonly writer: PartitionWriter;
+  readonly brokerClient: BrokerClient;
+  readonly producerIds: ProducerIds;
+  readonly numPartitions: () => number;
+  readonly createTopic: () => Promise<void>;
+}
+
+export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, ...dependencies }: Dependencies) {
+  const { config, view, clock, expiryClock, scheduler, loggers } = ports;
+  const logger = loggers.named('samsa.broker');
+  const warnings = new RepeatedWarnings(clock);
+  const messageScheduler = new MessageScheduler({
+    ...dependencies,
+    clock,
+    expiryClock,
+    scheduler,
+    logger,
+    maxMessages: config.samsaSchedulerMaxMessages,
+    producerIdExpirationMs: () => view.current().producerIdExpirationMs,
+    maxMessageBytes: (topic) => view.logConfig(topic).maxMessageBytes,
+    produce: brokerProducer(brokerClient, { connection: 'scheduled messages', timeoutMs: DELIVERY_TIMEOUT_MS }),
+    warn: (kind, message) => warnings.warn(kind, (leftOut) => logger.warn({ leftOut }, message)),
+  });
+  const schedulerClient = new SchedulerClient({
+    clock,
+    image: dependencies.image,
+    createTopic,
+    partitionFor: (key) => messageScheduler.partitionFor(key),
+    send: (leaderId, topic, partition, batch) =>
+      sendBatch(brokerClient, { connection: `scheduler ${partition}` }, leaderId, topic, partition, batch),
+  });
+  return { messageScheduler, schedulerClient };
+}

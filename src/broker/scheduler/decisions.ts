@@ -1,0 +1,123 @@
+/** Turns requests to schedule or cancel messages into records. */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { BatchView, records } from '../../../protocol/records/batch.ts';
+import { isScheduleHeader } from '../../../protocol/scheduling.ts';
+import { integerKey } from '../../common/collections/safe-keys.ts';
+import type { Decision } from '../coordinator/runtime/decision.ts';
+import { scheduleOf } from '../log/appends/scheduled-records.ts';
+import type { Payload, Receipt, SchedulerRecord, SchedulerRequest } from './records.ts';
+import type { SchedulerState } from './scheduler-state.ts';
+
+/** The same number of batches as a log keeps per producer. */
+const RECEIPTS_KEPT = 10;
+/** Delivering a message reads its whole batch, so batches are kept small. */
+const BATCH_BYTES = 16 * 1024;
+const RECORD_OVERHEAD_BYTES = 64;
+
+export interface Situation {
+  readonly state: SchedulerState;
+  readonly nowMs: number;
+  /** How far the expiry clock is behind the wall clock after a jump; usually 0. */
+  readonly heldMs: number;
+  /** Why there is no room for new messages; null if there is. */
+  readonly refusal: string | null;
+}
+
+/** Responds with the ID of the first message. The IDs of a batch are consecutive. */
+export function schedule(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
+  const { state, nowMs, heldMs, refusal } = situation;
+  const { topicId, partition } = request;
+  const batch = new BatchView(request.batch!);
+  const { count } = batch;
+  const earlier = findReceipt(state, request, count);
+  if (earlier === undefined && refusal !== null && !request.isAppended) {
+    throw new KafkaError('POLICY_VIOLATION', refusal);
+  }
+  const { result: firstId = state.nextId, storedCount: skipped = 0 } = earlier ?? {};
+  const decided: SchedulerRecord[] = [];
+  let storedCount = 0;
+  let batchBytes = 0;
+  for (const { key, value, headers } of records(batch)) {
+    const id = firstId + storedCount++;
+    if (storedCount <= skipped) continue;
+    const { isDelay, ms } = scheduleOf(headers);
+    const dueMs = isDelay ? nowMs + ms : ms;
+    const payload = { key, value, headers: headers.filter((header) => !isScheduleHeader(header)) };
+    decided.push({
+      kind: 'message',
+      key: { id },
+      value: { topicId, partition, dueMs, ...payload },
+      startsBatch: batchBytes === 0,
+      heldDueMs: isDelay ? dueMs - heldMs : undefined,
+    });
+    batchBytes += sizeOf(payload);
+    if (batchBytes < BATCH_BYTES && storedCount < count) continue;
+    // A new leader may have only some of the batches, so each one records how far a retry can skip.
+    decided.push(...withReceipt(situation, request, { count, storedCount, result: firstId }));
+    batchBytes = 0;
+  }
+  return { records: decided, response: firstId };
+}
+
+/** Responds with 1 if the message will never be delivered because of this request, and otherwise with 0. */
+export function cancel(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
+  const { state } = situation;
+  const { cancelledId: id } = request;
+  const earlier = findReceipt(state, request, 1);
+  if (earlier !== undefined) return { records: [], response: earlier.result };
+  // Permissions were checked for this target, so the message must belong to it.
+  const target = state.find(request);
+  const isWaiting =
+    target !== undefined && state.index.get(id)?.target === target.number && !target.delivery?.ids.includes(id);
+  if (!isWaiting) return { records: [], response: 0 };
+  const receipt = withReceipt(situation, request, { count: 1, storedCount: 1, result: 1 });
+  return { records: [tombstone(id), ...receipt], response: 1 };
+}
+
+export function tombstone(id: number): SchedulerRecord {
+  return { kind: 'message', key: { id }, value: null };
+}
+
+/** An upper bound on the bytes of a message in a batch. */
+export function sizeOf({ key, value, headers }: Payload): number {
+  let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
+  for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);
+  return bytes;
+}
+
+function receiptsOf(state: SchedulerState, request: SchedulerRequest): readonly Receipt[] {
+  return state.find(request)?.receipts.get(integerKey(request.producerId))?.batches ?? [];
+}
+
+/** @throws OUT_OF_ORDER_SEQUENCE_NUMBER if it is impossible to tell whether the request is a retry */
+function findReceipt(state: SchedulerState, request: SchedulerRequest, count: number): Receipt | undefined {
+  const receipts = receiptsOf(state, request);
+  const found = receipts.find((receipt) => compare(receipt, request) === 0);
+  const isTooOld = receipts.length === RECEIPTS_KEPT && compare(request, receipts[0]!) < 0;
+  if (!isTooOld && (found === undefined || found.count === count)) return found;
+  const { producerId, baseSequence } = request;
+  throw new KafkaError(
+    'OUT_OF_ORDER_SEQUENCE_NUMBER',
+    `the scheduler has already accepted other batches of producer ${producerId} from sequence ${baseSequence} on`,
+  );
+}
+
+/** The record that adds a receipt to those of the producer; none if the producer is not idempotent. */
+function withReceipt(
+  { state, nowMs }: Situation,
+  request: SchedulerRequest,
+  outcome: Pick<Receipt, 'count' | 'storedCount' | 'result'>,
+): SchedulerRecord[] {
+  const { topicId, partition, producerId, producerEpoch, baseSequence } = request;
+  if (producerId < 0) return [];
+  const others = receiptsOf(state, request).filter((receipt) => compare(receipt, request) !== 0);
+  const batches = [...others, { producerEpoch, baseSequence, ...outcome }].sort(compare).slice(-RECEIPTS_KEPT);
+  return [{ kind: 'receipts', key: { topicId, partition, producerId }, value: { timestampMs: nowMs, batches } }];
+}
+
+type Position = Pick<Receipt, 'producerEpoch' | 'baseSequence'>;
+
+/** The order in which a producer created its batches. Sequences wrap around at 2^31. */
+function compare(one: Position, other: Position): number {
+  return one.producerEpoch - other.producerEpoch || (one.baseSequence - other.baseSequence) << 1;
+}

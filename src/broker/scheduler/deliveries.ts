@@ -1,0 +1,294 @@
+/**
+ * Appends due messages to their targets exactly once. Each batch is first committed to the scheduler's log with the
+ * producer ID and sequence that it will use. A new leader resends the same batch, and the target deduplicates it.
+ * Targets are served independently, so an unavailable one delays no other.
+ */
+import { setMaxListeners } from 'node:events';
+import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { incrementSequence } from '../../../protocol/records/record.ts';
+import { scheduleId } from '../../../protocol/scheduling.ts';
+import { partitionKey, partitionName } from '../../../protocol/topic-partition.ts';
+import { exponentialBackoff } from '../../common/async/retry.ts';
+import type { Semaphore } from '../../common/async/semaphore.ts';
+import { sleep } from '../../common/async/sleep.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import type { TimeHistogram } from '../../common/metrics/time-histogram.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
+import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
+import { sizeOf, tombstone } from './decisions.ts';
+import type { Delivery, ScheduledMessage, SchedulerRecord, TargetKey } from './records.ts';
+import type { SchedulerState, Target } from './scheduler-state.ts';
+
+const MAX_MESSAGES = 500;
+const MAX_BYTES = 256 * 1024;
+const FIRST_BACKOFF_MS = 10;
+const MAX_BACKOFF_MS = 500;
+/** Failures are logged from this attempt on, because most leader changes finish sooner. */
+const FIRST_LOGGED_FAILURE = 20;
+/** How long a message that its target rejects waits for the next attempt. */
+const REJECTED_DELAY_MS = 60_000;
+/** The target did not append the batch, and will not if it is sent again. */
+const REJECTIONS: ReadonlySet<ErrorName> = new Set<ErrorName>([
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'UNKNOWN_PRODUCER_ID',
+]);
+
+/** Totals since broker startup. */
+export interface SchedulerStats {
+  delivered: number;
+  /** Messages whose topic was deleted. */
+  dropped: number;
+  failures: number;
+  readonly lateness: TimeHistogram;
+}
+
+export interface DeliveryPorts {
+  readonly clock: Clock;
+  /** Decides what is due. See `ExpiryClock`. */
+  readonly expiryClock: Pick<Clock, 'now'>;
+  readonly image: () => MetadataImage;
+  readonly producerIds: { next(): Promise<number> };
+  readonly maxMessageBytes: (topic: string) => number;
+  /** Produces with acks=all. Rejects with a `KafkaError`. */
+  readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
+  /** Logs a warning, rate-limited per `kind`. */
+  readonly warn: (kind: string, message: string) => void;
+  /** Limits the payloads that the broker holds in memory. */
+  readonly permits: Semaphore;
+  readonly stats: SchedulerStats;
+}
+
+/** The log of the scheduler's partition. */
+export interface SchedulerLog {
+  /** Resolves when the records, and all earlier ones, are committed. `decide` runs on the current state. */
+  write(decide: () => readonly SchedulerRecord[]): Promise<void>;
+  /** Returns a function that reads the message at an offset, and caches the last batch. */
+  reader(): (offset: number) => Promise<ScheduledMessage>;
+}
+
+/** What only the current leader knows about a target. */
+interface Progress {
+  timer: Timer | undefined;
+  timerMs: number;
+  isRunning: boolean;
+  /** Reduced after a rejection, to find the message that caused it. */
+  maxMessages: number;
+}
+
+export class Deliveries {
+  readonly #state: SchedulerState;
+  readonly #log: SchedulerLog;
+  readonly #ports: DeliveryPorts;
+  readonly #progress = new Map<Target, Progress>();
+  /** By `partitionKey`. A producer is never inherited from another leader, so its next sequence is not stored. */
+  readonly #producers = new Map<string, Omit<Delivery, 'ids'> & TargetKey>();
+  readonly #stopping = new AbortController();
+
+  constructor(state: SchedulerState, log: SchedulerLog, ports: DeliveryPorts) {
+    this.#state = state;
+    this.#log = log;
+    this.#ports = ports;
+    // Each target that backs off adds an abort listener.
+    setMaxListeners(0, this.#stopping.signal);
+  }
+
+  start(): void {
+    this.#state.onQueued = (target) => this.#arm(target);
+    this.refresh();
+  }
+
+  stop(): void {
+    this.#stopping.abort(new KafkaError('NOT_COORDINATOR', 'the scheduler partition was unloaded'));
+    for (const { timer } of this.#progress.values()) timer?.cancel();
+  }
+
+  /** Restarts all timers, because the wall clock may have changed or topics may have been deleted. */
+  refresh(): void {
+    for (const [target, progress] of this.#progress) {
+      progress.timer?.cancel();
+      progress.timerMs = Number.POSITIVE_INFINITY;
+      if (this.#state.find(target.key) !== target && !progress.isRunning) this.#progress.delete(target);
+    }
+    for (const target of this.#state.targets) this.#arm(target);
+    const { topicsById } = this.#ports.image();
+    for (const [name, { topicId }] of this.#producers) if (!topicsById.has(topicId)) this.#producers.delete(name);
+  }
+
+  #dueMs({ key, number, delivery }: Target): number {
+    if (delivery !== null) return 0;
+    const dueMs = this.#state.index.nextDueMs(number);
+    return Number.isFinite(dueMs) && !this.#ports.image().topicsById.has(key.topicId) ? 0 : dueMs;
+  }
+
+  #arm(target: Target): void {
+    const { clock, expiryClock } = this.#ports;
+    const progress = getOrInsert(this.#progress, target, newProgress);
+    const dueMs = this.#dueMs(target);
+    if (progress.isRunning || dueMs >= progress.timerMs || this.#stopping.signal.aborted) return;
+    progress.timer?.cancel();
+    progress.timerMs = dueMs;
+    progress.timer = clock.after(dueMs - expiryClock.now(), () => void this.#run(target, progress));
+  }
+
+  async #run(target: Target, progress: Progress): Promise<void> {
+    const { clock, expiryClock, permits } = this.#ports;
+    const { signal } = this.#stopping;
+    progress.timerMs = Number.POSITIVE_INFINITY;
+    progress.isRunning = true;
+    let failures = 0;
+    while (!signal.aborted && this.#dueMs(target) <= expiryClock.now()) {
+      try {
+        await permits.run(signal, () => this.#deliver(target, progress));
+        failures = 0;
+      } catch (failure) {
+        if (signal.aborted) return;
+        if (++failures >= FIRST_LOGGED_FAILURE) this.#warn(target, failure);
+        await sleep(clock, exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, failures - 1), signal).catch(() => {});
+      }
+    }
+    progress.isRunning = false;
+    this.#arm(target);
+  }
+
+  /** Delivers one batch. After a failure at any step, calling it again continues from the replayed state. */
+  async #deliver(target: Target, progress: Progress): Promise<void> {
+    const { clock, image, produce, stats } = this.#ports;
+    const { topicId, partition } = target.key;
+    const topic = image().topicsById.get(topicId);
+    if (topic === undefined) return this.#drop(target);
+    const messages = await (target.delivery === null ? this.#begin(target, topic, progress) : this.#resume(target));
+    const { delivery } = target;
+    if (delivery === null) return;
+    const { producerId, baseSequence, ids } = delivery;
+    // The timestamp is the delivery time, so that retention starts now.
+    const timestamp = clock.now();
+    const batch = buildBatch(
+      messages.map(({ key, value, headers }) => ({ timestamp, key, value, headers })),
+      { producerId, producerEpoch: 0, baseSequence },
+    );
+    // If the outcome stays unknown, the next batch must not use this producer.
+    const name = partitionKey(target.key);
+    const isOwn = this.#producers.get(name)?.producerId === producerId;
+    this.#producers.delete(name);
+    try {
+      await produce(image().topicsById.get(topicId)?.partitions.get(partition)?.leader ?? -1, topic, partition, batch);
+    } catch (failure) {
+      stats.failures++;
+      if (!REJECTIONS.has(toKafkaError(failure).error)) throw failure;
+      return this.#rejected(target, ids, progress, toKafkaError(failure));
+    }
+    if (isOwn) {
+      this.#producers.set(name, {
+        ...target.key,
+        producerId,
+        baseSequence: incrementSequence(baseSequence, ids.length),
+      });
+    }
+    progress.maxMessages = MAX_MESSAGES;
+    stats.delivered += ids.length;
+    for (const { dueMs } of messages) stats.lateness.took(Math.max(0, clock.now() - dueMs));
+    // One batch, so that no leader sees a delivery without its messages.
+    await this.#log.write(() => [...ids.map(tombstone), noDelivery(target)]);
+  }
+
+  /** Reads the next due messages, and commits the delivery of those that have not been cancelled in the meantime. */
+  async #begin(target: Target, topic: TopicImage, progress: Progress): Promise<ScheduledMessage[]> {
+    const { clock, expiryClock, producerIds, maxMessageBytes } = this.#ports;
+    const { index } = this.#state;
+    const read = this.#log.reader();
+    const chosen = new Map<number, ScheduledMessage>();
+    let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
+    for (const id of index.due(target.number, expiryClock.now(), progress.maxMessages)) {
+      const entry = index.get(id);
+      if (entry === undefined) continue;
+      const message = await read(entry.offset).catch((failure: unknown) => {
+        if (toKafkaError(failure).error !== 'CORRUPT_MESSAGE') throw failure;
+        this.#postpone(target, id, failure);
+      });
+      if (message === undefined) continue;
+      // The index is too early for a message that was scheduled during a clock jump.
+      if (message.dueMs > clock.now()) {
+        index.postpone(id, message.dueMs);
+        continue;
+      }
+      room -= sizeOf(message);
+      if (room < 0 && chosen.size > 0) break;
+      chosen.set(id, message);
+    }
+    if (chosen.size === 0) return [];
+    const name = partitionKey(target.key);
+    const producer = this.#producers.get(name) ?? {
+      ...target.key,
+      producerId: await producerIds.next(),
+      baseSequence: 0,
+    };
+    this.#producers.set(name, producer);
+    await this.#log.write(() => {
+      for (const id of chosen.keys()) if (index.get(id) === undefined) chosen.delete(id);
+      return chosen.size === 0
+        ? []
+        : [{ kind: 'delivery', key: target.key, value: { ...producer, ids: [...chosen.keys()] } }];
+    });
+    return [...chosen.values()];
+  }
+
+  /** Reads the messages of a delivery that an earlier attempt or leader began. */
+  async #resume({ delivery }: Target): Promise<ScheduledMessage[]> {
+    // The delivery record may not be committed yet.
+    await this.#log.write(() => []);
+    const read = this.#log.reader();
+    const messages: ScheduledMessage[] = [];
+    for (const id of delivery!.ids) messages.push(await read(this.#state.index.get(id)!.offset));
+    return messages;
+  }
+
+  async #rejected(target: Target, ids: readonly number[], progress: Progress, error: KafkaError): Promise<void> {
+    // After an unclean election, the target may have lost this producer's earlier batches. A new producer fixes that.
+    const isOfProducer = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error.error === 'UNKNOWN_PRODUCER_ID';
+    if (!isOfProducer) {
+      progress.maxMessages = ids.length === 1 ? MAX_MESSAGES : Math.ceil(ids.length / 2);
+      if (ids.length === 1) this.#postpone(target, ids[0]!, error);
+    }
+    await this.#log.write(() => [noDelivery(target)]);
+  }
+
+  /** Keeps a message that cannot be delivered now, without holding up the others. */
+  #postpone(target: Target, id: number, failure: unknown): void {
+    this.#state.index.postpone(id, this.#ports.expiryClock.now() + REJECTED_DELAY_MS);
+    this.#warn(target, failure, id);
+  }
+
+  /**
+   * Deletes messages whose topic is gone. The topic cannot merely be new to this broker: the leader that accepted the
+   * messages knew it, and later leaders have at least that leader's metadata.
+   */
+  #drop(target: Target): Promise<void> {
+    return this.#log.write(() => {
+      const ids = this.#state.index.due(target.number, Number.POSITIVE_INFINITY, MAX_MESSAGES);
+      this.#ports.stats.dropped += ids.length;
+      return [...(target.delivery === null ? [] : [noDelivery(target)]), ...ids.map(tombstone)];
+    });
+  }
+
+  #warn({ key: { topicId, partition } }: Target, failure: unknown, id?: number): void {
+    const { error, message } = toKafkaError(failure);
+    const topic = this.#ports.image().topicsById.get(topicId)?.name ?? topicId;
+    const what = id === undefined ? 'scheduled messages' : `scheduled message ${scheduleId(topic, partition, id)}`;
+    this.#ports.warn(error, `cannot deliver ${what} to ${partitionName({ topic, partition })}, will retry: ${message}`);
+  }
+}
+
+function newProgress(): Progress {
+  const timerMs = Number.POSITIVE_INFINITY;
+  return { timer: undefined, timerMs, isRunning: false, maxMessages: MAX_MESSAGES };
+}
+
+function noDelivery({ key }: Target): SchedulerRecord {
+  return { kind: 'delivery', key, value: null };
+}

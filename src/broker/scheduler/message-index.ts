@@ -1,0 +1,214 @@
+/**
+ * Finds scheduled messages by ID, and by due time within each target. It holds no payloads and no object per message:
+ * each message is a slot in typed arrays, about 45 bytes in all.
+ */
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { Heap } from '../../common/collections/heap.ts';
+
+export interface IndexEntry {
+  /** The position of the message's record in the scheduler's log. */
+  readonly offset: number;
+  readonly dueMs: number;
+  readonly target: number;
+}
+
+const PAGE_BITS = 10;
+const PAGE_MASK = 2 ** PAGE_BITS - 1;
+const NONE = -1;
+const MIN_BUCKETS = 64;
+
+/** A message is stored until its transaction commits, then queued. A deleted one waits to leave its heap. */
+const State = { STORED: 0, QUEUED: 1, DELETED: 2 } as const;
+
+/** An array that grows by pages, so that growing neither copies it nor doubles its memory. */
+class Column {
+  readonly #pages: (Float64Array | Int32Array | Uint8Array)[] = [];
+  readonly #Page: Float64ArrayConstructor | Int32ArrayConstructor | Uint8ArrayConstructor;
+
+  constructor(Page: Float64ArrayConstructor | Int32ArrayConstructor | Uint8ArrayConstructor) {
+    this.#Page = Page;
+  }
+
+  get(slot: number): number {
+    return this.#pages[slot >> PAGE_BITS]![slot & PAGE_MASK]!;
+  }
+
+  set(slot: number, value: number): void {
+    this.#pages[slot >> PAGE_BITS] ??= new this.#Page(PAGE_MASK + 1);
+    this.#pages[slot >> PAGE_BITS]![slot & PAGE_MASK] = value;
+  }
+
+  /** Frees all pages but the first. */
+  shrink(): void {
+    this.#pages.splice(1);
+  }
+}
+
+interface DueQueue {
+  readonly slots: Heap<number>;
+  deleted: number;
+}
+
+export class MessageIndex {
+  readonly #ids = new Column(Float64Array);
+  readonly #offsets = new Column(Float64Array);
+  readonly #dueMs = new Column(Float64Array);
+  readonly #targets = new Column(Int32Array);
+  readonly #states = new Column(Uint8Array);
+  /** The next slot in the same hash bucket, or in the free list. */
+  readonly #next = new Column(Int32Array);
+  readonly #queues = new Map<number, DueQueue>();
+  /** The first slot of each hash bucket. IDs are consecutive, so the remainder spreads them evenly. */
+  #buckets = new Int32Array(MIN_BUCKETS).fill(NONE);
+  #firstFree = NONE;
+  #slotCount = 0;
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get(id: number): IndexEntry | undefined {
+    const slot = this.#find(id);
+    if (slot === NONE) return undefined;
+    return { offset: this.#offsets.get(slot), dueMs: this.#dueMs.get(slot), target: this.#targets.get(slot) };
+  }
+
+  /** Adds a message that cannot become due until `enqueue` is called. */
+  add(id: number, { offset, dueMs, target }: IndexEntry): void {
+    if (this.#size++ === this.#buckets.length) this.#rehash();
+    const slot = this.#firstFree === NONE ? this.#slotCount++ : this.#firstFree;
+    if (slot === this.#firstFree) this.#firstFree = this.#next.get(slot);
+    this.#ids.set(slot, id);
+    this.#offsets.set(slot, offset);
+    this.#dueMs.set(slot, dueMs);
+    this.#targets.set(slot, target);
+    this.#states.set(slot, State.STORED);
+    this.#link(slot);
+  }
+
+  enqueue(id: number): void {
+    const slot = this.#find(id);
+    if (slot === NONE || this.#states.get(slot) === State.QUEUED) return;
+    this.#states.set(slot, State.QUEUED);
+    const create = (): DueQueue => ({ slots: new Heap(this.#isBefore), deleted: 0 });
+    getOrInsert(this.#queues, this.#targets.get(slot), create).slots.add(slot);
+  }
+
+  /** Changes the due time of a queued message. */
+  postpone(id: number, dueMs: number): void {
+    const entry = this.get(id);
+    if (entry === undefined) return;
+    this.delete(id);
+    this.add(id, { ...entry, dueMs });
+    this.enqueue(id);
+  }
+
+  delete(id: number): void {
+    const slot = this.#find(id);
+    if (slot === NONE) return;
+    this.#unlink(slot);
+    if (--this.#size === 0) this.#clear();
+    else if (this.#states.get(slot) === State.STORED) this.#free(slot);
+    else this.#dequeue(slot);
+  }
+
+  /** Infinity if the target has no queued message. */
+  nextDueMs(target: number): number {
+    const slot = this.#first(this.#queues.get(target));
+    return slot === undefined ? Number.POSITIVE_INFINITY : this.#dueMs.get(slot);
+  }
+
+  /** The IDs of the target's first `max` messages that are due at `nowMs`, by due time and then by ID. */
+  due(target: number, nowMs: number, max: number): number[] {
+    const queue = this.#queues.get(target);
+    const found: number[] = [];
+    for (let slot = this.#first(queue); slot !== undefined && found.length < max; slot = this.#first(queue)) {
+      if (this.#dueMs.get(slot) > nowMs) break;
+      found.push(queue!.slots.removeFirst()!);
+    }
+    for (const slot of found) queue!.slots.add(slot);
+    return found.map((slot) => this.#ids.get(slot));
+  }
+
+  readonly #isBefore = (one: number, other: number): boolean =>
+    (this.#dueMs.get(one) - this.#dueMs.get(other) || this.#ids.get(one) - this.#ids.get(other)) < 0;
+
+  #first(queue: DueQueue | undefined): number | undefined {
+    while (queue?.slots.first !== undefined && this.#states.get(queue.slots.first) === State.DELETED) {
+      this.#free(queue.slots.removeFirst()!);
+      queue.deleted--;
+    }
+    return queue?.slots.first;
+  }
+
+  /** A heap cannot remove an arbitrary entry, so deleted slots stay in it until they are half of its entries. */
+  #dequeue(slot: number): void {
+    const target = this.#targets.get(slot);
+    const queue = this.#queues.get(target)!;
+    this.#states.set(slot, State.DELETED);
+    if (2 * ++queue.deleted <= queue.slots.size) return;
+    queue.deleted = 0;
+    queue.slots.filter((each) => {
+      if (this.#states.get(each) !== State.DELETED) return true;
+      this.#free(each);
+      return false;
+    });
+    if (queue.slots.size === 0) this.#queues.delete(target);
+  }
+
+  #free(slot: number): void {
+    this.#next.set(slot, this.#firstFree);
+    this.#firstFree = slot;
+  }
+
+  #clear(): void {
+    for (const column of [this.#ids, this.#offsets, this.#dueMs, this.#targets, this.#states, this.#next]) {
+      column.shrink();
+    }
+    this.#queues.clear();
+    this.#buckets = new Int32Array(MIN_BUCKETS).fill(NONE);
+    this.#firstFree = NONE;
+    this.#slotCount = 0;
+  }
+
+  /** The modulus is odd, so that IDs at a regular distance do not share a few buckets. */
+  #bucketOf(id: number): number {
+    return id % (this.#buckets.length - 1);
+  }
+
+  #find(id: number): number {
+    let slot = this.#buckets[this.#bucketOf(id)] ?? NONE;
+    while (slot !== NONE && this.#ids.get(slot) !== id) slot = this.#next.get(slot);
+    return slot;
+  }
+
+  #link(slot: number): void {
+    const bucket = this.#bucketOf(this.#ids.get(slot));
+    this.#next.set(slot, this.#buckets[bucket]!);
+    this.#buckets[bucket] = slot;
+  }
+
+  #unlink(slot: number): void {
+    const bucket = this.#bucketOf(this.#ids.get(slot));
+    let before = this.#buckets[bucket]!;
+    if (before === slot) {
+      this.#buckets[bucket] = this.#next.get(slot);
+      return;
+    }
+    while (this.#next.get(before) !== slot) before = this.#next.get(before);
+    this.#next.set(before, this.#next.get(slot));
+  }
+
+  #rehash(): void {
+    const old = this.#buckets;
+    this.#buckets = new Int32Array(2 * old.length).fill(NONE);
+    for (let slot of old) {
+      while (slot !== NONE) {
+        const next = this.#next.get(slot);
+        this.#link(slot);
+        slot = next;
+      }
+    }
+  }
+}

@@ -1,0 +1,233 @@
+/**
+ * Stores delayed messages in the __scheduled_messages partitions that this broker leads, and appends them to their
+ * targets when they are due (ADR 0098).
+ */
+import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { BackgroundTasks } from '../../common/async/background-tasks.ts';
+import type { Scheduler } from '../../common/async/scheduler.ts';
+import { Semaphore } from '../../common/async/semaphore.ts';
+import { partitionForKey } from '../../common/collections/java-hash.ts';
+import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import type { Coordinator } from '../coordinator/coordinators.ts';
+import { CoordinatorRuntime } from '../coordinator/runtime/coordinator-runtime.ts';
+import type { PartitionWriter, TransactionEnd } from '../coordinator/runtime/partition-writer.ts';
+import type { ShardPorts } from '../coordinator/runtime/shard.ts';
+import type { ExpiryClock } from '../log/expiry-clock.ts';
+import type { Change, TopicImage } from '../metadata/image/image.ts';
+import { cancel, schedule } from './decisions.ts';
+import type { DeliveryPorts, SchedulerStats } from './deliveries.ts';
+import {
+  type SchedulerRecord,
+  type SchedulerRequest,
+  type SchedulerResponse,
+  schedulerRecordSerde,
+} from './records.ts';
+import { SchedulerShard } from './scheduler-shard.ts';
+
+const WRITE_TIMEOUT_MS = 5_000;
+const LOAD_BUFFER_BYTES = 256 * 1024;
+const UPKEEP_INTERVAL_MS = 1_000;
+const EXPIRY_INTERVAL_MS = 60_000;
+const MAX_EXPIRED_RECEIPTS = 20_000;
+const MAX_CONCURRENT_DELIVERIES = 64;
+
+export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' | 'stats'> {
+  readonly expiryClock: Pick<ExpiryClock, 'now' | 'jump'>;
+  readonly writer: PartitionWriter;
+  readonly scheduler: Scheduler;
+  readonly logger: Logger;
+  readonly numPartitions: () => number;
+  /** `samsa.scheduler.max.messages` */
+  readonly maxMessages: number;
+  readonly producerIdExpirationMs: () => number;
+}
+
+export class MessageScheduler implements Coordinator {
+  readonly stats: SchedulerStats = { delivered: 0, dropped: 0, failures: 0, lateness: new TimeHistogram() };
+  readonly #options: MessageSchedulerOptions;
+  readonly #runtime: CoordinatorRuntime<SchedulerShard, SchedulerRecord>;
+  readonly #loaded = new Map<number, SchedulerShard>();
+  /** The leader epochs of the partitions to reload. */
+  readonly #stale = new Map<number, number>();
+  readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
+  readonly #upkeep: BackgroundTasks;
+  /** Upkeep starts with the first election, because a broker without scheduled messages needs no timers. */
+  #mayBeginUpkeep = true;
+
+  constructor(options: MessageSchedulerOptions) {
+    const { writer, clock, scheduler, image, logger } = options;
+    this.#options = options;
+    this.#upkeep = new BackgroundTasks(clock, logger);
+    this.#runtime = new CoordinatorRuntime({
+      topic: SCHEDULED_MESSAGES_TOPIC,
+      serde: schedulerRecordSerde,
+      buildShard: (ports) => this.#buildShard(ports),
+      writer,
+      clock,
+      scheduler,
+      image,
+      logger,
+      appendLingerMs: -1,
+      writeTimeoutMs: WRITE_TIMEOUT_MS,
+      compression: 'none',
+      loadBufferBytes: LOAD_BUFFER_BYTES,
+      afterQueuedWork: (callback) => clock.nextTurn(callback),
+    });
+  }
+
+  /**
+   * @param key the target's `partitionName`. A recreated topic thus has the same scheduler, which never reuses an ID.
+   */
+  partitionFor(key: string): number {
+    return partitionForKey(key, this.#options.numPartitions());
+  }
+
+  /** Resolves at once: loading can take seconds, and requests to other coordinators wait for all elections. */
+  async elect(partition: number, leaderEpoch: number): Promise<void> {
+    if (this.#mayBeginUpkeep) this.#beginUpkeep();
+    if (this.#stale.delete(partition)) this.#runtime.resign(partition, null);
+    // The runtime logs failures.
+    this.#runtime.elect(partition, leaderEpoch).catch(() => {});
+  }
+
+  resign(partition: number, leaderEpoch: number | null): void {
+    this.#runtime.resign(partition, leaderEpoch);
+    if (this.#runtime.state(partition) === undefined) this.#stale.delete(partition);
+  }
+
+  async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
+    if (changes.some(({ after }) => after === null)) this.#refresh();
+  }
+
+  stopWaiting(): void {
+    this.#runtime.stopWaiting();
+  }
+
+  shutdown(): void {
+    this.#mayBeginUpkeep = false;
+    this.#upkeep.stop();
+    this.#runtime.close();
+  }
+
+  /**
+   * Resolves when the outcome is committed. COORDINATOR_LOAD_IN_PROGRESS means that nothing was stored; after other
+   * retriable errors, that is unknown.
+   */
+  async handle(partition: number, request: SchedulerRequest): Promise<SchedulerResponse> {
+    const { clock, expiryClock, image } = this.#options;
+    const { topicId, transactionalId, producerId, producerEpoch } = request;
+    if (!this.#loaded.has(partition) || !image().topicsById.has(topicId)) {
+      const message = `this broker has not loaded partition ${partition} of ${SCHEDULED_MESSAGES_TOPIC} or the target topic`;
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', message);
+    }
+    const operation = (shard: SchedulerShard) => {
+      shard.checkCurrent();
+      const { state } = shard;
+      const heldMs = expiryClock.jump?.aheadMs ?? 0;
+      const situation = { state, nowMs: clock.now(), heldMs, refusal: this.#refusal(topicId) };
+      if (request.batch !== null) return schedule(situation, request);
+      if (request.cancelledId >= 0) return cancel(situation, request);
+      return { records: [], response: state.find(request)?.count ?? 0 };
+    };
+    const result = await (transactionalId === null
+      ? this.#runtime.write('schedule', partition, operation)
+      : this.#runtime.writeInTransaction(
+          'schedule',
+          partition,
+          // Clients do not know this partition, so it is added to the transaction for them.
+          { transactionalId, producerId, producerEpoch, addsPartition: true },
+          operation,
+        ));
+    return { result, refusal: this.#refusal(topicId) };
+  }
+
+  async endTransaction(partition: number, end: TransactionEnd): Promise<void> {
+    try {
+      await this.#runtime.endTransaction(partition, end);
+    } catch (failure) {
+      const { error, message } = toKafkaError(failure);
+      // The transaction coordinator treats a marker as a partition write, so it does not understand coordinator errors.
+      throw isRetriable(error) ? new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { cause: failure }) : failure;
+    }
+  }
+
+  /** The messages in the loaded partitions, and how long the most overdue one has been due. */
+  summary(): { readonly byTopic: ReadonlyMap<string, number>; readonly overdueMs: number } {
+    const { clock, image } = this.#options;
+    const byTopic = new Map<string, number>();
+    let overdueMs = 0;
+    for (const { state } of this.#loaded.values()) {
+      for (const { key, number, count } of state.targets) {
+        const topic = image().topicsById.get(key.topicId)?.name;
+        if (topic !== undefined) byTopic.set(topic, (byTopic.get(topic) ?? 0) + count);
+        overdueMs = Math.max(overdueMs, clock.now() - state.index.nextDueMs(number));
+      }
+    }
+    return { byTopic, overdueMs };
+  }
+
+  /** One topic may use only half of the limit, so that it cannot lock out the others. */
+  #refusal(topicId: string): string | null {
+    const { maxMessages } = this.#options;
+    const usage = (of?: string): number =>
+      [...this.#loaded.values()].reduce((sum, { state }) => sum + state.usage(of), 0);
+    if (usage() < maxMessages && usage(topicId) < maxMessages / 2) return null;
+    return (
+      `too many scheduled messages: a broker holds at most ${maxMessages}, and half as many for one topic. ` +
+      'Cancel some, or raise samsa.scheduler.max.messages'
+    );
+  }
+
+  #buildShard({ partition: topicPartition }: ShardPorts<SchedulerRecord>): SchedulerShard {
+    const { partition } = topicPartition;
+    const shard: SchedulerShard = new SchedulerShard(
+      {
+        partition: topicPartition,
+        writer: this.#options.writer,
+        write: (decide) =>
+          this.#runtime.write('deliver', partition, () => ({ records: decide(), response: undefined })),
+        onLoaded: () => this.#loaded.set(partition, shard),
+        onUnloaded: () => this.#loaded.get(partition) === shard && this.#loaded.delete(partition),
+        onStale: () => {
+          const leaderEpoch = this.#runtime.leaderEpoch(partition);
+          if (leaderEpoch !== undefined) this.#stale.set(partition, leaderEpoch);
+        },
+      },
+      { ...this.#options, permits: this.#permits, stats: this.stats },
+    );
+    return shard;
+  }
+
+  #beginUpkeep(): void {
+    this.#mayBeginUpkeep = false;
+    this.#upkeep.every(UPKEEP_INTERVAL_MS, 'the upkeep of scheduled messages', async () => {
+      for (const [partition, leaderEpoch] of [...this.#stale]) await this.elect(partition, leaderEpoch);
+      this.#refresh();
+    });
+    this.#upkeep.every(EXPIRY_INTERVAL_MS, 'the expiration of scheduling producers', () =>
+      // A write that fails is repeated in the next round.
+      Promise.allSettled([...this.#loaded.values()].map((shard) => shard.write(() => this.#expiredReceipts(shard)))),
+    );
+  }
+
+  #refresh(): void {
+    for (const { deliveries } of this.#loaded.values()) deliveries.refresh();
+  }
+
+  #expiredReceipts({ state }: SchedulerShard): SchedulerRecord[] {
+    const { expiryClock, image, producerIdExpirationMs } = this.#options;
+    const oldestMs = expiryClock.now() - producerIdExpirationMs();
+    const expired: SchedulerRecord[] = [];
+    for (const { key, receipts } of state.targets) {
+      for (const { producerId, timestampMs } of receipts.values()) {
+        if (timestampMs > oldestMs && image().topicsById.has(key.topicId)) continue;
+        if (expired.push({ kind: 'receipts', key: { ...key, producerId }, value: null }) === MAX_EXPIRED_RECEIPTS) {
+          return expired;
+        }
+      }
+    }
+    return expired;
+  }
+}

@@ -1,0 +1,198 @@
+/** Encodes and decodes the records of __scheduled_messages, and the requests that brokers send to its leaders. */
+import type { RecordHeader } from '../../../protocol/records/batch.ts';
+import {
+  array,
+  bool,
+  bytes,
+  type Decoded,
+  type Fields,
+  int16,
+  int32,
+  int64,
+  message,
+  string,
+  uuid,
+} from '../../../protocol/schema/table.ts';
+import { DecodeError } from '../../../protocol/wire/decode-error.ts';
+import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';
+import type { RecordSerde } from '../coordinator/runtime/shard.ts';
+
+/** The partition that a message is scheduled for. The ID distinguishes a recreated topic. */
+export interface TargetKey {
+  readonly topicId: string;
+  readonly partition: number;
+}
+
+export interface Payload {
+  readonly key: Buffer | null;
+  readonly value: Buffer | null;
+  readonly headers: readonly RecordHeader[];
+}
+
+export interface ScheduledMessage extends TargetKey, Payload {
+  readonly dueMs: number;
+}
+
+/** The outcome of one producer batch, kept to deduplicate its retries. */
+export interface Receipt {
+  readonly producerEpoch: number;
+  readonly baseSequence: number;
+  readonly count: number;
+  /** Less than `count` if the leader changed before all of the batch's messages were replicated. */
+  readonly storedCount: number;
+  /** The ID of the first message, or the number of cancelled messages. */
+  readonly result: number;
+}
+
+export interface Receipts {
+  readonly timestampMs: number;
+  /** Oldest first. */
+  readonly batches: readonly Receipt[];
+}
+
+/** A batch that is being appended to a target. Any leader that resends it uses the same producer ID and sequence. */
+export interface Delivery {
+  readonly producerId: number;
+  readonly baseSequence: number;
+  readonly ids: readonly number[];
+}
+
+export type SchedulerRecord =
+  | {
+      readonly kind: 'message';
+      readonly key: { readonly id: number };
+      readonly value: ScheduledMessage | null;
+      /** See `RecordSerde.encode`. Not stored. */
+      readonly startsBatch?: boolean;
+      /** The due time on the expiry clock, if that differs from `dueMs`. Not stored. */
+      readonly heldDueMs?: number | undefined;
+    }
+  | {
+      readonly kind: 'receipts';
+      readonly key: TargetKey & { readonly producerId: number };
+      readonly value: Receipts | null;
+    }
+  | { readonly kind: 'delivery'; readonly key: TargetKey; readonly value: Delivery | null };
+
+const VERSION = 0;
+const MESSAGE = 0;
+const RECEIPTS = 1;
+const DELIVERY = 2;
+
+const schema = <const F extends Fields>(name: string, fields: F) =>
+  message({ name, versions: '0', flexible: '0+', fields });
+const nullableBytes = bytes('0', { nullable: '0' });
+const target = { topicId: uuid('0'), partition: int32('0') } as const;
+
+const messageKey = schema('ScheduledMessageKey', { id: int64('0') });
+const messageValue = schema('ScheduledMessageValue', {
+  ...target,
+  dueMs: int64('0'),
+  key: nullableBytes,
+  value: nullableBytes,
+  headers: array('0', { key: bytes('0'), value: nullableBytes }),
+});
+const receiptsKey = schema('ScheduleReceiptsKey', { ...target, producerId: int64('0') });
+const receiptsValue = schema('ScheduleReceiptsValue', {
+  timestampMs: int64('0'),
+  batches: array('0', {
+    producerEpoch: int16('0'),
+    baseSequence: int32('0'),
+    count: int32('0'),
+    storedCount: int32('0'),
+    result: int64('0'),
+  }),
+});
+const deliveryKey = schema('ScheduledDeliveryKey', target);
+const deliveryValue = schema('ScheduledDeliveryValue', {
+  producerId: int64('0'),
+  baseSequence: int32('0'),
+  ids: array('0', 'int64'),
+});
+
+export const schedulerRecordSerde: RecordSerde<SchedulerRecord> = {
+  encode(record) {
+    switch (record.kind) {
+      case 'message': {
+        const { key, value, startsBatch = false } = record;
+        const headers = value?.headers.map((header) => ({ ...header, key: Buffer.from(header.key) }));
+        return {
+          key: withPrefix(MESSAGE, messageKey, VERSION, key),
+          value: value && withPrefix(VERSION, messageValue, VERSION, { ...value, headers }),
+          startsBatch,
+        };
+      }
+      case 'receipts':
+        return {
+          key: withPrefix(RECEIPTS, receiptsKey, VERSION, record.key),
+          value: record.value && withPrefix(VERSION, receiptsValue, VERSION, record.value),
+        };
+      case 'delivery':
+        return {
+          key: withPrefix(DELIVERY, deliveryKey, VERSION, record.key),
+          value: record.value && withPrefix(VERSION, deliveryValue, VERSION, record.value),
+        };
+    }
+  },
+
+  decode(key, value) {
+    if (key === null) throw new DecodeError('__scheduled_messages record has no key');
+    switch (key.readInt16BE(0)) {
+      case MESSAGE:
+        return { kind: 'message', key: bodyOf(messageKey, VERSION, key), value: value && decodeMessage(value) };
+      case RECEIPTS:
+        return {
+          kind: 'receipts',
+          key: bodyOf(receiptsKey, VERSION, key),
+          value: value && bodyOf(receiptsValue, VERSION, value),
+        };
+      case DELIVERY:
+        return {
+          kind: 'delivery',
+          key: bodyOf(deliveryKey, VERSION, key),
+          value: value && bodyOf(deliveryValue, VERSION, value),
+        };
+      default:
+        return null;
+    }
+  },
+};
+
+function decodeMessage(bytes: Buffer): ScheduledMessage {
+  const { topicId, partition, dueMs, key, value, headers } = bodyOf(messageValue, VERSION, bytes);
+  const named = headers.map((header) => ({ key: header.key.toString(), value: header.value }));
+  return { topicId, partition, dueMs, key, value, headers: named };
+}
+
+const requestSchema = schema('SchedulerRequest', {
+  ...target,
+  producerId: int64('0', { default: -1 }),
+  producerEpoch: int16('0'),
+  baseSequence: int32('0'),
+  /** Null unless the batch is transactional. */
+  transactionalId: string('0', { nullable: '0', default: null }),
+  /** The records to schedule, as one uncompressed batch with their schedule headers. */
+  batch: bytes('0', { nullable: '0', default: null }),
+  /** Whether the rest of the batch is already in the target's log, so that a full scheduler must not refuse it. */
+  isAppended: bool('0'),
+  /** The message to cancel, or −1. */
+  cancelledId: int64('0', { default: -1 }),
+});
+
+/** A request with neither a batch nor a cancellation counts the target's messages. */
+export type SchedulerRequest = Omit<Decoded<typeof requestSchema>, 'unknownTaggedFields'>;
+
+export interface SchedulerResponse {
+  /** The ID of the first message, the number of cancelled messages, or the count. */
+  readonly result: number;
+  /** Why the scheduler refuses further messages for this topic; null if it has room. */
+  readonly refusal: string | null;
+}
+
+export function encodeRequest(request: Partial<SchedulerRequest>): Buffer {
+  return withPrefix(VERSION, requestSchema, VERSION, request);
+}
+
+export function decodeRequest(bytes: Buffer): SchedulerRequest {
+  return bodyOf(requestSchema, VERSION, bytes);
+}

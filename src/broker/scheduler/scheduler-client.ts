@@ -1,0 +1,140 @@
+/**
+ * Sends a partition leader's requests to the partition's scheduler. Each is a Produce request for __scheduled_messages
+ * with one record, which the scheduler handles instead of appending it.
+ */
+import { setMaxListeners } from 'node:events';
+import { ErrorCode, errorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import type { produce } from '../../../protocol/produce.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
+import { exponentialBackoff, retry } from '../../common/async/retry.ts';
+import { unlessAborted } from '../../common/async/unless-aborted.ts';
+import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
+import type { Clock } from '../../common/platform/clock.ts';
+import type { MetadataImage, TopicImage } from '../metadata/image/image.ts';
+import type { Partition } from '../replication/partition.ts';
+import { encodeRequest, type SchedulerRequest } from './records.ts';
+
+const FIRST_BACKOFF_MS = 5;
+const MAX_BACKOFF_MS = 200;
+const COUNT_TIMEOUT_MS = 5_000;
+
+export interface SchedulerClientOptions {
+  readonly clock: Clock;
+  readonly image: () => MetadataImage;
+  readonly partitionFor: (key: string) => number;
+  readonly createTopic: () => Promise<void>;
+  /** Rejects with a `KafkaError` if there is no response. */
+  readonly send: (
+    leaderId: number,
+    topic: TopicImage,
+    partition: number,
+    batch: Buffer,
+  ) => Promise<Awaited<ReturnType<typeof produce>>[number]>;
+}
+
+type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
+
+export class SchedulerClient {
+  readonly #options: SchedulerClientOptions;
+  readonly #stopping = new AbortController();
+  /** The targets whose scheduler is full or runs on Apache Kafka. */
+  readonly #refusals = new WeakMap<TargetPartition, { readonly error: KafkaError; isProbing: boolean }>();
+
+  constructor(options: SchedulerClientOptions) {
+    this.#options = options;
+    // Each in-flight request adds an abort listener.
+    setMaxListeners(0, this.#stopping.signal);
+  }
+
+  /** Fails all current and future requests. */
+  stop(): void {
+    this.#stopping.abort(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker is stopping'));
+  }
+
+  /**
+   * Throws if the target's scheduler last refused messages, and then asks it again in the background. Call it before a
+   * batch with scheduled records is appended, because the append cannot be undone.
+   */
+  checkAccepts(target: TargetPartition): void {
+    const refusal = this.#refusals.get(target);
+    if (refusal === undefined) return;
+    if (!refusal.isProbing) {
+      refusal.isProbing = true;
+      const probed = (): void => {
+        refusal.isProbing = false;
+      };
+      this.count(target).then(probed, probed);
+    }
+    throw refusal.error;
+  }
+
+  async count(target: TargetPartition): Promise<number> {
+    return this.#exists ? this.request(target, {}, COUNT_TIMEOUT_MS) : 0;
+  }
+
+  /**
+   * Resolves with `SchedulerResponse.result`. Retries for `timeoutMs`, unless that could store a message twice.
+   * @param check runs before each attempt, and throws to stop
+   */
+  async request(
+    target: TargetPartition,
+    request: Partial<SchedulerRequest>,
+    timeoutMs: number,
+    check: () => void = () => {},
+  ): Promise<number> {
+    const { clock } = this.#options;
+    const { signal } = this.#stopping;
+    if (request.cancelledId !== undefined && !this.#exists) return 0;
+    const value = encodeRequest({ ...request, topicId: target.topicId, partition: target.topicPartition.partition });
+    const batch = buildBatch([{ timestamp: clock.now(), key: null, value }], { baseOffset: SCHEDULER_REQUEST_OFFSET });
+    const isIdempotent = request.batch === undefined || (request.producerId ?? -1) >= 0;
+    const deadlineMs = clock.monotonic() + timeoutMs;
+    const backoffMs = (failure: unknown, retries: number): number => {
+      const { error, message } = toKafkaError(failure);
+      if (!isRetriable(error) && error !== 'CONCURRENT_TRANSACTIONS') throw failure;
+      const isSafe = isIdempotent || error === 'COORDINATOR_LOAD_IN_PROGRESS';
+      if (isSafe && clock.monotonic() < deadlineMs)
+        return exponentialBackoff(FIRST_BACKOFF_MS, MAX_BACKOFF_MS, retries);
+      const why = `the scheduler of ${target.name} is unavailable: ${message}`;
+      throw new KafkaError('REQUEST_TIMED_OUT', why, { cause: failure });
+    };
+    return retry(clock, () => unlessAborted(this.#send(target, batch, check), signal), backoffMs, signal);
+  }
+
+  get #exists(): boolean {
+    return this.#options.image().topicsByName.has(SCHEDULED_MESSAGES_TOPIC);
+  }
+
+  async #send(target: TargetPartition, batch: Buffer, check: () => void): Promise<number> {
+    const { image, partitionFor, createTopic, send } = this.#options;
+    if (!this.#exists) await createTopic();
+    check();
+    const topic = image().topicsByName.get(SCHEDULED_MESSAGES_TOPIC);
+    const partition = partitionFor(target.name);
+    const leaderId = topic?.partitions.get(partition)?.leader ?? -1;
+    const where = `partition ${partition} of ${SCHEDULED_MESSAGES_TOPIC}`;
+    if (topic === undefined || image().brokers.get(leaderId)?.fenced !== false) {
+      throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} has no leader`);
+    }
+    const { errorCode, errorMessage, baseOffset } = await send(leaderId, topic, partition, batch);
+    const refuse = (error: KafkaError): KafkaError => {
+      this.#refusals.set(target, { error, isProbing: false });
+      return error;
+    };
+    if (errorCode === ErrorCode.NONE) {
+      if (errorMessage === null) this.#refusals.delete(target);
+      else refuse(new KafkaError('POLICY_VIOLATION', errorMessage));
+      return baseOffset;
+    }
+    const error = errorName(errorCode);
+    // The scheduler's broker does not know its own topic yet.
+    if (error === 'UNKNOWN_TOPIC_ID') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} is being created`);
+    // The records were validated by this broker, so only a broker without a scheduler rejects them.
+    if (error !== 'INVALID_RECORD') throw new KafkaError(error, errorMessage ?? `${where} responded with ${error}`);
+    const fix = `Reassign ${SCHEDULED_MESSAGES_TOPIC} to Samsa brokers`;
+    throw refuse(
+      new KafkaError('UNSUPPORTED_VERSION', `broker ${leaderId} leads ${where} but cannot schedule messages. ${fix}`),
+    );
+  }
+}

@@ -1,0 +1,134 @@
+/** The state of one __scheduled_messages partition. It changes only through `replay` and `endTransaction`. */
+import { NO_PRODUCER_ID } from '../../../protocol/records/record.ts';
+import { partitionKey } from '../../../protocol/topic-partition.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { type IntegerKey, integerKey } from '../../common/collections/safe-keys.ts';
+import { MessageIndex } from './message-index.ts';
+import type { Delivery, Receipts, SchedulerRecord, TargetKey } from './records.ts';
+
+/** A partition that has scheduled messages, or had some recently. */
+export interface Target {
+  readonly key: TargetKey;
+  /** Identifies the target in the index. */
+  readonly number: number;
+  readonly receipts: Map<IntegerKey, Receipts & { readonly producerId: number }>;
+  /** Includes the messages of open transactions. */
+  count: number;
+  delivery: Delivery | null;
+}
+
+/** The memory of a producer's receipts, in messages. */
+const RECEIPTS_WEIGHT = 10;
+
+export class SchedulerState {
+  readonly index = new MessageIndex();
+  /** Called when a target may have something to deliver sooner than before. */
+  onQueued: (target: Target) => void = () => {};
+  /** Higher than any ID in use or reserved by a receipt. */
+  nextId = 0;
+  readonly #targets = new Map<string, Target>();
+  readonly #numbered = new Map<number, Target>();
+  /** The message IDs of open transactions, by producer ID. */
+  readonly #uncommitted = new Map<IntegerKey, number[]>();
+  readonly #usage = new Map<string, number>();
+  #totalUsage = 0;
+  #nextNumber = 0;
+
+  get targets(): Iterable<Target> {
+    return this.#targets.values();
+  }
+
+  find(key: TargetKey): Target | undefined {
+    return this.#targets.get(partitionKey(key));
+  }
+
+  /** How much of `samsa.scheduler.max.messages` is used, by one topic or by all. */
+  usage(topicId?: string): number {
+    return topicId === undefined ? this.#totalUsage : (this.#usage.get(topicId) ?? 0);
+  }
+
+  replay(offset: number, producerId: number, record: SchedulerRecord): void {
+    if (record.kind === 'message') {
+      const { key, value, heldDueMs } = record;
+      this.#remove(key.id);
+      if (value !== null) this.#add(key.id, offset, heldDueMs ?? value.dueMs, this.#target(value), producerId);
+      return;
+    }
+    const target = this.#target(record.key);
+    if (record.kind === 'delivery') target.delivery = record.value;
+    else this.#setReceipts(target, record.key.producerId, record.value);
+    this.#forgetIfEmpty(target);
+  }
+
+  endTransaction(producerId: number, committed: boolean): void {
+    const ids = this.#uncommitted.get(integerKey(producerId)) ?? [];
+    this.#uncommitted.delete(integerKey(producerId));
+    for (const id of ids) {
+      if (committed) this.#enqueue(id);
+      else this.#remove(id);
+    }
+  }
+
+  #add(id: number, offset: number, dueMs: number, target: Target, producerId: number): void {
+    this.index.add(id, { offset, dueMs, target: target.number });
+    this.nextId = Math.max(this.nextId, id + 1);
+    target.count++;
+    this.#use(target, 1);
+    if (producerId === NO_PRODUCER_ID) this.#enqueue(id);
+    else getOrInsert(this.#uncommitted, integerKey(producerId), () => []).push(id);
+  }
+
+  #enqueue(id: number): void {
+    const target = this.#targetOf(id);
+    if (target === undefined) return;
+    this.index.enqueue(id);
+    this.onQueued(target);
+  }
+
+  #remove(id: number): void {
+    const target = this.#targetOf(id);
+    if (target === undefined) return;
+    this.index.delete(id);
+    target.count--;
+    this.#use(target, -1);
+    this.#forgetIfEmpty(target);
+  }
+
+  /** Receipts apply at once, even in a transaction: they record what was stored, not what will be delivered. */
+  #setReceipts(target: Target, producerId: number, receipts: Receipts | null): void {
+    const { size } = target.receipts;
+    if (receipts === null) target.receipts.delete(integerKey(producerId));
+    else target.receipts.set(integerKey(producerId), { ...receipts, producerId });
+    this.#use(target, (target.receipts.size - size) * RECEIPTS_WEIGHT);
+    for (const { result, count, storedCount } of receipts?.batches ?? []) {
+      if (storedCount < count) this.nextId = Math.max(this.nextId, result + count);
+    }
+  }
+
+  #use({ key: { topicId } }: Target, amount: number): void {
+    this.#totalUsage += amount;
+    const usage = this.usage(topicId) + amount;
+    if (usage === 0) this.#usage.delete(topicId);
+    else this.#usage.set(topicId, usage);
+  }
+
+  #targetOf(id: number): Target | undefined {
+    const entry = this.index.get(id);
+    return entry && this.#numbered.get(entry.target);
+  }
+
+  #target({ topicId, partition }: TargetKey): Target {
+    const key = { topicId, partition };
+    return getOrInsert(this.#targets, partitionKey(key), () => {
+      const target = { key, number: this.#nextNumber++ % 2 ** 31, receipts: new Map(), count: 0, delivery: null };
+      this.#numbered.set(target.number, target);
+      return target;
+    });
+  }
+
+  #forgetIfEmpty(target: Target): void {
+    if (target.count > 0 || target.delivery !== null || target.receipts.size > 0) return;
+    this.#targets.delete(partitionKey(target.key));
+    this.#numbered.delete(target.number);
+  }
+}
