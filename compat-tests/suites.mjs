@@ -266,6 +266,14 @@ export const suites = {
     does: 'the recipes of docs/recipes: Testcontainers, NestJS, Spring Boot, GitHub Actions, Compose; needs root; `-- NAME` runs one',
     programs: ['recipes/recipes.mjs'],
   },
+  delayed: {
+    does: 'a million delayed messages with killed brokers; `-- --no-kills --messages 30000 --rate 1000` measures lateness',
+    programs: ['delayed/delayed.mjs'],
+  },
+  'delayed-kafka': {
+    does: 'Apache Kafka opens a directory with delayed messages, and rejects the options that need Samsa',
+    programs: ['delayed/apache-kafka.mjs'],
+  },
   churn: {
     does: 'an hour of short-lived topics, groups, transactions, queues and connections; heap and RSS level off; `-- --minutes N`',
     programs: ['churn.mjs'],

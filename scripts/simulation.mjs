@@ -19,6 +19,7 @@ const simulations = {
   tiered: 'the same with tiered topics, and a store that fails',
   transactions: 'transactions on one broker',
   mirror: 'a mirror between two clusters that both fail, and its promotion',
+  scheduler: 'delayed messages, cancellations and long retries while brokers fail',
   queues: 'a share group whose workers and brokers fail',
   topics: 'topics are created while nodes crash',
   producers: 'idempotent producers, and partitions with one replica',

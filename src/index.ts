@@ -10,6 +10,7 @@ export type { ProduceOptions } from './client/producer.ts';
 export type { Queue } from './client/queue/queue.ts';
 export type { QueueMessage } from './client/queue/queue-message.ts';
 export { Reject } from './client/queue/reject.ts';
+export { Retry } from './client/queue/retry.ts';
 export type { Worker } from './client/queue/worker.ts';
 export { ConfigError } from './common/config/config-error.ts';
 export type { Logger } from './common/platform/logging/logger.ts';

@@ -64,6 +64,7 @@ const folderRules: ImportRules = {
   'broker/coordinator': withMetadata,
   'broker/tier': [...withMetadata, 'common/storage', 'broker/replication'],
   'broker/share': [...withMetadata, 'broker/replication', 'broker/coordinator'],
+  'broker/scheduler': [...withMetadata, 'common/metrics', 'broker/replication', 'broker/coordinator'],
   'broker/handlers': [
     ...withMetadata,
     ...[
@@ -73,6 +74,7 @@ const folderRules: ImportRules = {
       'broker/replication',
       'broker/coordinator',
       'broker/share',
+      'broker/scheduler',
     ],
   ],
   'broker/node': [...shared, 'client', 'admin', 'broker'],

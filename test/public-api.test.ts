@@ -15,7 +15,7 @@ const EXPORTS = {
   samsa: `Broker BrokerConfig BrokerFailedError BrokerOptions ClusterBroker CommittedOffset ConfigError ConfigSources
     ConsumeOptions ConsumedMessage EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Fault FaultEffect FaultTarget
     HttpServer InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageStream ProduceOptions
-    ProducedMessage Queue QueueMessage Reject ServeHttpOptions StartBrokerOptions StartClusterOptions StartOffset
+    ProducedMessage Queue QueueMessage Reject Retry ServeHttpOptions StartBrokerOptions StartClusterOptions StartOffset
     StreamOptions TestClock TopicMetadata Transaction WaitOptions Worker loadBrokerConfig serveHttp silentLogger
     startBroker startCluster`,
   'samsa/protocol': `Api BatchOptions BatchView Codec CodecOptions DecodeError Decoded Encodable EncodeError ErrorCode
@@ -23,7 +23,7 @@ const EXPORTS = {
     batches buildBatch codec decodeWhole encodeWhole errorName fromJson inVersions isRetriable messageNamed records
     toJson versionRange`,
   'samsa/queue': `AddOptions CloseOptions ConnectionOptions DeadLetter DeadLetterOptions Handler JobCounts KafkaError Message ProducedMessage Queue QueueMessage
-    QueueOptions QueueSettings Reject SaslOptions SendOptions TlsOptions Worker WorkerEvents WorkerOptions queue`,
+    QueueOptions QueueSettings Reject Retry SaslOptions SendOptions TlsOptions Worker WorkerEvents WorkerOptions queue`,
 };
 
 /** The variables that examples may use without declaring them. */

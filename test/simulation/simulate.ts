@@ -15,6 +15,7 @@ import { runIdempotentProducers } from './idempotent-producers.ts';
 import { plantedMirrorBugs, runMirror } from './mirror/run-mirror.ts';
 import { catchBug, type PlantedBugs } from './planted-bug.ts';
 import { runQuorum } from './quorum.ts';
+import { plantedSchedulerBugs, runScheduler } from './scheduler/run-scheduler.ts';
 import { plantedShareBugs } from './share/planted-bugs.ts';
 import { runShareGroup } from './share/run-share-group.ts';
 import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts';
@@ -32,6 +33,7 @@ const simulations: Readonly<Record<string, Simulation>> = {
   tiered: runTieredCluster,
   transactions: runTransactions,
   queues: runShareGroup,
+  scheduler: runScheduler,
   mirror: runMirror,
   topics: runCreatedTopics,
   producers: runIdempotentProducers,
@@ -46,6 +48,7 @@ if (kind === 'planted') {
   await catchBugs({
     ...plantedBugs,
     ...plantedShareBugs,
+    ...plantedSchedulerBugs,
     ...plantedTierBugs,
     ...plantedMirrorBugs,
     ...plantedBalancingBugs,

@@ -11,6 +11,7 @@ import { throwIfFailed } from '../errors.ts';
 import { totalOf } from '../log-dirs.ts';
 import { existing, listOffsets } from '../offsets.ts';
 import { removeQueueSettings } from '../share/queue-settings.ts';
+import { deleteRetryTopic } from '../share/retry-topic.ts';
 import { isShareGroup, shareOffsets } from '../share/share-offsets.ts';
 import { committedOffsets } from './committed-offsets.ts';
 import { DESCRIBED_TYPES, type Description, describeGroups, type Member } from './descriptions.ts';
@@ -84,7 +85,9 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
   await cluster.toCoordinator(groupId, DELETE_GROUPS, { groupsNames: [groupId] }, ({ results }) => {
     for (const result of results) throwIfFailed(result, `group ${groupId}`);
   });
-  if (mayBeQueue) await removeQueueSettings(cluster, groupId);
+  if (!mayBeQueue) return;
+  await removeQueueSettings(cluster, groupId);
+  await deleteRetryTopic(cluster, groupId);
 }
 
 /** The lag of a share group, excluding completed messages. `member` is unset, since partitions are shared. */

@@ -17,6 +17,7 @@ export type { ConnectionOptions, SaslOptions, TlsOptions } from './connection.ts
 export type { AddOptions, Queue, QueueOptions, SendOptions } from './queue.ts';
 export type { DeadLetter, QueueMessage } from './queue-message.ts';
 export { Reject } from './reject.ts';
+export { Retry } from './retry.ts';
 export type { CloseOptions, Handler, Worker, WorkerEvents, WorkerOptions } from './worker.ts';
 
 /**

@@ -8,6 +8,7 @@ import { ShareConsumer, type ShareConsumerOptions } from '../share/share-consume
 import { errorText, explained, toError } from './explain.ts';
 import { type QueueMessage, toQueueMessage } from './queue-message.ts';
 import { isReject } from './reject.ts';
+import { requestedDelayMs } from './retry.ts';
 
 /** Locks are renewed after a third of their duration, which leaves slack for late renewals. */
 const RENEWALS_PER_LOCK = 3;
@@ -205,7 +206,10 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     stopRenewing();
     const outcome: Outcome = 'result' in ending ? 'accept' : isReject(ending.failure) ? 'reject' : 'release';
     try {
-      await lock.settle(outcome, { error: 'failure' in ending ? errorText(ending.failure) : undefined });
+      await lock.settle(
+        outcome,
+        'failure' in ending ? { error: errorText(ending.failure), delayMs: requestedDelayMs(ending.failure) } : {},
+      );
     } catch (failure) {
       const error = explained(failure, this.#cluster.config);
       if (!this.#safeEmit(() => this.emit('lost', message, error)) && !this.#isForced) this.#warn(error, 'lost');

@@ -12,6 +12,8 @@ export type Outcome = 'accept' | 'release' | 'reject';
 export interface SettleOptions {
   /** Why the message failed. Samsa adds it to the dead letter; Apache Kafka ignores it. */
   readonly error?: string | undefined;
+  /** For a release: the delay before the next attempt, instead of the queue's. */
+  readonly delayMs?: number | undefined;
 }
 
 /** A message and the acquisition lock that withholds it from other consumers. */
@@ -35,6 +37,9 @@ export interface LockOptions {
 export class Lock {
   readonly partition: TopicIdPartition;
   readonly offset: number;
+  /** May handle a release, and then resolves with the outcome to send instead. See `Retries`. */
+  beforeRelease: ((delayMs: number | undefined) => Promise<Outcome> | undefined) | undefined;
+  #releasing: Promise<Outcome> | undefined;
   readonly #clock: Clock;
   readonly #send: LockOptions['send'];
   readonly #listeners: ((lostBecause: KafkaError | null) => void)[] = [];
@@ -72,8 +77,10 @@ export class Lock {
    * Resolves when the leader has persisted the outcome. Rejects with INVALID_RECORD_STATE if the lock was already lost.
    * After other errors, such as NETWORK_EXCEPTION, the outcome may or may not have been persisted.
    */
-  settle(outcome: Outcome, { error }: SettleOptions = {}): Promise<void> {
-    return this.#send(this, outcome, error);
+  settle(outcome: Outcome, { error, delayMs }: SettleOptions = {}): Promise<void> {
+    if (outcome === 'release' && this.refusal === undefined) this.#releasing ??= this.beforeRelease?.(delayMs);
+    if (this.#releasing === undefined) return this.#send(this, outcome, error);
+    return this.#releasing.then((instead) => this.#send(this, instead, error));
   }
 
   /** Extends the lock by a full `durationMs` (KIP-1222). Rejects with the same errors as `settle`. */

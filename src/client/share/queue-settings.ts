@@ -1,6 +1,7 @@
 /** Queue settings are stored as share group configs, so they apply to workers in any language. */
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { MAX_SCHEDULE_MS } from '../../../protocol/scheduling.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { Cluster } from '../cluster.ts';
 import { alterConfigs, describeConfigs } from '../configs.ts';
@@ -27,7 +28,7 @@ export interface QueueSettings {
    * worker starts at `earliest`, so messages sent earlier are not skipped.
    */
   readonly startAt?: 'earliest' | 'latest' | undefined;
-  /** The number of delivery attempts before a message is dead-lettered or archived (`share.delivery.count.limit`). Brokers allow 2 to 10. Default: 5. */
+  /** The number of delivery attempts before a message is dead-lettered or archived (`share.delivery.count.limit`). Default: 5. Values outside 2 to 10 require Samsa. */
   readonly attempts?: number | undefined;
   /**
    * How long a message stays locked to an unresponsive worker (`share.record.lock.duration.ms`). Brokers allow 15,000
@@ -63,6 +64,49 @@ export const CONFIG_OF = {
   deadLetterTopic: 'errors.deadletterqueue.topic.name',
   isolation: 'share.isolation.level',
 } as const satisfies Record<keyof QueueSettings, string>;
+
+/**
+ * A value outside the broker's default range is stored under `key`, and Samsa's workers apply it. Kafka's own key gets
+ * the closest value, for other clients.
+ */
+const LONG_SETTINGS = [
+  { setting: 'attempts', key: 'samsa.retry.attempts', least: 1, min: 2, max: 10 },
+  { setting: 'retryDelayMs', key: 'samsa.retry.delay.ms', least: 0, min: 0, max: 60_000 },
+  { setting: 'maxRetryDelayMs', key: 'samsa.retry.max.delay.ms', least: 0, min: 0, max: 60_000 },
+] as const;
+
+export const RETRY_POLICY_KEYS = [
+  BACKOFF_MODE,
+  ...LONG_SETTINGS.flatMap(({ setting, key }) => [CONFIG_OF[setting], key]),
+];
+
+export interface RetryPolicy {
+  /** Whether the broker cannot apply the policy itself. */
+  readonly isLong: boolean;
+  readonly attempts: number;
+  readonly firstMs: number;
+  readonly maxMs: number;
+}
+
+/** @param configs the group's values for `RETRY_POLICY_KEYS` */
+export function retryPolicyOf(
+  configs: readonly { readonly name: string; readonly value: string | null }[],
+): RetryPolicy {
+  const text = (key: string) => configs.find(({ name }) => name === key)?.value ?? undefined;
+  const [attempts, delayMs, maxDelayMs] = LONG_SETTINGS.map(
+    ({ setting, key }) => text(key) ?? text(CONFIG_OF[setting]),
+  );
+  const [longAttempts, longDelay, longMax] = LONG_SETTINGS.map(({ key }) => text(key) !== undefined);
+  const mode = text(BACKOFF_MODE) ?? 'off';
+  const firstMs = mode === 'off' ? 0 : Number(delayMs ?? 2000);
+  const maxMs = Math.max(Number(maxDelayMs ?? 60_000), longDelay && !longMax ? firstMs : 0);
+  return {
+    isLong: Boolean(longAttempts || longDelay || longMax),
+    attempts: Number(attempts ?? 5),
+    firstMs,
+    maxMs: mode === 'fixed' ? Math.min(firstMs, maxMs) : maxMs,
+  };
+}
 
 /**
  * Defaults for new queues. Kafka's defaults would skip messages sent before the first worker starts, and deliver
@@ -108,8 +152,19 @@ export async function prepareQueue(
       if (config?.configSource === ConfigSource.GROUP_CONFIG && config.value !== null) recent.set(name, config.value);
     }
     const operations = [...changes].map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
-    if (operations.length > 0) await alterConfigs(cluster, resource, operations);
+    const outdated = LONG_SETTINGS.filter(
+      ({ setting, key }) =>
+        settings[setting] !== undefined &&
+        !wanted.has(key) &&
+        current.get(key)?.configSource === ConfigSource.GROUP_CONFIG,
+    ).map(({ key }) => ({ name: key, value: null, configOperation: AlterConfigOp.DELETE }));
+    needsPermission ||= outdated.length > 0;
+    if (operations.length + outdated.length > 0) await alterConfigs(cluster, resource, [...operations, ...outdated]);
   } catch (cause) {
+    if (cause instanceof KafkaError && cause.message.startsWith('Unknown group config name: samsa.retry')) {
+      const fix = 'use 2 to 10 attempts, and omit maxRetryDelayMs and retryDelayMs';
+      throw new KafkaError(cause.error, `long retries need Samsa: ${fix}`, { cause });
+    }
     if (cause instanceof KafkaError && /^Unknown group config name: share\.release/.test(cause.message)) {
       throw new KafkaError(
         cause.error,
@@ -139,7 +194,7 @@ export async function prepareQueue(
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
   try {
-    const keys = [...Object.values(CONFIG_OF), BACKOFF_MODE, COPY_DEAD_LETTERS];
+    const keys = [...Object.values(CONFIG_OF), BACKOFF_MODE, COPY_DEAD_LETTERS, ...LONG_SETTINGS.map(({ key }) => key)];
     const removals = (await describeConfigs(cluster, resource, { keys }))
       .filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG)
       .map(({ name }) => ({ name, value: null, configOperation: AlterConfigOp.DELETE }));
@@ -164,6 +219,16 @@ function configsOf(settings: QueueSettings): Map<string, string> {
   const configs = new Map<string, string>();
   for (const [setting, name] of Object.entries(CONFIG_OF)) {
     if (given.get(setting) !== undefined) configs.set(name, String(given.get(setting)));
+  }
+  for (const { setting, key, least, min, max } of LONG_SETTINGS) {
+    const value = settings[setting];
+    if (value === undefined) continue;
+    if (!Number.isInteger(value) || value < least || value > MAX_SCHEDULE_MS) {
+      throw new KafkaError('INVALID_CONFIG', `${setting} must be an integer of at least ${least}, not ${value}`);
+    }
+    if (value >= min && value <= max) continue;
+    configs.set(key, String(value));
+    configs.set(CONFIG_OF[setting], String(Math.min(Math.max(value, min), max)));
   }
   if (settings.retryDelayMs !== undefined)
     configs.set(BACKOFF_MODE, settings.retryDelayMs === 0 ? 'off' : 'exponential');

@@ -4,10 +4,12 @@ import { isScheduleHeader, RETRY_HEADERS, RETRY_TOPIC_PREFIX, retryTopicOf } fro
 import type { Cluster } from '../cluster.ts';
 import { throwIfFailed } from '../errors.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
-import { createTopics } from '../topics.ts';
+import { createTopics, deleteTopics } from '../topics.ts';
 
 export { retryTopicOf };
 
+/** The queue's topics may allow more than the broker's default, and a copy has additional headers. */
+const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
 
 /** Creates the retry topic if it is missing. Resolves when the brokers report it. */
@@ -21,11 +23,19 @@ export async function ensureRetryTopic(cluster: Cluster, queue: string): Promise
     const [created] = await createTopics(
       (api, maxVersion, body) => link.send(api, body, { maxVersion }),
       // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
-      [{ name, numPartitions: 1, configs: { 'cleanup.policy': 'delete' } }],
+      [{ name, numPartitions: 1, configs: { 'cleanup.policy': 'delete', 'max.message.bytes': MAX_MESSAGE_BYTES } }],
     );
     if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `topic ${name}`);
     throwIfFailed((await cluster.metadata([name])).topics[0]!, `topic ${name}`);
   });
+}
+
+/** Deletes the retry topic, and with it the scheduled retries. Does nothing if it is missing or the user may not. */
+export async function deleteRetryTopic(cluster: Cluster, queue: string): Promise<void> {
+  const name = retryTopicOf(queue);
+  if ((await cluster.metadata([name])).topics[0]!.errorCode !== ErrorCode.NONE) return;
+  const link = await cluster.any();
+  await deleteTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [name]);
 }
 
 /**

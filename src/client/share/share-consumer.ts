@@ -9,7 +9,8 @@ import { LeaderSearch } from './leader-search.ts';
 import type { Delivery } from './lock.ts';
 import { prepareQueue, type QueueSettings } from './queue-settings.ts';
 import { type ReceiveOptions, Receivers } from './receivers.ts';
-import { fromRetry, retryTopicOf } from './retry-topic.ts';
+import { Retries } from './retries.ts';
+import { retryTopicOf } from './retry-topic.ts';
 import { isFinal, ShareMember } from './share-member.ts';
 import { ShareSession } from './share-session.ts';
 
@@ -83,6 +84,7 @@ export class ShareConsumer {
   readonly #receivers: Receivers;
   readonly #backoff: Backoff;
   readonly #search: LeaderSearch;
+  readonly #retries: Retries;
   readonly #leaders = new Map<number, Leader>();
   readonly #started: Promise<void>;
   #resolveStarted = (): void => {};
@@ -107,6 +109,11 @@ export class ShareConsumer {
     this.#receivers = new Receivers(this.#clock);
     this.#backoff = new Backoff(this.#clock, cluster.config.retryBackoffMaxMs);
     this.#search = new LeaderSearch(this.#cluster, topics, retryTopicOf(groupId), createsTopics);
+    this.#retries = new Retries(this.#cluster, {
+      groupId,
+      onTopic: () => void this.#lookUp(),
+      onTrouble: (failure) => this.#trouble(failure),
+    });
     this.#started = new Promise((resolve) => {
       this.#resolveStarted = resolve;
     });
@@ -117,6 +124,7 @@ export class ShareConsumer {
         // Creates missing topics and detects missing permissions before the group is created.
         await this.#search.find();
         await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));
+        await this.#retries.refresh();
       },
       onHeartbeat: () => {
         if (!this.#isStarted && !this.#isResting) void this.#lookUp();
@@ -289,7 +297,10 @@ export class ShareConsumer {
       leader.hasMessages = !isEmpty;
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
       else if (errors.length === 0) for (const { asked } of receivers) asked.add(nodeId);
-      this.#receivers.deliver(deliveries.map(original), receivers);
+      this.#receivers.deliver(
+        deliveries.flatMap((each) => this.#retries.admit(each)),
+        receivers,
+      );
       for (const [partition, error] of errors) this.#partitionFailed(leader, partition, error, startedMs);
     } finally {
       leader.isFetching = false;
@@ -365,13 +376,6 @@ export class ShareConsumer {
     });
     this.#leaders.set(nodeId, new Leader(nodeId, session));
   }
-}
-
-/** Presents a message from the retry topic as another delivery of its original. */
-function original(delivery: Delivery): Delivery {
-  const { message, deliveries } = fromRetry(delivery.message);
-  if (message === delivery.message) return delivery;
-  return { ...delivery, message, deliveryCount: deliveries + delivery.deliveryCount };
 }
 
 function notStarted(groupId: string): KafkaError {

@@ -53,8 +53,11 @@ export const groupResourceKeys = {
   },
 } as const satisfies Record<string, ConfigKey>;
 
-/** Keys added in Kafka 4.5 (KIP-1395). DescribeConfigs lists them only when they are set. */
+/** Keys added in Kafka 4.5 (KIP-1395), and Samsa's own (ADR 0098). DescribeConfigs lists them only when they are set. */
 export const laterGroupKeys = {
+  'samsa.retry.attempts': { type: 'LONG', default: null, importance: 'MEDIUM', valid: '[1,...]', internal: true },
+  'samsa.retry.delay.ms': { type: 'LONG', default: null, importance: 'MEDIUM', valid: '[0,...]', internal: true },
+  'samsa.retry.max.delay.ms': { type: 'LONG', default: null, importance: 'MEDIUM', valid: '[0,...]', internal: true },
   'share.release.backoff.max.ms': {
     type: 'INT',
     default: '60000',

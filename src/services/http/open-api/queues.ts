@@ -80,6 +80,12 @@ export const handlerError = {
 export const acknowledgement = requestBody(['receipts'], [{ receipts: ['1.hXm0a2V5c3RvcmUtZGVtbw'] }], {
   receipts,
   outcome,
+  delayMs: {
+    type: 'integer',
+    minimum: 0,
+    maximum: 10 ** 15 - 1,
+    description: 'For a release: the delay before the next attempt',
+  },
   error: handlerError,
 });
 

@@ -122,7 +122,9 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
     },
     (request) => {
       const { outcome = 'accept', error } = request.body;
-      return forEach(request, (lock) => lock.settle(outcome, { error }).then(() => ({})));
+      return forEach(request, (lock) =>
+        lock.settle(outcome, { error, delayMs: request.body.delayMs }).then(() => ({})),
+      );
     },
   );
 

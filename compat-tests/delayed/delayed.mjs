@@ -1,0 +1,121 @@
+/**
+ * Schedules messages of 1 KB on three brokers. Each must reach its topic once, and none early.
+ *
+ *   --messages N   how many (1,000,000)
+ *   --rate N       how many become due per second, in random order (10,000)
+ *   --no-kills     does not kill brokers, and requires a p99 lateness of at most 100 ms instead
+ */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
+import { Cluster } from '../support/nodes.mjs';
+import { randomFrom } from '../support/random.mjs';
+import { until } from '../support/scenarios.mjs';
+
+const { values: options } = parseArgs({
+  options: {
+    messages: { type: 'string', default: '1000000' },
+    rate: { type: 'string', default: '10000' },
+    'no-kills': { type: 'boolean', default: false },
+  },
+});
+const TOPIC = 'delayed';
+const BATCH = 2000;
+const TIMEOUT_MS = 300_000;
+const MAX_GROWTH_MB = 150;
+const MAX_P99_MS = 100;
+const count = Number(options.messages);
+const spreadMs = (count / Number(options.rate)) * 1000;
+const random = randomFrom(1);
+
+ensureInstalled();
+await ensureBuilt();
+const { queue } = await import('../../dist/queue/index.js');
+const { default: kafkajs } = await import('kafkajs');
+const settings = ['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'];
+const cluster = new Cluster({ settings: [...settings, 'offsets.topic.num.partitions=1'], under: tmpdir() });
+let jobs;
+let consumer;
+let sampling;
+try {
+  await cluster.start('samsa', 'samsa', 'samsa');
+  const brokers = cluster.address.split(',');
+  jobs = queue(TOPIC, { brokers });
+  await until('the topic', () => jobs.send({ key: 'first', delayMs: 0 }).catch(() => false), TIMEOUT_MS);
+  const idleMb = Math.min(...cluster.nodes.map(anonymousMb));
+  let peakMb = idleMb;
+  sampling = setInterval(() => {
+    peakMb = Math.max(peakMb, ...cluster.nodes.map(anonymousMb));
+  }, 200);
+
+  // Allows for scheduling 15,000 messages per second before the first is due.
+  const firstMs = Date.now() + 5000 + count / 15;
+  const dueMs = Float64Array.from({ length: count }, () => Math.ceil(firstMs + random() * spreadMs));
+  const offsets = new Float64Array(count).fill(-1);
+  const lateness = [];
+  let [early, repeated] = [0, 0];
+  consumer = new kafkajs.Kafka({ brokers, logLevel: 0, retry: { retries: 100, maxRetryTime: 500 } }).consumer({
+    groupId: 'reader',
+    maxWaitTimeInMs: 10,
+  });
+  await consumer.subscribe({ topics: [TOPIC], fromBeginning: true });
+  await consumer.run({
+    autoCommitInterval: 1000,
+    async eachBatch({ batch }) {
+      for (const { key, offset, timestamp } of batch.messages) {
+        const n = Number(String(key));
+        if (Number.isNaN(n) || offsets[n] === Number(offset)) continue;
+        if (offsets[n] >= 0) repeated++;
+        else lateness.push(Date.now() - dueMs[n]);
+        if (Number(timestamp) < dueMs[n]) early++;
+        offsets[n] = Number(offset);
+      }
+    },
+  });
+
+  const kill = async () => {
+    const node = cluster.nodes[Math.floor(random() * 3)];
+    await node.kill();
+    await node.start();
+  };
+  let kills = 0;
+  const killing = async () => {
+    for (; !options['no-kills'] && Date.now() < firstMs + spreadMs; kills++) await sleep(random() * 10_000).then(kill);
+  };
+  const scheduling = async () => {
+    const value = Buffer.alloc(1024, 'x');
+    for (let from = 0; from < count; from += BATCH) {
+      const numbers = Array.from({ length: Math.min(BATCH, count - from) }, (_, at) => from + at);
+      await jobs.send(numbers.map((n) => ({ key: String(n), value, at: dueMs[n] })));
+    }
+    console.log(`scheduled ${count} messages, ${Math.round((firstMs - Date.now()) / 1000)} s before the first was due`);
+  };
+  await Promise.all([killing(), scheduling()]);
+  await until('all messages', () => lateness.length === count, spreadMs + TIMEOUT_MS);
+  // A repeated delivery would follow within a leader change.
+  await until('an empty scheduler', async () => (await jobs.counts()).delayed === 0, TIMEOUT_MS);
+  await sleep(3000);
+
+  const p99 = lateness.sort((a, b) => a - b)[Math.floor(count * 0.99)];
+  const growthMb = Math.round(peakMb - idleMb);
+  console.log({ count, kills, early, repeated, p99LatenessMs: p99, growthMb });
+  assert.deepEqual({ early, repeated }, { early: 0, repeated: 0 });
+  assert.ok(growthMb <= MAX_GROWTH_MB, `a broker grew by ${growthMb} MB`);
+  if (options['no-kills']) assert.ok(p99 <= MAX_P99_MS, `the p99 lateness is ${p99} ms`);
+} finally {
+  clearInterval(sampling);
+  await Promise.allSettled([jobs?.close({ force: true }), consumer?.disconnect()]);
+  await cluster.end();
+}
+
+/** The resident memory without mapped files; 0 while the node is down. */
+function anonymousMb({ pid }) {
+  try {
+    return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024;
+  } catch {
+    return 0;
+  }
+}

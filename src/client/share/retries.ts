@@ -1,0 +1,100 @@
+/**
+ * Retries beyond the broker's limits: the worker schedules a copy for the queue's retry topic, and then accepts the
+ * message. The share partition therefore never holds a message that waits for long (ADR 0098).
+ */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
+import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import { exponentialBackoff } from '../../common/async/retry.ts';
+import type { Cluster } from '../cluster.ts';
+import { describeConfigs } from '../configs.ts';
+import { Producer } from '../producer.ts';
+import type { Delivery, Outcome } from './lock.ts';
+import { RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
+import { ensureRetryTopic, fromRetry, retryTopicOf, toRetry } from './retry-topic.ts';
+
+/** How long a busy worker may use outdated settings. */
+const REFRESH_MS = 5_000;
+
+export interface RetriesOptions {
+  readonly groupId: string;
+  /** Called when the retry topic may be new to the consumer. */
+  readonly onTopic: () => void;
+  readonly onTrouble: (failure: unknown) => void;
+}
+
+export class Retries {
+  readonly #cluster: Cluster;
+  readonly #options: RetriesOptions;
+  readonly #producer: Producer;
+  readonly #sends = new Mutex();
+  #policy: RetryPolicy = retryPolicyOf([]);
+  #nextRefreshMs = 0;
+  #hasTopic = false;
+
+  constructor(cluster: Cluster, options: RetriesOptions) {
+    this.#cluster = cluster;
+    this.#options = options;
+    this.#producer = new Producer(cluster, { allowAutoTopicCreation: false });
+  }
+
+  /** Reads the queue's settings. A user who may not read them gets the broker's retries. */
+  async refresh(): Promise<void> {
+    this.#nextRefreshMs = this.#cluster.ports.clock.monotonic() + REFRESH_MS;
+    const group = { type: ConfigResourceType.GROUP, name: this.#options.groupId };
+    try {
+      this.#policy = retryPolicyOf(await describeConfigs(this.#cluster, group, { keys: RETRY_POLICY_KEYS }));
+    } catch (failure) {
+      if (!(failure instanceof KafkaError) || failure.error !== 'GROUP_AUTHORIZATION_FAILED') throw failure;
+      this.#nextRefreshMs = Number.POSITIVE_INFINITY;
+    }
+  }
+
+  /**
+   * Presents a copy as another delivery of its original, and takes over its release. Returns nothing for a message
+   * whose last attempt ended without an outcome, which is rejected.
+   */
+  admit(fetched: Delivery): Delivery[] {
+    // After a failure, the last known settings apply until the next refresh.
+    if (this.#cluster.ports.clock.monotonic() >= this.#nextRefreshMs) this.refresh().catch(() => {});
+    const { message, deliveries } = fromRetry(fetched.message);
+    const { lock } = fetched;
+    const delivery = { message, lock, deliveryCount: deliveries + fetched.deliveryCount };
+    const isManaged = (): boolean => this.#policy.isLong || deliveries > 0;
+    if (isManaged() && fetched.deliveryCount > 1 && delivery.deliveryCount > this.#policy.attempts) {
+      // If the rejection fails, the message is redelivered and rejected again.
+      lock.settle('reject', { error: 'the last attempt ended without an outcome' }).catch(() => {});
+      return [];
+    }
+    lock.beforeRelease = (delayMs) =>
+      isManaged() || delayMs !== undefined ? this.#release(delivery, delayMs) : undefined;
+    return [delivery];
+  }
+
+  async #release({ message, deliveryCount }: Delivery, wantedMs: number | undefined): Promise<Outcome> {
+    const { attempts, firstMs, maxMs } = this.#policy;
+    if (deliveryCount >= attempts) return 'reject';
+    const delayMs = wantedMs ?? (firstMs === 0 ? 0 : exponentialBackoff(firstMs, maxMs, deliveryCount - 1));
+    const { groupId, onTopic, onTrouble } = this.#options;
+    const topic = retryTopicOf(groupId);
+    try {
+      await this.#sends.run(async () => {
+        if (!this.#hasTopic) {
+          await ensureRetryTopic(this.#cluster, groupId);
+          this.#hasTopic = true;
+          onTopic();
+        }
+        const copy = { ...toRetry(message, deliveryCount), delayMs: delayMs === 0 ? undefined : delayMs };
+        const [outcome] = await this.#producer.send(topic, [copy]);
+        if (outcome!.error !== null) throw outcome!.error;
+      });
+      return 'accept';
+    } catch (cause) {
+      this.#hasTopic = false;
+      const { error, message: why } = toKafkaError(cause);
+      const effect = 'the message is redelivered within the limits of the broker instead';
+      onTrouble(new KafkaError(error, `cannot write a retry to ${topic}, so ${effect}: ${why}`, { cause }));
+      return 'release';
+    }
+  }
+}

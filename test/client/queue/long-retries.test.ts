@@ -1,0 +1,61 @@
+import { once } from 'node:events';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
+import { type EmbeddedBroker, Retry, startBroker } from '../../../src/index.ts';
+
+const HOUR_MS = 3_600_000;
+
+let broker: EmbeddedBroker;
+beforeAll(async () => {
+  broker = await startBroker();
+});
+afterEach(() => broker.reset());
+afterAll(() => broker.close());
+
+test('a job that fails for six hours completes, and neither delays other jobs nor reaches other queues', async () => {
+  const jobs = broker.queue<string>('jobs', { attempts: 100, retryDelayMs: HOUR_MS / 2 });
+  const recoversMs = broker.clock.now() + 6 * HOUR_MS;
+  const counts: number[] = [];
+  let [failed, completed] = [0, 0];
+  const worker = jobs.process(
+    (message) => {
+      if (message.text() !== '"failing"') return;
+      counts.push(message.deliveryCount);
+      if (broker.clock.now() < recoversMs) throw new Error('the bank is down');
+    },
+    { concurrency: 500 },
+  );
+  worker.on('failed', () => failed++).on('completed', () => completed++);
+  await jobs.add('failing');
+  // More than share.partition.max.record.locks, which a waiting message would block.
+  await jobs.send(Array.from({ length: 2100 }, () => ({ value: 'healthy' })));
+  await expect.poll(() => completed).toBe(2100);
+  for (let attempt = 1; attempt <= 12; attempt++) {
+    await expect.poll(() => failed).toBe(attempt);
+    await broker.clock.advance(HOUR_MS / 2);
+  }
+  await expect.poll(() => completed).toBe(2101);
+  expect(counts).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
+  expect(await broker.consume('jobs', { offset: 2101 })).toEqual([]);
+});
+
+test('a handler chooses the delay of its next attempt', async () => {
+  const jobs = broker.queue('jobs');
+  const worker = jobs.process(({ deliveryCount }) => {
+    if (deliveryCount === 1) throw new Retry('rate limited', { delayMs: HOUR_MS });
+  });
+  await Promise.all([once(worker, 'failed'), jobs.add(1)]);
+  expect(await jobs.counts()).toMatchObject({ delayed: 1 });
+  const [[message]] = await Promise.all([once(worker, 'completed'), broker.clock.advance(HOUR_MS)]);
+  expect(message).toMatchObject({ topic: 'jobs', offset: 0, deliveryCount: 2 });
+});
+
+test('with one attempt, the first failure is dead-lettered', async () => {
+  const jobs = broker.queue('jobs', { attempts: 1, deadLetterTopic: 'dlq.jobs' });
+  let runs = 0;
+  const worker = jobs.process(() => {
+    throw new Error(`run ${++runs}`);
+  });
+  await Promise.all([once(worker, 'failed'), jobs.add(1)]);
+  await expect.poll(() => jobs.deadLetters()).toHaveLength(1);
+  expect(runs).toBe(1);
+});

@@ -1,0 +1,21 @@
+/** Simulated histories of delayed messages. `npm run test:simulation -- scheduler --seeds 500` checks that many seeds. */
+import { expect, it } from 'vitest';
+import { seeds } from '../../support/long.ts';
+import { catchBug } from '../planted-bug.ts';
+import { forSeeds, overSeeds } from '../seeds.ts';
+import { plantedSchedulerBugs, runScheduler } from './run-scheduler.ts';
+
+const SEEDS = seeds(2, 12);
+const PLANTED_SEEDS = 3;
+
+it('delayed messages arrive once and never early for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  for (const { messages } of await overSeeds(SEEDS, runScheduler)) expect(messages).toBeGreaterThan(0);
+});
+
+it.each(Object.entries(plantedSchedulerBugs))(
+  'detects the planted bug: %s',
+  forSeeds(PLANTED_SEEDS),
+  async (_, bug) => {
+    await catchBug(bug, PLANTED_SEEDS);
+  },
+);
