@@ -3,7 +3,6 @@
  * other controller is configured. If all configured controllers are new, they bootstrap a cluster together. Otherwise
  * the node joins the existing cluster, so that a second cluster is never created (ADR 0035).
  */
-import { createHash } from 'node:crypto';
 import { EndpointType } from '../../../protocol/constants.ts';
 import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -15,6 +14,7 @@ import type { BrokerConfig } from '../config/broker-config.ts';
 import { standaloneBootstrapError, standaloneBootstrapWarning } from '../config/lonely-node.ts';
 import type { ControllerAddress, StaticVoter } from '../config/quorum-config.ts';
 import type { FirstStart, NewDirectory } from '../metadata/directories/data-directories.ts';
+import { derivedClusterId } from '../metadata/directories/meta-properties.ts';
 import { bootstrapOrJoin, type ClusterBootstrapPorts, RETRY_MS } from './cluster-bootstrap.ts';
 
 export interface FirstStartPorts extends ClusterBootstrapPorts {
@@ -81,13 +81,7 @@ export async function otherControllers(
 /** Derives the cluster ID from the static voters, so that new nodes agree on it without querying each other. */
 export function clusterIdOf(voters: readonly StaticVoter[]): string {
   const entries = voters.map(({ nodeId, host, port }) => `${nodeId}@${hostAndPort(host, port)}`);
-  let digest = Buffer.from(entries.sort().join());
-  return randomUuid({
-    bytes(size) {
-      digest = createHash('sha256').update(digest).digest();
-      return Buffer.from(digest.subarray(0, size));
-    },
-  });
+  return derivedClusterId(entries.sort().join());
 }
 
 /** Polls the controllers until one returns the cluster ID. */

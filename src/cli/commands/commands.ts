@@ -2,6 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
 import type * as Actions from './actions.ts';
+import type { RecoverFlags } from './cluster/recover.ts';
 import type { ClientEnvironment, ClientFlags, Session } from './session.ts';
 
 const FORCE = ['--force', 'allow a change that can destroy a system topic, such as _schemas'] as const;
@@ -26,7 +27,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addConfigCommands(program, run);
   addAclCommands(program, run);
   addUserCommands(program, run);
-  addClusterCommands(program, run);
+  addClusterCommands(program, run, host);
   addMirrorCommands(program, run);
   addProduceCommand(program, run);
   addConsumeCommands(program, run);
@@ -194,7 +195,7 @@ function addUserCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.quota));
 }
 
-function addClusterCommands(program: Command, run: Run): void {
+function addClusterCommands(program: Command, run: Run, host: CommandHost): void {
   const cluster = program.command('cluster').description('show brokers, quorum and disks; balance and remove brokers');
   withClientOptions(cluster.command('describe', { isDefault: true }))
     .description('show nodes, lagging replicas and suggested fixes (default)')
@@ -219,6 +220,21 @@ function addClusterCommands(program: Command, run: Run): void {
     .description('restore the quorum membership and replicas of a node that lost its disk')
     .argument('<id>', 'its node.id', integer)
     .action(run((actions) => actions.replaceNode));
+  withDryRun(cluster.command('recover'))
+    .description('continue with the stopped nodes on this machine after a majority of the voters is permanently lost')
+    .argument('[server.properties]', 'the configuration file, as for samsa start')
+    .option('-s, --set <key=value>', 'a configuration value, as for samsa start', collect)
+    .option('--keep <id,…>', 'surviving nodes on other machines', (text, earlier: number[] = []) => [
+      ...earlier,
+      ...text.split(',').map(integer),
+    ])
+    .option('--rejoin <cluster-id>', 'move nodes that were named with --keep into the recovered cluster')
+    .option('--yes', 'skip the confirmation prompt')
+    .option('-J, --json', 'print JSON')
+    .action(async (file: string | undefined, flags: RecoverFlags) => {
+      const { recover } = await import('./cluster/recover.ts');
+      host.done(await recover(file, flags, host.environment()));
+    });
   addAdminCommands(cluster, run);
 }
 

@@ -93,7 +93,7 @@ function nodeCount(fs: FileSystem, config: BrokerConfig): number {
 }
 
 /** Returns an empty list if the directory does not exist yet. */
-function namesIn(fs: FileSystem, directory: string): string[] {
+export function namesIn(fs: FileSystem, directory: string): string[] {
   try {
     return fs.startup.list(directory).map(({ name }) => name);
   } catch (failure) {

@@ -2,10 +2,15 @@
  * `meta.properties`: the cluster ID, node ID and directory ID of a data directory. Formatting writes it last, so its
  * presence means that formatting completed.
  */
+import { createHash } from 'node:crypto';
 import { join } from 'node:path';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { randomUuid } from '../../../common/platform/random.ts';
 
 export const META_PROPERTIES = 'meta.properties';
+
+/** The `version` while `samsa cluster recover` replaces the metadata. Apache Kafka rejects it too. */
+export const RECOVERING_VERSION = 'recovering';
 
 export interface MetaProperties {
   readonly clusterId: string;
@@ -18,6 +23,17 @@ export interface MetaProperties {
 export class DirectoryError extends Error {
   readonly code = 'UNUSABLE_DIRECTORY';
   override readonly name = 'DirectoryError';
+}
+
+/** A cluster ID that depends only on `seed`. */
+export function derivedClusterId(seed: string): string {
+  let digest = Buffer.from(seed);
+  return randomUuid({
+    bytes(size) {
+      digest = createHash('sha256').update(digest).digest();
+      return Buffer.from(digest.subarray(0, size));
+    },
+  });
 }
 
 /** Undefined if the file does not exist. Throws `DirectoryError` if it is invalid. */
@@ -48,6 +64,9 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
     throw new DirectoryError(
       `${path} has version 0, which is used by ZooKeeper-based Kafka; migrate that cluster to KRaft first`,
     );
+  }
+  if (version === RECOVERING_VERSION) {
+    throw new DirectoryError(`${path} belongs to an interrupted recovery: run samsa cluster recover again`);
   }
   if (version !== '1')
     throw new DirectoryError(`${path} has version ${version ?? 'none'}; only version 1 is supported`);

@@ -1,0 +1,79 @@
+/** Reads a stopped node's metadata log without changing any file. */
+import { join } from 'node:path';
+import { KafkaError } from '../../../../protocol/errors.ts';
+import { type BatchView, batches } from '../../../../protocol/records/batch.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { silentLogger } from '../../../common/platform/logging/logger.ts';
+import { readCheckpoint } from '../../raft/checkpoint.ts';
+import { readBatch, type Voters } from '../../raft/logged-batch.ts';
+import { VoterHistory } from '../../raft/voter-history.ts';
+import type { MetadataImage } from '../image/image.ts';
+import { MetadataLoader } from '../metadata-loader.ts';
+import { DirectoryError } from './meta-properties.ts';
+
+const MAGIC_POSITION = 16;
+
+export interface StoredMetadata {
+  /** Includes the records at the end of the log that were not known to be committed. */
+  readonly image: MetadataImage;
+  /** Empty if the voters are static. */
+  readonly voters: Voters;
+  /** The timestamp of the last record. */
+  readonly timestamp: number;
+}
+
+/** Ignores a torn tail. Throws `DirectoryError` if records are missing before a valid batch. */
+export function readMetadata(fs: FileSystem, directory: string, clusterId: string): StoredMetadata {
+  const names = fs.startup.list(directory).map(({ name }) => name);
+  names.sort();
+  const loader = new MetadataLoader({ clusterId, logger: silentLogger, onFailure() {} });
+  const history = new VoterHistory([]);
+  let [nextOffset, timestamp] = [0, 0];
+  const snapshot = names.findLast((name) => /^\d{20}-\d{10}\.checkpoint$/.test(name));
+  if (snapshot !== undefined) {
+    const content = readCheckpoint(fs, directory, snapshot)!;
+    const { controls } = content[0]!;
+    history.loadSnapshot(controls);
+    nextOffset = Number(snapshot.slice(0, 20));
+    // The records of the first checkpoint are repeated in the log.
+    if (nextOffset > 0) loader.loadSnapshot(content, { endOffset: nextOffset, epoch: Number(snapshot.slice(21, 31)) });
+    if (controls[0]?.type === 'snapshotHeader') timestamp = controls[0].lastContainedLogTimestamp;
+  }
+  for (const name of names.filter((each) => /^\d{20}\.log$/.test(each))) {
+    const path = join(directory, name);
+    for (const view of validBatches(fs.startup.readFile(path)!)) {
+      if (view.lastOffset < nextOffset) continue;
+      if (view.baseOffset > nextOffset) {
+        throw new DirectoryError(
+          `${path} is damaged: offsets ${nextOffset} to ${view.baseOffset - 1} are missing. Use another surviving node, ` +
+            'or restore the file from a backup',
+        );
+      }
+      const batch = readBatch(view);
+      history.add(batch.controls, batch.baseOffset);
+      loader.replay(batch);
+      [nextOffset, timestamp] = [batch.lastOffset + 1, batch.timestamp];
+    }
+  }
+  return { image: loader.committedImage(), voters: history.voters, timestamp };
+}
+
+/** Skips damaged bytes, so that the caller can tell a torn tail from a gap. */
+function* validBatches(segment: Buffer): Generator<BatchView> {
+  for (let at = 0; at < segment.length; ) {
+    const view = validBatchAt(segment, at);
+    if (view !== undefined) yield view;
+    at += view?.sizeInBytes ?? 1;
+  }
+}
+
+function validBatchAt(segment: Buffer, at: number): BatchView | undefined {
+  if (segment[at + MAGIC_POSITION] !== 2) return undefined;
+  try {
+    const [view] = batches(segment, at);
+    return view?.isValid() === true ? view : undefined;
+  } catch (failure) {
+    if (failure instanceof KafkaError) return undefined;
+    throw failure;
+  }
+}

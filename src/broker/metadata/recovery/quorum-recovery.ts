@@ -1,0 +1,209 @@
+/** Turns the surviving nodes of a cluster that has lost its quorum into a cluster of their own (ADR 0100). */
+import { basename, join } from 'node:path';
+import { sameClusterId } from '../../../../protocol/cluster-id.ts';
+import { partitionName } from '../../../../protocol/topic-partition.ts';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { findLogs } from '../../log/directories/found-logs.ts';
+import { isUpToDate } from '../../raft/catch-up.ts';
+import type { Voters } from '../../raft/logged-batch.ts';
+import type { VoterEndpoint } from '../../raft/messages.ts';
+import { rememberedVoters } from '../../raft/quorum-state.ts';
+import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
+import { NO_DIRECTORY } from '../../raft/replica-key.ts';
+import { isVoter, majorityOf, voterWithId } from '../../raft/voter-set.ts';
+import { agreedClusterId } from '../directories/data-directories.ts';
+import { DirectoryError, derivedClusterId } from '../directories/meta-properties.ts';
+import { checkMetadataAge } from '../directories/metadata-log-check.ts';
+import { readMetadata } from '../directories/read-metadata.ts';
+import { voterAt } from '../directories/write-metadata.ts';
+import { METADATA_VERSION } from '../features.ts';
+import type { MetadataImage } from '../image/image.ts';
+import { type PartitionOutcome, recoveredImage } from './recovered-image.ts';
+import {
+  copyOriginals,
+  createEmptyLog,
+  type Marker,
+  metadataCopy,
+  type NodeDirectories,
+  originalProperties,
+  pathsOf,
+  readMarker,
+  replaceMetadata,
+  writeClusterId,
+  writeMarker,
+} from './recovery-files.ts';
+
+/** The `metadata.version` of Kafka 3.9, the first that allows dynamic voters. */
+const DYNAMIC_VOTERS = 21;
+
+export interface RecoveryOptions {
+  /** The nodes on this machine. The caller locks their directories. */
+  readonly nodes: readonly NodeDirectories[];
+  /** The surviving nodes on other machines. */
+  readonly keep: readonly number[];
+  /** `controller.quorum.voters`. */
+  readonly staticVoters: Voters;
+  /** The configured controller listener, for a node that has not been a controller before. */
+  readonly controllerEndpoint: VoterEndpoint | undefined;
+}
+
+export interface RecoveryReport {
+  readonly previousClusterId: string;
+  readonly clusterId: string;
+  /** The only voter of the recovered quorum. */
+  readonly voter: number;
+  readonly survivors: readonly number[];
+  readonly lostNodes: readonly number[];
+  /** The end of the surviving metadata log. */
+  readonly metadata: { readonly epoch: number; readonly offset: number; readonly time: string };
+  readonly partitions: readonly PartitionOutcome[];
+  /** The directories with the original metadata logs. */
+  readonly copies: readonly string[];
+}
+
+export interface RecoveryPlan {
+  readonly report: RecoveryReport;
+  readonly isResumed: boolean;
+  /** The listeners of all nodes on other machines. */
+  readonly peers: readonly (VoterEndpoint & { readonly nodeId: number })[];
+  apply(nowMs: number): Promise<void>;
+}
+
+/** Changes nothing. Returns undefined if a majority of the voters has survived. Throws `DirectoryError`. */
+export function planRecovery(fs: FileSystem, options: RecoveryOptions): RecoveryPlan | undefined {
+  const interrupted = readMarker(fs, options.nodes);
+  const keep = interrupted?.keep ?? options.keep;
+  const nodes = options.nodes.map((node) => readNode(fs, node, interrupted));
+  const endOf = ({ image }: StoredNode) => ({ endOffset: image.offset, epoch: image.epoch });
+  const newest = nodes.reduce((best, node) => (isUpToDate(endOf(best), endOf(node)) ? best : node));
+  const { image: before } = newest;
+  for (const node of nodes) {
+    const found = new Map(pathsOf(node).map((path) => [path, originalProperties(fs, path, interrupted)]));
+    agreedClusterId({ clusterId: before.clusterId, nodeId: node.id }, found);
+    checkMetadataAge(fs, node, before.offset);
+  }
+  const voters = newest.voters.length > 0 ? newest.voters : options.staticVoters;
+  if (voters.length === 0) {
+    if (rememberedVoters(fs, newest.directory)?.join() === String(newest.id)) return undefined;
+    throw new DirectoryError(`${newest.directory} names no voters: set controller.quorum.voters as for samsa start`);
+  }
+  const localIds = nodes.map(({ id }) => id);
+  const survivors = [...new Set([...localIds, ...keep])];
+  const votes = nodes.filter((node) => isVoter(voters, node)).length;
+  const keptVotes = voters.filter(({ voterId }) => keep.includes(voterId) && !localIds.includes(voterId)).length;
+  if (votes + keptVotes >= majorityOf(voters)) return undefined;
+
+  const listeners = [
+    ...voters.map(({ voterId: id, endpoints }) => ({ id, endpoints })),
+    ...before.controllers.values(),
+    ...before.brokers.values(),
+  ];
+  const known = [...new Set(listeners.map(({ id }) => id))].sort((a, b) => a - b);
+  checkSurvivors(before, known, survivors, keep);
+  const voter = chooseVoter(nodes, voters, before, options.controllerEndpoint);
+  const { image, partitions } = recoveredImage(before, {
+    ids: survivors,
+    localIds,
+    hasLog: (nodeId, topic, partition) =>
+      nodes.find(({ id }) => id === nodeId)?.logs.has(partitionName({ topic, partition })) ?? true,
+  });
+  const marker = interrupted ?? { clusterId: newClusterId(newest), keep };
+  return {
+    report: {
+      previousClusterId: before.clusterId,
+      clusterId: marker.clusterId,
+      voter: voter.voterId,
+      survivors,
+      lostNodes: known.filter((id) => !survivors.includes(id)),
+      metadata: { epoch: before.epoch, offset: before.offset, time: new Date(newest.timestamp).toISOString() },
+      partitions,
+      copies: nodes.map((node) => metadataCopy(node, marker.clusterId)),
+    },
+    isResumed: interrupted !== undefined,
+    peers: listeners.flatMap(({ id, endpoints }) =>
+      localIds.includes(id) ? [] : endpoints.map(({ name, host, port }) => ({ nodeId: id, name, host, port })),
+    ),
+    async apply(nowMs) {
+      if (interrupted === undefined) for (const node of nodes) await copyOriginals(fs, node, marker.clusterId);
+      for (const node of nodes) await writeMarker(fs, node, marker);
+      for (const node of nodes) await replaceMetadata(fs, node, { image, voters: [voter] }, nowMs);
+      for (const { state, replicas, topic, partition } of partitions) {
+        const node = state === 'empty' ? nodes.find(({ id }) => id === replicas[0]) : undefined;
+        const topicId = before.topicsByName.get(topic)!.id;
+        if (node !== undefined) await createEmptyLog(fs, node, partitionName({ topic, partition }), topicId);
+      }
+      for (const node of nodes) await writeClusterId(fs, node, marker, nowMs);
+    },
+  };
+}
+
+/**
+ * Moves a survivor on another machine into the recovered cluster. Its metadata log stays, and is replaced by the
+ * leader's snapshot on startup. A node with two cluster IDs does not start, so an interruption needs no marker.
+ */
+export async function rejoin(fs: FileSystem, node: NodeDirectories, clusterId: string, nowMs: number): Promise<void> {
+  const hasBegun = pathsOf(node).some((path) =>
+    sameClusterId(originalProperties(fs, path, undefined).clusterId, clusterId),
+  );
+  if (!hasBegun) await copyOriginals(fs, node, clusterId);
+  await writeClusterId(fs, node, { clusterId, keep: [] }, nowMs);
+}
+
+type StoredNode = ReturnType<typeof readNode>;
+
+function readNode(fs: FileSystem, node: NodeDirectories, interrupted: Marker | undefined) {
+  const { clusterId, nodeId, directoryId = NO_DIRECTORY } = originalProperties(fs, node.metadataLogDir, interrupted);
+  for (const path of node.logDirs) originalProperties(fs, path, interrupted);
+  const directory =
+    interrupted === undefined
+      ? join(node.metadataLogDir, METADATA_DIRECTORY)
+      : metadataCopy(node, interrupted.clusterId);
+  const logs = new Set(node.logDirs.flatMap((path) => findLogs(fs, path).map((log) => basename(log.directory))));
+  return { ...node, id: nodeId, directoryId, directory, logs, ...readMetadata(fs, directory, clusterId) };
+}
+
+function checkSurvivors(
+  image: MetadataImage,
+  known: readonly number[],
+  survivors: readonly number[],
+  keep: readonly number[],
+): void {
+  const level = image.features.get(METADATA_VERSION);
+  if (level === undefined) throw new DirectoryError('the metadata log is empty. Use another surviving node');
+  if (level < DYNAMIC_VOTERS) {
+    throw new DirectoryError(
+      `recovery needs metadata.version ${DYNAMIC_VOTERS} (Kafka 3.9), and this cluster has ${level}`,
+    );
+  }
+  const unknown = keep.find((id) => !known.includes(id));
+  if (unknown !== undefined) {
+    throw new DirectoryError(`--keep ${unknown} is not a node of this cluster, whose nodes are ${known.join(', ')}`);
+  }
+  if (image.topicsById.size > 0 && !survivors.some((id) => image.brokers.has(id))) {
+    throw new DirectoryError(
+      `no broker would be left. Name those that survived with --keep; the brokers are ${[...image.brokers.keys()].join(', ')}`,
+    );
+  }
+}
+
+/** The first local node that is a controller. The leader corrects its endpoint when it starts. */
+function chooseVoter(
+  nodes: readonly StoredNode[],
+  voters: Voters,
+  { controllers }: MetadataImage,
+  configured: VoterEndpoint | undefined,
+): Voters[number] {
+  for (const node of nodes) {
+    const endpoint = configured ?? (voterWithId(voters, node.id) ?? controllers.get(node.id))?.endpoints[0];
+    if (endpoint !== undefined && node.directoryId !== NO_DIRECTORY) return voterAt(node, endpoint);
+  }
+  throw new DirectoryError(
+    'no node on this machine is a controller. Use a surviving controller, or add the controller role and its listener ' +
+      "to this node's configuration",
+  );
+}
+
+/** Derived from the survivor, so that a dry run shows the real ID and two survivors never get the same one. */
+function newClusterId({ image, directoryId }: StoredNode): string {
+  return derivedClusterId([image.clusterId, directoryId, image.epoch, image.offset].join());
+}

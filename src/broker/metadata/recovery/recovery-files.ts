@@ -1,0 +1,148 @@
+/**
+ * The file changes of a quorum recovery, in an order that is safe to interrupt (ADR 0100): copy the originals, replace
+ * every `meta.properties` with a marker that no broker accepts, replace the metadata logs, and write the new
+ * `meta.properties`. While a marker exists, a rerun reads the copies and repeats the later steps.
+ */
+import { join } from 'node:path';
+import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { formatPartitionMetadata, PARTITION_METADATA } from '../../log/directories/file-names.ts';
+import { CheckpointBuilder, checkpointName } from '../../raft/checkpoint.ts';
+import type { Voters } from '../../raft/logged-batch.ts';
+import { initialQuorumState, quorumStateFile } from '../../raft/quorum-state.ts';
+import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
+import {
+  DirectoryError,
+  META_PROPERTIES,
+  type MetaProperties,
+  parseMetaProperties,
+  RECOVERING_VERSION,
+  writeMetaProperties,
+} from '../directories/meta-properties.ts';
+import type { MetadataImage } from '../image/image.ts';
+import { imageRecords } from '../image/image-records.ts';
+
+/** Keeps a batch of the largest records, 32 KB configs, below the maximum batch size. */
+const BATCH_RECORDS = 200;
+
+export interface NodeDirectories {
+  readonly logDirs: readonly string[];
+  readonly metadataLogDir: string;
+}
+
+/** What a rerun needs to reach the same result. */
+export interface Marker {
+  /** The ID of the recovered cluster. */
+  readonly clusterId: string;
+  /** The surviving nodes on other machines. */
+  readonly keep: readonly number[];
+}
+
+export function pathsOf({ logDirs, metadataLogDir }: NodeDirectories): string[] {
+  return [...new Set([metadataLogDir, ...logDirs])];
+}
+
+/** Apache Kafka refuses unknown subdirectories in a log directory, but ignores them inside a log. */
+export function metadataCopy({ metadataLogDir }: NodeDirectories, clusterId: string): string {
+  return join(metadataLogDir, METADATA_DIRECTORY, `before-${clusterId}`);
+}
+
+function propertiesCopy(path: string, clusterId: string): string {
+  return join(path, `${META_PROPERTIES}.before-${clusterId}`);
+}
+
+/** Returns the marker of an interrupted recovery, if there is one. */
+export function readMarker(fs: FileSystem, nodes: readonly NodeDirectories[]): Marker | undefined {
+  for (const path of nodes.flatMap(pathsOf)) {
+    const text = fs.startup.readFile(join(path, META_PROPERTIES))?.toString() ?? '';
+    const [, version, clusterId = '', keep = ''] = /^version=(.*)\ncluster\.id=(.*)\nkeep=(.*)\n$/.exec(text) ?? [];
+    if (version === RECOVERING_VERSION) return { clusterId, keep: keep.match(/\d+/g)?.map(Number) ?? [] };
+  }
+  return undefined;
+}
+
+/** A directory's `meta.properties` from before the recovery. */
+export function originalProperties(fs: FileSystem, path: string, marker: Marker | undefined): MetaProperties {
+  const file = marker === undefined ? join(path, META_PROPERTIES) : propertiesCopy(path, marker.clusterId);
+  const data = fs.startup.readFile(file);
+  if (data !== null) return parseMetaProperties(data.toString('latin1'), file);
+  throw new DirectoryError(
+    `${file} does not exist. Use the same configuration as for samsa start, and mount all disks`,
+  );
+}
+
+export async function copyOriginals(fs: FileSystem, node: NodeDirectories, clusterId: string): Promise<void> {
+  const [directory, copy] = [join(node.metadataLogDir, METADATA_DIRECTORY), metadataCopy(node, clusterId)];
+  await fs.makeDirectory(copy);
+  for (const name of filesIn(fs, directory)) {
+    await fs.writeFile(join(copy, name), fs.startup.readFile(join(directory, name))!, { sync: true });
+  }
+  await fs.syncDirectory(copy);
+  await fs.syncDirectory(directory);
+  for (const path of pathsOf(node)) {
+    await fs.replaceFile(propertiesCopy(path, clusterId), fs.startup.readFile(join(path, META_PROPERTIES))!);
+  }
+}
+
+export async function writeMarker(fs: FileSystem, node: NodeDirectories, { clusterId, keep }: Marker): Promise<void> {
+  const text = `version=${RECOVERING_VERSION}\ncluster.id=${clusterId}\nkeep=${keep.join()}\n`;
+  for (const path of pathsOf(node)) await fs.replaceFile(join(path, META_PROPERTIES), text);
+}
+
+/** Replaces the node's metadata log with one snapshot. */
+export async function replaceMetadata(
+  fs: FileSystem,
+  { metadataLogDir }: NodeDirectories,
+  { image, voters }: { readonly image: MetadataImage; readonly voters: Voters },
+  nowMs: number,
+): Promise<void> {
+  const builder = new CheckpointBuilder(nowMs);
+  const parts = [
+    builder.header(nowMs, [
+      { type: 'kraftVersion', value: { version: 0, kRaftVersion: 1 } },
+      { type: 'kraftVoters', value: { version: 0, voters } },
+    ]),
+  ];
+  const frames = [...imageRecords(image)];
+  for (let at = 0; at < frames.length; at += BATCH_RECORDS)
+    parts.push(builder.batch(frames.slice(at, at + BATCH_RECORDS)));
+  parts.push(builder.footer());
+  const directory = join(metadataLogDir, METADATA_DIRECTORY);
+  for (const name of filesIn(fs, directory)) await fs.remove(join(directory, name));
+  await fs.replaceFile(join(directory, checkpointName(image.offset + 1, image.epoch)), Buffer.concat(parts));
+  await quorumStateFile(fs, directory).write({ ...initialQuorumState, leaderEpoch: image.epoch }, { kraftVersion: 1 });
+}
+
+/** A broker keeps a partition offline if its only log is missing, so the empty log must exist before it starts. */
+export async function createEmptyLog(
+  fs: FileSystem,
+  { logDirs }: NodeDirectories,
+  name: string,
+  topicId: string,
+): Promise<void> {
+  for (const path of logDirs) if (await fs.exists(join(path, name, PARTITION_METADATA))) return;
+  const directory = join(logDirs[0]!, name);
+  await fs.makeDirectory(directory);
+  await fs.replaceFile(join(directory, PARTITION_METADATA), formatPartitionMetadata(topicId));
+  await fs.syncDirectory(logDirs[0]!);
+}
+
+/** Writes the node's original `meta.properties` with the new cluster ID. */
+export async function writeClusterId(
+  fs: FileSystem,
+  node: NodeDirectories,
+  marker: Marker,
+  nowMs: number,
+): Promise<void> {
+  for (const path of pathsOf(node)) {
+    await writeMetaProperties(
+      fs,
+      path,
+      { ...originalProperties(fs, path, marker), clusterId: marker.clusterId },
+      nowMs,
+    );
+  }
+}
+
+function filesIn(fs: FileSystem, directory: string): string[] {
+  return fs.startup.list(directory).flatMap(({ name, isDirectory }) => (isDirectory || name === '.lock' ? [] : [name]));
+}

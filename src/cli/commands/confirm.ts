@@ -1,0 +1,19 @@
+import { createInterface } from 'node:readline';
+import { type Session, UsageError } from './session.ts';
+
+/** Asks the user to confirm a destructive action. Throws a `UsageError` if there is no terminal to ask on. */
+export async function isConfirmed(
+  { stdin, stderr }: Pick<Session, 'stdin' | 'stderr'>,
+  action: string,
+): Promise<boolean> {
+  if (stdin.isTTY !== true) throw new UsageError(`add --yes to confirm ${action}`);
+  stderr.write(`Type yes to confirm ${action}: `);
+  for await (const line of createInterface({ input: stdin, terminal: false })) {
+    // An unpaused stdin would keep the process alive.
+    stdin.pause();
+    if (line.trim() === 'yes') return true;
+    break;
+  }
+  stderr.write('samsa: nothing was changed\n');
+  return false;
+}
