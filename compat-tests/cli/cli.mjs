@@ -148,8 +148,8 @@ async function script(address) {
     lag,
   }));
   responses['cluster log-dirs'] = (await json('cluster', 'log-dirs')).map(({ broker, error }) => ({ broker, error }));
-  responses['topic delete'] = await json('topic', 'delete', 'orders');
-  responses['topic delete again'] = await failure('topic', 'delete', 'orders');
+  responses['topic delete'] = await json('topic', 'delete', 'orders', '--yes');
+  responses['topic delete again'] = await failure('topic', 'delete', 'orders', '--yes');
   return responses;
 }
 

@@ -67,7 +67,7 @@ function topics() {
     const more = ['partitions', 'replication-factor', 'config', 'if-not-exists'].flatMap(given);
     return samsa(['topic', 'create', topic, ...more]).status;
   }
-  if (values.delete) return samsa(['topic', 'delete', topic, ...given('if-exists')]).status;
+  if (values.delete) return samsa(['topic', 'delete', topic, '--yes', ...given('if-exists')]).status;
   return refuse('set --list, --create, --describe or --delete');
 }
 

@@ -72,6 +72,8 @@ function addTopicCommands(program: Command, run: Run): void {
     .description('delete topics and their records')
     .argument('<topic...>')
     .option('--if-exists', 'do not fail if a topic does not exist')
+    .option('-y, --yes', 'do not ask for confirmation; required without a terminal')
+    .option('--dry-run', 'only show what would be deleted')
     .option(...FORCE)
     .action(run((actions) => actions.deleteTopics));
 }

@@ -14,9 +14,11 @@ import {
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { listOffsets } from '../../client/offsets.ts';
+import { ExitCode } from '../exit-code.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
+import { isConfirmed } from './confirm.ts';
 import { byText, type Output } from './output.ts';
 import { parseAssignment, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
@@ -185,30 +187,38 @@ function changeText({ partitions, replicationFactor, configs }: TopicChange): st
 }
 
 export async function deleteTopics(
-  { cluster, output }: Session,
+  session: Session,
   names: readonly string[],
-  flags: ForceFlag & { ifExists?: boolean },
-): Promise<void> {
+  flags: ForceFlag & { ifExists?: boolean; yes?: boolean; dryRun?: boolean },
+): Promise<number> {
+  const { cluster, output } = session;
+  const { dryRun = false } = flags;
   if (flags.force !== true) {
     const systemTopics = await systemTopicsOf(cluster);
     for (const name of names) systemTopics.refuse(name, 'deleting it');
   }
+  const action = `the deletion of ${names.join(', ')}`;
+  if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
   const body = { topicNames: [...names], timeoutMs: cluster.config.requestTimeoutMs };
-  const { responses } = await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION });
+  const responses = dryRun
+    ? (await cluster.metadata(names)).topics
+    : (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
   const outcomes = responses.map((response) => {
     const isMissing = response.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
     const error = isMissing && flags.ifExists === true ? null : errorOf(response, `topic ${response.name}`);
-    return { topic: response.name ?? '', deleted: response.errorCode === ErrorCode.NONE, error };
+    return { topic: response.name ?? '', isMissing, deleted: !dryRun && response.errorCode === ErrorCode.NONE, error };
   });
   output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
-  for (const { topic, deleted, error } of outcomes) {
-    if (error === null) output.line(deleted ? `${topic} deleted` : `${topic} does not exist`);
+  for (const { topic, isMissing, error } of outcomes) {
+    if (error === null)
+      output.line(`${topic} ${isMissing ? 'does not exist' : dryRun ? 'would be deleted' : 'deleted'}`);
   }
   const failed = outcomes.filter(({ error }) => error !== null);
   if (failed.length > 0) {
     const sentences = failed.map(({ topic, error }) => `${topic} was not deleted: ${error!.message}`);
     throw new KafkaError(failed[0]!.error!.error, sentences.join('; '));
   }
+  return ExitCode.OK;
 }
 
 function isUnderReplicated({ replicaNodes, isrNodes }: TopicMetadata['partitions'][number]): boolean {

@@ -113,7 +113,7 @@ test('cluster remove drains a broker, can be resumed, and rejects impossible rem
     code: 1,
     stderr: expect.stringContaining('replicas of wide'),
   });
-  await samsa('topic delete wide');
+  await samsa('topic delete wide --yes');
   expect((await samsa('cluster remove 4 --dry-run')).stdout).toContain('8 moves');
   expect(await holders()).toContain(4);
 

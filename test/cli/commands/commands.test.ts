@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { PassThrough } from 'node:stream';
+import { PassThrough, Readable } from 'node:stream';
 import { describe, expect, test } from 'vitest';
 import { NEW_CLUSTER_VERSION } from '../../../src/broker/metadata/releases.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
@@ -28,8 +28,21 @@ describe('samsa topic', () => {
       configs: { 'retention.ms': '1000' },
       partitions: [0, 1, 2].map((partition) => ({ partition, leader: 1, replicas: '1', isr: '1', start: 0, end: 0 })),
     });
-    expect((await cli(port, ['topic', 'delete', 'orders'])).stdout).toBe('orders deleted\n');
+    expect((await cli(port, ['topic', 'delete', 'orders', '--yes'])).stdout).toBe('orders deleted\n');
     expect(JSON.parse((await cli(port, ['topic', 'list', '--json'])).stdout)).toEqual([]);
+  });
+
+  test('delete asks on a terminal, and needs --yes without one', async () => {
+    const { port } = await startTestBroker();
+    await cli(port, ['topic', 'create', 'a']);
+    const typing = (text: string) => ({ stdin: Object.assign(Readable.from([text]), { isTTY: true }) });
+    expect(await cli(port, ['topic', 'delete', 'a'], { stdin: 'yes\n' })).toMatchObject({
+      code: 2,
+      stderr: 'samsa: add --yes to confirm the deletion of a\n',
+    });
+    expect((await cli(port, ['topic', 'delete', 'a'], typing('no\n'))).code).toBe(1);
+    expect((await cli(port, ['topic', 'delete', 'a', '--dry-run'])).stdout).toBe('a would be deleted\n');
+    expect((await cli(port, ['topic', 'delete', 'a'], typing('yes\n'))).stdout).toBe('a deleted\n');
   });
 
   test('prints the Kafka error name and message, and exits with a non-zero code', async () => {
@@ -39,11 +52,11 @@ describe('samsa topic', () => {
     expect(again.code).toBe(1);
     expect(again.stderr).toBe("samsa: TOPIC_ALREADY_EXISTS: Topic 'a' already exists.\n");
     expect((await cli(port, ['topic', 'create', 'a', '--if-not-exists'])).code).toBe(0);
-    const missing = await cli(port, ['topic', 'delete', 'a', 'b']);
+    const missing = await cli(port, ['topic', 'delete', 'a', 'b', '--yes']);
     expect(missing).toMatchObject({ code: 1, stdout: 'a deleted\n' });
     expect(missing.stderr).toContain('UNKNOWN_TOPIC_OR_PARTITION: b was not deleted');
     expect((await cli(port, ['topic', 'describe', 'b'])).stderr).toContain('topic b: there is no such topic');
-    expect((await cli(port, ['topic', 'delete', 'b', '--if-exists'])).code).toBe(0);
+    expect((await cli(port, ['topic', 'delete', 'b', '--if-exists', '-y'])).code).toBe(0);
     expect((await cli(port, ['topic', 'create', 'x', '-p', 'many'])).code).toBe(2);
   });
 

@@ -75,7 +75,7 @@ test('a system topic can be repaired and tuned, and --force deletes it', async (
   await broker.createTopic('_schemas');
   const configs = { 'cleanup.policy': 'compact', 'segment.ms': 60_000 };
   expect(await call('PATCH', '/topics/_schemas/configs', { configs })).toMatchObject({ status: 200 });
-  expect(await samsa('topic delete _schemas --force')).toMatchObject({ code: 0, stdout: '_schemas deleted\n' });
+  expect(await samsa('topic delete _schemas --force --yes')).toMatchObject({ code: 0, stdout: '_schemas deleted\n' });
 });
 
 test('retention cannot be limited on a non-compacted system topic', async () => {

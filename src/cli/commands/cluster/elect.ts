@@ -1,9 +1,9 @@
-import { createInterface } from 'node:readline';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
-import { type Election, holdElections, planElections } from '../../../admin/elections.ts';
+import { holdElections, planElections } from '../../../admin/elections.ts';
 import { count } from '../../../admin/health/finding.ts';
 import { ExitCode } from '../../exit-code.ts';
-import { type Session, UsageError } from '../session.ts';
+import { isConfirmed } from '../confirm.ts';
+import type { Session } from '../session.ts';
 import type { ChoiceFlags } from './reassignments.ts';
 
 const WARNING =
@@ -22,10 +22,8 @@ export async function elect(
   const possible = planned.filter(({ error }) => error === null);
   if (unclean && possible.length > 0) {
     stderr.write(WARNING);
-    if (!dryRun && flags.yes !== true && !(await isConfirmed(session, possible))) {
-      stderr.write('samsa: nothing was changed\n');
-      return ExitCode.FAILED;
-    }
+    const action = `an unclean election for ${possible.map(partitionName).join(', ')}`;
+    if (!dryRun && flags.yes !== true && !(await isConfirmed(session, action))) return ExitCode.FAILED;
   }
   const partitions = dryRun ? planned : await holdElections(cluster, kind, planned);
   const won = partitions.filter(({ error }) => error === null);
@@ -36,16 +34,4 @@ export async function elect(
   else output.line(`${dryRun ? 'would elect' : 'elected'} ${count(won.length, 'leader')}`);
   for (const { error } of partitions) if (error !== null) stderr.write(`samsa: ${error}\n`);
   return won.length === partitions.length ? ExitCode.OK : ExitCode.FAILED;
-}
-
-async function isConfirmed({ stdin, stderr }: Session, elections: readonly Election[]): Promise<boolean> {
-  const names = elections.map(partitionName).join(', ');
-  if (stdin.isTTY !== true) throw new UsageError(`add --yes to confirm an unclean election for ${names}`);
-  stderr.write(`Type yes to confirm an unclean election for ${names}: `);
-  for await (const line of createInterface({ input: stdin, terminal: false })) {
-    // An unpaused stdin would keep the process alive.
-    stdin.pause();
-    return line.trim() === 'yes';
-  }
-  return false;
 }
