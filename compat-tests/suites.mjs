@@ -161,6 +161,10 @@ export const suites = {
     does: 'a Kafka Streams application moves from Apache Kafka to Samsa with a mirror, while both are killed',
     programs: ['mirror/mirror.mjs'],
   },
+  backup: {
+    does: 'Samsa and Apache Kafka are backed up under load, deleted, and restored to the end and to times in the middle',
+    programs: ['backup/backup.mjs'],
+  },
   'mirror-maker': {
     does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
     programs: ['mirror-maker/mirror-maker.mjs'],

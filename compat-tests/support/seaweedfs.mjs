@@ -50,6 +50,13 @@ export async function startSeaweedFs() {
   const server = {
     pid: child.pid,
     endpoint,
+    /** The variables for commands that use AWS's SDK. */
+    environment: {
+      AWS_ENDPOINT_URL_S3: endpoint,
+      AWS_REGION: 'us-east-1',
+      AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
+    },
     /** Samsa's settings for `s3://bucket/PREFIX`. */
     settings: (prefix) => [
       `samsa.remote.storage=s3://bucket/${prefix}`,

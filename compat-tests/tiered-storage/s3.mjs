@@ -161,6 +161,8 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   judge(`the p99 of a producer with linger.ms=0 ${p99('eager')}`, besideBroker.eager <= 2 * alone.eager);
 
   await step('objects are deleted with their topic, and no secret is logged', async () => {
+    const configs = [{ name: 'samsa.remote.storage.delete.grace.ms', configOperation: 0, value: '0' }];
+    await raw.request('IncrementalAlterConfigs', 1, { resources: [{ resourceType: 4, resourceName: '', configs }] });
     await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });
     await until('an empty bucket', async () => (await s3.keys('tier/')).length === 0, limitMs);
     assert.doesNotMatch(broker.log(), /very-secret/);

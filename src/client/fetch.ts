@@ -17,7 +17,7 @@ import { Unpacker } from './unpacker.ts';
  * Fetch versions above 10 can also be served by followers (KIP-392), so a lagging former leader could report valid
  * offsets as out of range.
  */
-const FETCH_VERSION = 10;
+export const FETCH_VERSION = 10;
 /** Smaller than the Java consumer's 50 MiB, because all fetched records are deserialized at once. */
 const DEFAULT_MAX_BYTES = 1024 * 1024;
 /**

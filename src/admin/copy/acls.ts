@@ -16,10 +16,11 @@ const ALL_ACLS = {
 
 const ACLS_PER_REQUEST = 1000;
 
-/** Null if the cluster has no authorizer, or the user may not describe ACLs. */
-export function readAcls(cluster: Cluster): Promise<Acl[] | null> {
+/** Null if the cluster has no authorizer, or if the user may not describe ACLs and `isPermissionRequired` is false. */
+export function readAcls(cluster: Cluster, { isPermissionRequired = false } = {}): Promise<Acl[] | null> {
   return allAcls(cluster).catch((failure: unknown) => {
-    const isUnavailable = (error: string) => error === 'SECURITY_DISABLED' || error === 'CLUSTER_AUTHORIZATION_FAILED';
+    const isUnavailable = (error: string) =>
+      error === 'SECURITY_DISABLED' || (error === 'CLUSTER_AUTHORIZATION_FAILED' && !isPermissionRequired);
     if (failure instanceof KafkaError && isUnavailable(failure.error)) return null;
     throw failure;
   });

@@ -19,12 +19,18 @@ export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Prom
  * Applies the changes in `source` that the cluster lacks, and returns their number. Settings that were changed in this
  * cluster are kept. Rejects with INVALID_REQUEST if an ID or a subject version stands for another schema here.
  */
-export function addSchemas(cluster: Cluster, source: readonly SchemaRecord[], topic = SCHEMAS_TOPIC): Promise<number> {
+export function addSchemas(
+  cluster: Cluster,
+  source: readonly SchemaRecord[],
+  topic = SCHEMAS_TOPIC,
+  { validateOnly = false } = {},
+): Promise<number> {
+  if (source.length === 0) return Promise.resolve(0);
   let added = 0;
   return cluster.retrying(async () => {
     const found = await readTopic(cluster, topic);
     const changes = missingRecords(source, found?.records ?? []);
-    if (changes.length === 0) return added;
+    if (changes.length === 0 || validateOnly) return added + changes.length;
     if (found === undefined) await createSchemasTopic(cluster, topic);
     let offset = found?.endOffset ?? 0;
     for (const batch of inBatches(changes)) {

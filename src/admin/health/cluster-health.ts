@@ -15,6 +15,7 @@ import { mirrorFindings } from '../mirror/mirror-status.ts';
 import { tierFindings } from '../tiers.ts';
 import { quorumOrReason } from './controllers.ts';
 import type { Finding } from './finding.ts';
+import { backupFindings } from './last-backup.ts';
 import { logDirFindings, logDirSpaces, queryLogDirs } from './log-dir-health.ts';
 import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings } from './partition-health.ts';
@@ -101,7 +102,9 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
     ...(
       await Promise.all(
-        [autoBalanceFindings, reportedFindings].map((find) => find(cluster, [...logDirs.keys()], timeoutMs)),
+        [autoBalanceFindings, reportedFindings, backupFindings].map((find) =>
+          find(cluster, [...logDirs.keys()], timeoutMs),
+        ),
       )
     ).flat(),
   ];

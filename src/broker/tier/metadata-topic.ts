@@ -117,11 +117,25 @@ export class MetadataTopic {
    * afterwards. The transition may have been written even if this rejects.
    */
   async record(segment: RemoteSegment, state: SegmentState): Promise<void> {
-    const { nodeId: brokerId, clock, send } = this.#ports;
-    const timestamp = clock.now();
-    const value = { ...segment, state, brokerId, eventTimestampMs: timestamp };
-    const record: RemoteRecord = { type: state === 'copyStarted' ? 'segment' : 'update', value };
-    const index = this.#indexOf(segment);
+    const value = { ...segment, state, brokerId: this.#ports.nodeId, eventTimestampMs: this.#ports.clock.now() };
+    await this.#write({ type: state === 'copyStarted' ? 'segment' : 'update', value });
+  }
+
+  /** When `markForDeletion` was first called for the partition, on any broker. */
+  markedForDeletionMs(partition: TopicIdPartition): number | undefined {
+    return this.#state.of(partition)?.markedForDeletionMs;
+  }
+
+  /** Records that the partition's topic has been deleted, which starts its grace period. */
+  markForDeletion(partition: TopicIdPartition): Promise<void> {
+    const event = { brokerId: this.#ports.nodeId, eventTimestampMs: this.#ports.clock.now() };
+    return this.#write({ type: 'partitionDeletion', value: { ...partition, ...event, state: 'marked' } });
+  }
+
+  async #write(record: RemoteRecord): Promise<void> {
+    const { send } = this.#ports;
+    const timestamp = record.value.eventTimestampMs;
+    const index = this.#indexOf(record.value);
     const { topicId, leader } = this.#leaderOf(index);
     const batch = buildBatch([{ key: null, value: encodeRemoteRecord(record), timestamp }]);
     const topic = { name: REMOTE_METADATA_TOPIC, topicId, partitionData: [{ index, records: batch }] };

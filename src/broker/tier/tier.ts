@@ -5,7 +5,7 @@
 import { setMaxListeners } from 'node:events';
 import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
-import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import type { BufferPool } from '../../common/collections/buffer-pool.ts';
@@ -241,7 +241,8 @@ function failureOf(failing: readonly TieredPartition[], nowMs: number): TierFail
   };
 }
 
-interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata' | 'deletion'> {
+interface LeftoversPorts
+  extends Pick<TierPorts, 'clock' | 'expiryClock' | 'logger' | 'config' | 'metadata' | 'deletion'> {
   readonly image: () => MetadataImage;
   /** Resolves when the image has everything that the active controller had committed at the time of the call. */
   readonly catchUpWithController: () => Promise<void>;
@@ -249,23 +250,36 @@ interface LeftoversPorts extends Pick<TierPorts, 'clock' | 'config' | 'metadata'
 
 /**
  * Deletes the remote segments of topics that were deleted or are no longer tiered. This is done by the leader of their
- * `__remote_log_metadata` partition.
+ * `__remote_log_metadata` partition. Those of a deleted topic are kept for a grace period first (ADR 0096).
  */
 async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Promise<void> {
-  const { clock, config, metadata, deletion, image } = ports;
-  const segments: RemoteSegment[] = (await metadata.catchUpWithOwn())
-    .filter((partition) => isLeftOver(partition, image()))
+  const { clock, expiryClock, logger, config, metadata, deletion, image } = ports;
+  const graceMs = (): number => config().samsaRemoteStorageDeleteGraceMs;
+  const isProtected = (partition: TopicIdPartition): boolean => {
+    if (graceMs() === 0 || image().topicsById.has(partition.topicId)) return false;
+    const markedMs = metadata.markedForDeletionMs(partition);
+    return markedMs === undefined || expiryClock.now() - markedMs < graceMs();
+  };
+  const partitions = (await metadata.catchUpWithOwn()).filter((partition) => isLeftOver(partition, image()));
+  const unmarked = partitions.filter((each) => isProtected(each) && metadata.markedForDeletionMs(each) === undefined);
+  const segments: RemoteSegment[] = partitions
+    .filter((partition) => !isProtected(partition))
     .flatMap((partition) => metadata.segmentsOf(partition))
     .filter((segment) => !deletion.isWaiting(segment));
-  if (segments.length === 0) return;
+  if (segments.length === 0 && unmarked.length === 0) return;
   // With stale metadata, a new topic would look deleted. So wait long enough for a deposed controller to step down,
   // then catch up with the active one.
   await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
   await ports.catchUpWithController();
+  for (const partition of unmarked.filter(isProtected)) {
+    await metadata.markForDeletion(partition);
+    const fields = { partition: partitionName(partition), topicId: partition.topicId, graceMs: graceMs() };
+    logger.info(fields, 'keeping the remote segments of a deleted topic for the grace period; see samsa restore');
+  }
   const results = await Promise.allSettled(
     Array.from({ length: MAX_CONCURRENT_DELETIONS }, async () => {
       for (let next = segments.shift(); next !== undefined; next = segments.shift()) {
-        if (isLeftOver(next, image())) await deletion.delete(next, signal);
+        if (isLeftOver(next, image()) && !isProtected(next)) await deletion.delete(next, signal);
       }
     }),
   );

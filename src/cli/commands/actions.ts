@@ -3,6 +3,7 @@
  * package.
  */
 export { addAcls, listAcls, removeAcls } from './acl.ts';
+export { backup, listBackups, pruneBackups, restore, verifyBackups } from './backup.ts';
 export { balance } from './cluster/balance.ts';
 export { addVoter, describeFeatures, removeVoter, setFeatures, showControllers } from './cluster/controllers.ts';
 export { elect } from './cluster/elect.ts';

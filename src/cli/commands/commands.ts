@@ -29,6 +29,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addUserCommands(program, run);
   addClusterCommands(program, run, host);
   addMirrorCommands(program, run);
+  addBackupCommands(program, run);
   addProduceCommand(program, run);
   addConsumeCommands(program, run);
   withClientOptions(program.command('doctor'))
@@ -269,6 +270,50 @@ function addMirrorCommands(program: Command, run: Run): void {
     .description('stop copying, and leave the topics read-only')
     .argument('<name>')
     .action(run((actions) => actions.stopMirror));
+}
+
+function addBackupCommands(program: Command, run: Run): void {
+  const location = 's3://bucket/prefix, file:///directory or a path';
+  const topics = [
+    '-t, --topics <pattern>',
+    "names, or patterns such as 'orders*' (default: all topics)",
+    collect,
+  ] as const;
+  const backup = program.command('backup').description('back up a running cluster; list, verify and prune backups');
+  withDryRun(withClientOptions(backup.command('create', { isDefault: true })))
+    .description('copy new records, and all configs, group offsets, ACLs and schemas (default)')
+    .requiredOption('--to <location>', location)
+    .option(...topics)
+    .option('--full', 'copy all records again, instead of only the new ones')
+    .option(...SCHEMAS_TOPIC)
+    .action(run((actions) => actions.backup));
+  const offline = (name: string): Command =>
+    backup.command(name).argument('<location>', location).option('-J, --json', 'print JSON');
+  offline('list')
+    .description('list the backups in a location')
+    .action(run((actions) => actions.listBackups));
+  offline('verify')
+    .description('read all objects of the backups, or of a tiered storage bucket, and name the damaged ones')
+    .option('--backup <id>', 'only this backup')
+    .action(run((actions) => actions.verifyBackups));
+  withDryRun(offline('prune'))
+    .description('delete old backups, after verifying those that stay')
+    .option('--keep <n>', 'keep this many of the newest backups', integer)
+    .option('--keep-since <time>', 'keep what a restore to this time or later needs: a date, or 30d for 30 days ago')
+    .action(run((actions) => actions.pruneBackups));
+  withDryRun(withClientOptions(program.command('restore')))
+    .description('restore topics at their original offsets, from backups or a tiered storage bucket')
+    .requiredOption('--from <location>', location)
+    .option('--at <time>', 'restore to this point in time: a date, or 5m for five minutes ago')
+    .option('--backup <id>', 'use this backup (default: the latest, or the one that covers --at)')
+    .option(...topics)
+    .option('--rename <old=new>', 'restore a topic under another name', collect)
+    .option('-c, --config <key=value>', 'override a topic config, such as retention.ms=-1', collect)
+    .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
+    .option('--no-schemas', 'leave the schema registry as it is')
+    .option(...SCHEMAS_TOPIC)
+    .option('--partial-transactions', 'from tiered storage: also restore transactions that were only partly uploaded')
+    .action(run((actions) => actions.restore));
 }
 
 function addProduceCommand(program: Command, run: Run): void {

@@ -80,6 +80,8 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
     'The replicas of a broker that is down for this long are recreated on other brokers. -1 means never.',
   'samsa.auto.balance.moves': 'The reassignments started by automatic balancing. Maintained by the brokers.',
   'samsa.auto.balance.rest.ms': 'How long automatic balancing skips a partition after it has been reassigned.',
+  'samsa.backup.last.timestamp': 'The time of the last backup. Set by samsa backup.',
+  'samsa.backup.max.age.ms': 'Health checks warn if the last backup is older than this.',
   'samsa.balance.excluded.brokers': 'The IDs of brokers that are excluded from balancing, along with their partitions.',
   'transaction.partition.verification.enable':
     'Whether the broker verifies the first write of a transaction with the coordinator, which prevents hanging transactions.',

@@ -136,6 +136,33 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
   }
 }
 
+/** What a segment's manifest says about it. A restore has no other metadata. */
+export interface StoredSegment
+  extends Manifest,
+    Pick<SegmentDescription, 'startOffset' | 'endOffset' | 'leaderEpochs' | 'eventTimestampMs'> {
+  readonly sizeBytes: number;
+}
+
+/** Like `parseManifest`, but also requires the copy of the segment's metadata. */
+export function describeSegment(bytes: Buffer, where: string): StoredSegment {
+  const manifest = parseManifest(bytes, where);
+  try {
+    const { chunkIndex, remoteLogSegmentMetadata: metadata } = JSON.parse(bytes.toString());
+    return {
+      ...manifest,
+      sizeBytes: count(chunkIndex.originalFileSize),
+      startOffset: count(metadata.startOffset),
+      endOffset: count(metadata.endOffset),
+      eventTimestampMs: count(Math.floor(metadata.eventTimestampMs)),
+      leaderEpochs: Object.entries(metadata.segmentLeaderEpochs)
+        .map(([epoch, offset]) => ({ leaderEpoch: count(Number(epoch)), offset: count(offset) }))
+        .sort((a, b) => a.leaderEpoch - b.leaderEpoch),
+    };
+  } catch (cause) {
+    throw new StoreError('invalid', `${where} has no valid segment metadata`, { cause });
+  }
+}
+
 function count(value: unknown): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw new Error(`${String(value)} is not a valid size`);

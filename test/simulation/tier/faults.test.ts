@@ -99,8 +99,24 @@ it('an object whose upload completes after the copy was abandoned is deleted', {
 });
 
 describe('the objects of a deleted topic are deleted', () => {
+  const GRACE = 'samsa.remote.storage.delete.grace.ms';
+
+  it('after the grace period, which a restart neither shortens nor extends', async () => {
+    const world = await TieredCluster.start({ settings: { [GRACE]: String(20 * MINUTE_MS) } });
+    await world.write(13);
+    await world.tiered();
+    const request = { topics: [{ name: TOPIC }], timeoutMs: 1000 };
+    await world.within((await world.within(world.client.any())).send(api.deleteTopics, request));
+    await world.run(10 * MINUTE_MS);
+    world.crash(world.machines[0]!, false);
+    await world.run(9 * MINUTE_MS);
+    expect(world.store.objects.size).toBe(9);
+    await world.run(4 * MINUTE_MS);
+    expect(world.store.objects.size).toBe(0);
+  });
+
   it.each([9, 7, 1])('even if the broker crashes with %i of them left', async (left) => {
-    const world = await TieredCluster.start();
+    const world = await TieredCluster.start({ settings: { [GRACE]: '0' } });
     await world.write(13);
     await world.tiered();
     const request = { topics: [{ name: TOPIC }], timeoutMs: 1000 };

@@ -3,6 +3,8 @@
  * kafka_exporter for consumer lag.
  */
 
+import { ConfigResourceType } from '../../../../protocol/constants.ts';
+import { LAST_BACKUP } from '../../../common/config/backup-keys.ts';
 import { gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import { clientPushMetrics } from './client-push-metrics.ts';
 import { clusterMetrics, quorumMetrics } from './cluster-metrics.ts';
@@ -38,6 +40,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ...(await replicationMetrics(parts)),
     ...logMetrics(parts),
     ...tierMetrics(parts),
+    ...backupMetrics(parts),
     ...mirrorMetrics(parts),
     ...(await producerMetrics(parts)),
     ...(await shareMetrics(parts)),
@@ -46,5 +49,14 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
     ...(await shareCoordinatorMetrics(parts)),
     ...schedulerMetrics(parts),
     ...(await clientPushMetrics(parts)),
+  ];
+}
+
+/** Empty until the cluster has been backed up. */
+function backupMetrics({ clock, metadata }: Pick<ObservedParts, 'clock' | 'metadata'>): MetricFamily[] {
+  const timeMs = Number(metadata.image().configs(ConfigResourceType.BROKER, '').get(LAST_BACKUP) ?? -1);
+  if (timeMs < 0) return [];
+  return [
+    gauge('samsa_backup_age_seconds', 'Time since the last complete backup', Math.max(0, clock.now() - timeMs) / 1000),
   ];
 }

@@ -13,8 +13,9 @@ export class RemoteMetadata {
   apply({ type, value }: RemoteRecord): boolean {
     if (type === 'update') return this.of(value)?.update(value) ?? false;
     if (type === 'segment') return this.#ensure(value).add(value);
-    // Only `finished` needs handling: the segments of a deleted topic are deleted regardless of this record.
+    const segments = this.of(value);
     if (value.state === 'finished') this.forget(value);
+    else if (segments !== undefined) segments.markedForDeletionMs ??= value.eventTimestampMs;
     return true;
   }
 

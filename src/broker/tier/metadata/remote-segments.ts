@@ -12,6 +12,8 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
 
 export class RemoteSegments {
   readonly partition: TopicIdPartition;
+  /** When a broker first noticed that the topic was deleted. */
+  markedForDeletionMs: number | undefined;
   readonly #byId = new Map<string, RemoteSegment>();
 
   constructor({ topic, topicId, partition }: TopicIdPartition) {

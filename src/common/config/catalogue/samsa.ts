@@ -1,3 +1,4 @@
+import { DEFAULT_MAX_BACKUP_AGE_MS } from '../backup-keys.ts';
 import { SCHEMAS_TOPIC } from '../system-topics.ts';
 import type { ConfigKey } from './key.ts';
 
@@ -61,6 +62,20 @@ export const samsaKeys = {
   },
   'samsa.auto.voters': { type: 'BOOLEAN', default: 'false', importance: 'LOW' },
   'samsa.auto.voters.lost.ms': { type: 'INT', default: '60000', importance: 'LOW', valid: '[0,...]' },
+  'samsa.backup.last.timestamp': {
+    type: 'LONG',
+    default: '-1',
+    importance: 'LOW',
+    valid: '[-1,...]',
+    update: 'cluster-wide',
+  },
+  'samsa.backup.max.age.ms': {
+    type: 'LONG',
+    default: String(DEFAULT_MAX_BACKUP_AGE_MS),
+    importance: 'LOW',
+    valid: '[1,...]',
+    update: 'cluster-wide',
+  },
   'samsa.balance.excluded.brokers': { type: 'LIST', default: '', importance: 'LOW', update: 'cluster-wide' },
   'samsa.clock.jump.grace.ms': {
     type: 'LONG',
@@ -98,6 +113,13 @@ export const samsaKeys = {
   'samsa.log.scrub.interval.ms': { type: 'LONG', default: '604800000', importance: 'LOW', valid: '[1000,...]' },
   'samsa.remote.storage': { type: 'STRING', default: null, importance: 'MEDIUM' },
   'samsa.remote.storage.cache.bytes': { type: 'LONG', default: '268435456', importance: 'LOW', valid: '[0,...]' },
+  'samsa.remote.storage.delete.grace.ms': {
+    type: 'LONG',
+    default: '86400000',
+    importance: 'LOW',
+    valid: '[0,...]',
+    update: 'cluster-wide',
+  },
   'samsa.remote.storage.for.new.topics': { type: 'BOOLEAN', default: 'true', importance: 'MEDIUM' },
   'samsa.remote.storage.s3.access.key.id': { type: 'PASSWORD', default: null, importance: 'LOW' },
   'samsa.remote.storage.s3.endpoint': { type: 'STRING', default: null, importance: 'LOW' },

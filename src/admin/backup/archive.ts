@@ -1,0 +1,281 @@
+/**
+ * The objects of a backup archive (ADR 0095). Segments and backups are written once and never changed, so an interrupted
+ * run cannot damage an earlier backup. Metadata is gzipped JSON, which gives it a checksum.
+ *
+ *     index.json.gz              the cluster ID, and the backups that should exist
+ *     backups/ID.json.gz         one complete backup: its metadata and the segments that it needs
+ *     checkpoint.json.gz         the progress of an unfinished backup
+ *     segments/TOPIC-ID/N/….log  record batches, named as in tiered storage
+ */
+import { createHash } from 'node:crypto';
+import { gunzipSync, gzipSync } from 'node:zlib';
+import type { Acl } from '../../../protocol/acls.ts';
+import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import type { Random } from '../../common/platform/random.ts';
+import { keyOf } from '../../common/storage/manifest.ts';
+import { bytesSource, type Store, StoreError } from '../../common/storage/store.ts';
+import type { GroupOffset } from '../copy/group-offsets.ts';
+import type { TopicDefinition } from '../copy/topics.ts';
+import type { Quota } from '../quotas.ts';
+
+export interface ArchivedSegment {
+  readonly id: string;
+  /** The segment has all batches in `[startOffset, nextOffset)`. */
+  readonly startOffset: number;
+  readonly nextOffset: number;
+  readonly sizeBytes: number;
+  readonly sha256: string;
+}
+
+/** The archived part of a log. */
+export interface ArchivedLog {
+  readonly startOffset: number;
+  readonly endOffset: number;
+  /** The leader epoch of the last batch; −1 if unknown. */
+  readonly leaderEpoch: number;
+  readonly segments: readonly ArchivedSegment[];
+  /** Whether the records follow those of the previous backup, even if they were copied again. */
+  readonly isContinuation: boolean;
+}
+
+export interface ArchivedPartition extends ArchivedLog {
+  /** A transaction belongs to the backup if one of its markers is below this offset. All its markers are then archived. */
+  readonly cutOffset: number;
+}
+
+export interface ArchivedTopic extends Omit<TopicDefinition, 'partitions'> {
+  /** `history` topics are the coordinators' logs, which a restore reads but does not create. */
+  readonly role: 'data' | 'schemas' | 'history';
+  readonly partitions: readonly ArchivedPartition[];
+}
+
+/** The cluster state besides topics. */
+export interface ClusterState {
+  readonly offsets: readonly GroupOffset[];
+  readonly groupConfigs: readonly { readonly group: string; readonly configs: Readonly<Record<string, string>> }[];
+  readonly acls: readonly Acl[];
+  readonly quotas: readonly Quota[];
+  /** The names of SCRAM users. Brokers never reveal their credentials. */
+  readonly users: readonly string[];
+}
+
+export interface Backup extends ClusterState {
+  readonly id: string;
+  readonly clusterId: string;
+  readonly topics: readonly ArchivedTopic[];
+}
+
+export interface Checkpoint {
+  /** The backup that the unfinished one builds on. */
+  readonly previousId: string | null;
+  readonly isFull: boolean;
+  /** When the first attempt began. */
+  readonly startedMs: number;
+  /** By `partitionKey`. */
+  readonly logs: Readonly<Record<string, ArchivedLog>>;
+}
+
+interface Index {
+  readonly clusterId: string;
+  readonly backups: readonly string[];
+}
+
+export interface Contents {
+  /** Oldest first. Includes backups whose object is missing. */
+  readonly ids: readonly string[];
+  /** Undefined if the index is unreadable, or if this is not an archive. */
+  readonly clusterId: string | undefined;
+  readonly damagedIndex: DamagedObject | undefined;
+}
+
+/** A backup or restore cannot proceed. The message says why, and what to do. */
+export class BackupError extends Error {
+  override readonly name = 'BackupError';
+}
+
+export class DamagedObject extends BackupError {
+  readonly key: string;
+  readonly fault: string;
+
+  constructor(store: Store, key: string, fault: string, options?: ErrorOptions) {
+    super(`${key} in ${store.name} ${fault}`, options);
+    this.key = key;
+    this.fault = fault;
+  }
+}
+
+const VERSION = 1;
+const MISSING = 'is missing';
+const INDEX_KEY = 'index.json.gz';
+const CHECKPOINT_KEY = 'checkpoint.json.gz';
+const BACKUPS = 'backups/';
+const SEGMENTS = 'segments/';
+const BACKUP_KEY = /^backups\/(\d{8}T\d{6}\.\d{3}Z)\.json\.gz$/;
+const SEGMENT_KEY = /^segments\/[^/]+\/\d+\/\d{20}-([\w-]{22})\.log$/;
+/** A segment ID starts with its creation time, so that pruning can spare the segments of a running backup. */
+const TIME_BYTES = 6;
+const UUID_BYTES = 16;
+
+/** A backup's ID is its time in ISO 8601 basic format, so IDs sort by age. */
+export function backupId(timeMs: number): string {
+  return new Date(timeMs).toISOString().replace(/[-:]/g, '');
+}
+
+export function backupTimeMs(id: string): number {
+  return Date.parse(id.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)/, '$1-$2-$3:$4:'));
+}
+
+export function segmentKey(partition: TopicIdPartition, { id, startOffset }: ArchivedSegment): string {
+  return SEGMENTS + keyOf({ ...partition, id, startOffset }, 'log');
+}
+
+/** The segments that a backup needs, by key. */
+export function segmentsOf({ topics }: Pick<Backup, 'topics'>): Map<string, ArchivedSegment> {
+  const segments = new Map<string, ArchivedSegment>();
+  for (const { name: topic, topicId, partitions } of topics) {
+    for (const [partition, log] of partitions.entries()) {
+      for (const segment of log.segments) segments.set(segmentKey({ topic, topicId, partition }, segment), segment);
+    }
+  }
+  return segments;
+}
+
+export function totalBytes(objects: Iterable<{ readonly sizeBytes: number }>): number {
+  let bytes = 0;
+  for (const { sizeBytes } of objects) bytes += sizeBytes;
+  return bytes;
+}
+
+/** Reads an object. Rejects with `DamagedObject` if it is missing. */
+export async function readObject(store: Store, ...[key, ...rest]: Parameters<Store['read']>): Promise<Buffer> {
+  try {
+    return await store.read(key, ...rest);
+  } catch (cause) {
+    if (cause instanceof StoreError && cause.kind === 'missing')
+      throw new DamagedObject(store, key, MISSING, { cause });
+    throw cause;
+  }
+}
+
+/** A `catch` handler that returns a `DamagedObject`, and rethrows all other errors. */
+export function damage(failure: unknown): DamagedObject {
+  if (failure instanceof DamagedObject) return failure;
+  throw failure;
+}
+
+export class Archive {
+  readonly store: Store;
+
+  constructor(store: Store) {
+    this.store = store;
+  }
+
+  async contents(): Promise<Contents> {
+    const ids = new Set<string>();
+    for await (const { key } of this.store.list(BACKUPS)) {
+      const id = BACKUP_KEY.exec(key)?.[1];
+      if (id !== undefined) ids.add(id);
+    }
+    const index = await this.#read<Index>(INDEX_KEY).catch(damage);
+    if (index instanceof DamagedObject) {
+      const isArchive = ids.size > 0 || index.fault !== MISSING;
+      return { ids: [...ids].sort(), clusterId: undefined, damagedIndex: isArchive ? index : undefined };
+    }
+    for (const id of index.backups) ids.add(id);
+    return { ids: [...ids].sort(), clusterId: index.clusterId, damagedIndex: undefined };
+  }
+
+  writeIndex(index: Index): Promise<void> {
+    return this.#write(INDEX_KEY, index);
+  }
+
+  async readBackup(id: string): Promise<Backup> {
+    const key = `${BACKUPS}${id}.json.gz`;
+    const backup = await this.#read<Backup>(key);
+    if (backup.id !== id) throw new DamagedObject(this.store, key, `is corrupt: it contains backup ${backup.id}`);
+    return backup;
+  }
+
+  writeBackup(backup: Backup): Promise<void> {
+    return this.#write(`${BACKUPS}${backup.id}.json.gz`, backup);
+  }
+
+  deleteBackup(id: string): Promise<void> {
+    return this.store.delete(`${BACKUPS}${id}.json.gz`);
+  }
+
+  /** Undefined if there is none, or if it is corrupt: that only costs a longer copy. */
+  async readCheckpoint(): Promise<Checkpoint | undefined> {
+    const checkpoint = await this.#read<Checkpoint>(CHECKPOINT_KEY).catch(damage);
+    return checkpoint instanceof DamagedObject ? undefined : checkpoint;
+  }
+
+  writeCheckpoint(checkpoint: Checkpoint): Promise<void> {
+    return this.#write(CHECKPOINT_KEY, checkpoint);
+  }
+
+  deleteCheckpoint(): Promise<void> {
+    return this.store.delete(CHECKPOINT_KEY);
+  }
+
+  /** The stored segments by key. Objects with other names are not Samsa's, and are left out. */
+  async listSegments(): Promise<Map<string, { readonly sizeBytes: number; readonly createdMs: number }>> {
+    const found = new Map<string, { sizeBytes: number; createdMs: number }>();
+    for await (const { key, sizeBytes } of this.store.list(SEGMENTS)) {
+      const id = SEGMENT_KEY.exec(key)?.[1];
+      if (id === undefined) continue;
+      found.set(key, { sizeBytes, createdMs: Buffer.from(id, 'base64url').readUIntBE(0, TIME_BYTES) });
+    }
+    return found;
+  }
+
+  async writeSegment(
+    partition: TopicIdPartition,
+    { startOffset, nextOffset, bytes }: { startOffset: number; nextOffset: number; bytes: Buffer },
+    { nowMs, random, signal }: { nowMs: number; random: Random; signal: AbortSignal },
+  ): Promise<ArchivedSegment> {
+    const id = random.bytes(UUID_BYTES);
+    id.writeUIntBE(Math.floor(nowMs), 0, TIME_BYTES);
+    const segment = {
+      id: id.toString('base64url'),
+      startOffset,
+      nextOffset,
+      sizeBytes: bytes.length,
+      sha256: hash(bytes),
+    };
+    await this.store.put(segmentKey(partition, segment), bytesSource(bytes), { signal });
+    return segment;
+  }
+
+  /** Rejects with `DamagedObject` unless the object has exactly the bytes that were written. */
+  async readSegment(key: string, { sizeBytes, sha256 }: ArchivedSegment, signal: AbortSignal): Promise<Buffer> {
+    const bytes = await readObject(this.store, key, undefined, signal);
+    if (bytes.length !== sizeBytes) {
+      throw new DamagedObject(this.store, key, `is corrupt: it has ${bytes.length} bytes instead of ${sizeBytes}`);
+    }
+    if (hash(bytes) !== sha256) throw new DamagedObject(this.store, key, 'is corrupt: its SHA-256 does not match');
+    return bytes;
+  }
+
+  #write(key: string, content: object): Promise<void> {
+    return this.store.put(key, bytesSource(gzipSync(JSON.stringify({ version: VERSION, ...content }))));
+  }
+
+  async #read<T>(key: string): Promise<T> {
+    const bytes = await readObject(this.store, key);
+    let content: T & { version: unknown };
+    try {
+      content = JSON.parse(gunzipSync(bytes).toString());
+    } catch (cause) {
+      throw new DamagedObject(this.store, key, 'is corrupt: it cannot be decompressed', { cause });
+    }
+    if (content.version === VERSION) return content;
+    throw new BackupError(
+      `${key} in ${this.store.name} has format version ${content.version}; upgrade Samsa to read it`,
+    );
+  }
+}
+
+function hash(bytes: Buffer): string {
+  return createHash('sha256').update(bytes).digest('base64');
+}

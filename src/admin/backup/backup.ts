@@ -1,0 +1,308 @@
+/** Takes an incremental backup of a running cluster (ADR 0095). */
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { listOffsets } from '../../client/offsets.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
+import { Mutex } from '../../common/async/mutex.ts';
+import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import type { Store } from '../../common/storage/store.ts';
+import { readTopics, type TopicDefinition, topicMatcher } from '../copy/topics.ts';
+import { recordBackup } from '../health/last-backup.ts';
+import {
+  Archive,
+  type ArchivedLog,
+  type ArchivedTopic,
+  type Backup,
+  BackupError,
+  backupId,
+  backupTimeMs,
+  type Checkpoint,
+  DamagedObject,
+  damage,
+  segmentKey,
+  segmentsOf,
+  totalBytes,
+} from './archive.ts';
+import { awaitCommitMarkers } from './cluster-log.ts';
+import { readClusterState, unlessRefused, type Warn } from './cluster-state.ts';
+import { copyLog, emptyLog, hasDiverged, type LogRange, mayMissTombstones, startingAt } from './copy-log.ts';
+import { type TransferOptions, transferEach } from './transfer.ts';
+
+export interface BackupOptions extends TransferOptions {
+  /** Names or globs. Default: all topics. */
+  readonly topics?: readonly string[] | undefined;
+  readonly schemasTopic?: string | undefined;
+  /** Copies all records again, instead of only the new ones. */
+  readonly full?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+  readonly segmentBytes?: number;
+}
+
+export interface BackupResult {
+  /** Null after a dry run. */
+  readonly id: string | null;
+  readonly previousId: string | null;
+  /** `newOffsets` is the size of the offset ranges that were not archived before. */
+  readonly topics: readonly { readonly topic: string; readonly partitions: number; readonly newOffsets: number }[];
+  readonly groups: number;
+  readonly acls: number;
+  readonly copiedBytes: number;
+  /** The size of all segments that the backup needs. Null after a dry run. */
+  readonly totalBytes: number | null;
+  readonly warnings: readonly string[];
+}
+
+interface Topic extends TopicDefinition, Pick<ArchivedTopic, 'role'> {}
+
+interface Job extends LogRange {
+  readonly definition: Topic;
+  readonly cutOffset: number;
+  /** What is archived so far. */
+  log: ArchivedLog;
+}
+
+const SEGMENT_BYTES = 32 * 1024 ** 2;
+const CHECKPOINT_INTERVAL_MS = 5000;
+const PARALLEL_CHECKS = 16;
+
+const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
+  [GROUP_METADATA_TOPIC]: 'a restore knows group offsets only as of the start of each backup',
+  [TRANSACTION_STATE_TOPIC]: 'a restore may have to estimate where a transaction ends',
+};
+
+export async function takeBackup(cluster: Cluster, store: Store, options: BackupOptions): Promise<BackupResult> {
+  const warnings = new Set<string>();
+  const warn: Warn = (warning) => void warnings.add(warning);
+  const archive = new Archive(store);
+  const clusterId = (await cluster.retrying(() => cluster.metadata([]))).clusterId ?? '';
+  const { ids, previous } = await openArchive(archive, clusterId, warn);
+  const previousId = ids.at(-1) ?? null;
+  const topics = await selectTopics(cluster, options, warn);
+  const data = topics.filter(({ role }) => role === 'data');
+  // Group offsets are read before the end offsets, so they never point past the archived records.
+  const state = await readClusterState(cluster, new Set(data.map(({ name }) => name)), warn);
+  const jobs = await captureOffsets(cluster, topics);
+  const timeMs = Math.max(
+    Math.floor(cluster.ports.clock.now()),
+    previousId === null ? 0 : backupTimeMs(previousId) + 1,
+  );
+
+  const isFull = options.full === true;
+  const found = await archive.readCheckpoint();
+  const isResumed = found !== undefined && found.previousId === previousId && (found.isFull || !isFull);
+  const checkpoint = isResumed ? found : { previousId, isFull, startedMs: timeMs, logs: {} };
+  await findArchivedLogs(cluster, archive, jobs, { previous, checkpoint, timeMs }, warn);
+  const newOffsets = new Map<Topic, number>();
+  for (const { definition, endOffset, log } of jobs) {
+    newOffsets.set(definition, (newOffsets.get(definition) ?? 0) + endOffset - log.endOffset);
+  }
+  const summary = (included: readonly Topic[]) => ({
+    previousId,
+    topics: included
+      .filter(({ role }) => role !== 'history')
+      .map((topic) => ({ topic: topic.name, partitions: topic.partitions, newOffsets: newOffsets.get(topic) ?? 0 })),
+    groups: new Set(state.offsets.map(({ group }) => group)).size,
+    acls: state.acls.length,
+    warnings: [...warnings],
+  });
+  if (options.dryRun === true) return { id: null, ...summary(topics), copiedBytes: 0, totalBytes: null };
+
+  // The index claims the location for this cluster.
+  if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
+  const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, warn);
+  // Fetch requests name their topic, so a topic that was recreated in the meantime may have supplied the wrong records.
+  const topicIds = await currentTopicIds(cluster);
+  for (const { name, topicId } of topics) if (!topicIds.has(topicId)) warn(`${name} was deleted during the backup`);
+  const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
+  const logs = new Map(jobs.map((job) => [partitionKey(job), { ...job.log, cutOffset: job.cutOffset }]));
+  const archived = included.map((topic) => ({
+    ...topic,
+    partitions: partitionsOf(topic).map((partition) => logs.get(partitionKey(partition))!),
+  }));
+  const backup = { id: backupId(timeMs), clusterId, topics: archived, ...state };
+  await commit(archive, backup);
+  await unlessRefused(cluster, 'the cluster cannot show the time of this backup', warn, () =>
+    recordBackup(cluster, timeMs),
+  );
+  return { id: backup.id, ...summary(included), copiedBytes, totalBytes: totalBytes(segmentsOf(backup).values()) };
+}
+
+/** Rejects unless the location is empty or has only backups of this cluster. */
+async function openArchive(archive: Archive, clusterId: string, warn: Warn) {
+  const { store } = archive;
+  const contents = await archive.contents();
+  const { ids, damagedIndex } = contents;
+  if (contents.clusterId === undefined && damagedIndex === undefined) {
+    for await (const { key } of store.list('')) {
+      throw new BackupError(
+        `${store.name} is not a backup archive, and already contains ${key}. Choose an empty location`,
+      );
+    }
+  }
+  const last = ids.length === 0 ? undefined : await archive.readBackup(ids.at(-1)!).catch(damage);
+  const previous = last instanceof DamagedObject ? undefined : last;
+  const owner = contents.clusterId ?? previous?.clusterId;
+  if (owner === undefined && damagedIndex !== undefined) {
+    throw new BackupError(`${damagedIndex.message}. Choose an empty location`);
+  }
+  if (owner !== undefined && owner !== clusterId) {
+    throw new BackupError(
+      `${store.name} has the backups of cluster ${owner}, not ${clusterId}. Give each cluster its own prefix`,
+    );
+  }
+  if (damagedIndex !== undefined) warn(`${damagedIndex.message}; this backup replaces it`);
+  if (last instanceof DamagedObject) warn(`${last.message}, so all records are copied again`);
+  return { ids, previous };
+}
+
+async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn): Promise<Topic[]> {
+  const { topics: patterns = [], schemasTopic = SCHEMAS_TOPIC } = options;
+  const matches = topicMatcher(patterns);
+  const found = await readTopics(cluster, (name) => name === schemasTopic || matches(name), [schemasTopic]);
+  const unmatched = patterns.find((pattern) => !found.some(({ name }) => topicMatcher([pattern])(name)));
+  if (unmatched !== undefined) throw new BackupError(`no topic matches ${unmatched}`);
+  const topics = found.map((topic): Topic => ({ ...topic, role: topic.name === schemasTopic ? 'schemas' : 'data' }));
+  for (const [name, effect] of Object.entries(WITHOUT_HISTORY)) {
+    const read = () => readTopics(cluster, (each) => each === name, [name]);
+    for (const topic of (await unlessRefused(cluster, effect, warn, read)) ?? [])
+      topics.push({ ...topic, role: 'history' });
+  }
+  return topics;
+}
+
+function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdPartition[] {
+  return Array.from({ length: partitions }, (_, partition) => ({ topic, topicId, partition }));
+}
+
+/** Chooses the offsets to copy, such that they contain every transaction that has a marker below a cut offset in full. */
+async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
+  const all = topics.flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
+  const starts = await listOffsets(cluster, all, EARLIEST_TIMESTAMP);
+  const cuts = await listOffsets(cluster, all, LATEST_TIMESTAMP);
+  await awaitCommitMarkers(cluster);
+  const ends = await listOffsets(cluster, all, LATEST_TIMESTAMP);
+  // These describe the other records, so they must be at least as recent.
+  const last = all.filter(
+    ({ topic, definition }) => topic === TRANSACTION_STATE_TOPIC || definition.role === 'schemas',
+  );
+  for (const [name, offset] of await listOffsets(cluster, last, LATEST_TIMESTAMP)) ends.set(name, offset);
+  return all.map((each) => {
+    const name = partitionName(each);
+    const startOffset = starts.get(name)!;
+    return {
+      ...each,
+      startOffset,
+      cutOffset: cuts.get(name)!,
+      endOffset: ends.get(name)!,
+      log: emptyLog(startOffset, false),
+    };
+  });
+}
+
+/** Sets each job's log to the records that the previous backup, or an interrupted one, has already archived. */
+async function findArchivedLogs(
+  cluster: Cluster,
+  archive: Archive,
+  jobs: readonly Job[],
+  { previous, checkpoint, timeMs }: { previous: Backup | undefined; checkpoint: Checkpoint; timeMs: number },
+  warn: Warn,
+): Promise<void> {
+  const stored = await archive.listSegments();
+  const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
+  const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
+    if (mayMissTombstones(job.definition.configs, timeMs - sinceMs)) return false;
+    if (!(await hasDiverged(cluster, job, log))) return true;
+    warn(`${partitionName(job)} has lost records since they were backed up, so it is copied again`);
+    return false;
+  };
+  const isStored = (job: Job, { segments }: ArchivedLog): boolean => {
+    const lost = segments.find((each) => stored.get(segmentKey(job, each))?.sizeBytes !== each.sizeBytes);
+    if (lost !== undefined)
+      warn(`${segmentKey(job, lost)} is missing or corrupt, so ${partitionName(job)} is copied again`);
+    return lost === undefined;
+  };
+  await inParallel(jobs, PARALLEL_CHECKS, async (job) => {
+    const before = previousTopics.get(job.topicId)?.partitions[job.partition];
+    const isContinuation = before !== undefined && (await isCurrent(job, before, backupTimeMs(previous!.id)));
+    const resumed = checkpoint.logs[partitionKey(job)];
+    // Resumed segments may extend those of the previous backup, which can have become too old in the meantime.
+    const isResumed =
+      resumed !== undefined &&
+      (isContinuation || !resumed.isContinuation) &&
+      (await isCurrent(job, resumed, checkpoint.startedMs));
+    const candidate = isResumed ? resumed : isContinuation && !checkpoint.isFull ? before : undefined;
+    const log = candidate && startingAt({ ...candidate, isContinuation }, job.startOffset);
+    job.log = log !== undefined && isStored(job, log) ? log : emptyLog(job.startOffset, isContinuation);
+  });
+}
+
+async function copyLogs(
+  cluster: Cluster,
+  archive: Archive,
+  jobs: readonly Job[],
+  checkpoint: Checkpoint,
+  options: BackupOptions,
+  warn: Warn,
+) {
+  const { clock } = cluster.ports;
+  const { segmentBytes = SEGMENT_BYTES } = options;
+  const logs = { ...checkpoint.logs };
+  const saves = new Mutex();
+  let savedMs = clock.monotonic();
+  const save = () =>
+    saves
+      .run(() => archive.writeCheckpoint({ ...checkpoint, logs }))
+      .catch((failure: Error) => warn(`progress could not be saved: ${failure.message}`));
+  const unreadable = new Set<Topic>();
+  const total = jobs.reduce((sum, { endOffset, log }) => sum + endOffset - log.endOffset, 0);
+  try {
+    const copiedBytes = await transferEach(
+      jobs,
+      { ...options, label: 'copying', total },
+      async (job, advance, signal) => {
+        const { definition } = job;
+        const onSegment = (log: ArchivedLog): void => {
+          logs[partitionKey(job)] = log;
+          if (clock.monotonic() - savedMs < CHECKPOINT_INTERVAL_MS) return;
+          savedMs = clock.monotonic();
+          void save();
+        };
+        try {
+          job.log = await copyLog(job, job.log, { cluster, archive, segmentBytes, signal, advance, onSegment });
+        } catch (failure) {
+          const error = failure instanceof KafkaError ? failure.error : undefined;
+          if (error === 'TOPIC_AUTHORIZATION_FAILED' && definition.role === 'history') {
+            warn(`${WITHOUT_HISTORY[job.topic]}: this user may not read ${job.topic}`);
+          } else if (signal.aborted || (await currentTopicIds(cluster)).has(job.topicId)) {
+            throw failure;
+          }
+          unreadable.add(definition);
+        }
+      },
+    );
+    await saves.settled();
+    return { copiedBytes, unreadable };
+  } catch (failure) {
+    await save();
+    throw failure;
+  }
+}
+
+async function currentTopicIds(cluster: Cluster): Promise<Set<string>> {
+  return new Set((await cluster.retrying(() => cluster.metadata(null))).topics.map(({ topicId }) => topicId));
+}
+
+/** Writing the backup's object makes it visible, so everything that it refers to must exist first. */
+async function commit(archive: Archive, backup: Backup): Promise<void> {
+  const stored = await archive.listSegments();
+  const lost = [...segmentsOf(backup).keys()].find((key) => !stored.has(key));
+  if (lost !== undefined) {
+    throw new BackupError(`${lost} was deleted from ${archive.store.name} during the backup; run the backup again`);
+  }
+  await archive.writeBackup(backup);
+  const { ids } = await archive.contents();
+  await archive.writeIndex({ clusterId: backup.clusterId, backups: [...new Set([...ids, backup.id])] });
+  await archive.deleteCheckpoint();
+}

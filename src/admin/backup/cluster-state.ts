@@ -1,0 +1,99 @@
+/** Backs up and restores what a cluster has besides records. A restore only adds what is missing. */
+import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
+import { alterConfigs, describeConfigs } from '../../client/configs.ts';
+import { listGroups } from '../../client/groups/groups.ts';
+import { readAcls } from '../copy/acls.ts';
+import { readGroupOffsets } from '../copy/group-offsets.ts';
+import { valuesOf } from '../copy/topics.ts';
+import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
+import { describeUsers } from '../users.ts';
+import type { ClusterState } from './archive.ts';
+
+export type Warn = (warning: string) => void;
+
+export async function readClusterState(
+  cluster: Cluster,
+  topics: ReadonlySet<string>,
+  warn: Warn,
+): Promise<ClusterState> {
+  const optional = <T>(what: string, read: () => Promise<T>) =>
+    unlessRefused(cluster, `${what} are not backed up`, warn, read);
+  // Classic groups have no configs, and clusters that know only classic groups reject the request.
+  const groups = (await listGroups(cluster)).filter(({ type }) => type !== 'classic');
+  const groupConfigs = [];
+  for (const { groupId: group } of groups) {
+    const configs = await optional(`the configs of group ${group}`, () => configsOfGroup(cluster, group));
+    if (configs !== undefined && Object.keys(configs).length > 0) groupConfigs.push({ group, configs });
+  }
+  return {
+    offsets: await readGroupOffsets(cluster, topics),
+    groupConfigs,
+    acls: (await optional('ACLs', () => readAcls(cluster, { isPermissionRequired: true }))) ?? [],
+    quotas: (await optional('quotas', () => describeQuotas(cluster))) ?? [],
+    users: (await optional('user names', () => describeUsers(cluster)))?.map(({ name }) => name) ?? [],
+  };
+}
+
+/** Retries transient failures. If the cluster refuses the request, warns and returns undefined. */
+export function unlessRefused<T>(cluster: Cluster, effect: string, warn: Warn, work: () => Promise<T>) {
+  return cluster.retrying(work).catch((failure: unknown) => {
+    if (!(failure instanceof KafkaError) || isTransientFailure(failure)) throw failure;
+    warn(`${effect}: ${failure.message}`);
+    return undefined;
+  });
+}
+
+async function configsOfGroup(cluster: Cluster, name: string): Promise<Record<string, string>> {
+  const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name });
+  return valuesOf(configs.filter(({ configSource }) => configSource === ConfigSource.GROUP_CONFIG));
+}
+
+export async function addGroupConfigs(
+  cluster: Cluster,
+  groups: ClusterState['groupConfigs'],
+  warn: Warn,
+): Promise<void> {
+  for (const { group, configs } of groups) {
+    await unlessRefused(cluster, `the configs of group ${group} were not restored`, warn, async () => {
+      const existing = await configsOfGroup(cluster, group);
+      const changes = Object.entries(configs)
+        .filter(([name]) => existing[name] === undefined)
+        .map(([name, value]) => ({ name, value, configOperation: AlterConfigOp.SET }));
+      if (changes.length > 0) await alterConfigs(cluster, { type: ConfigResourceType.GROUP, name: group }, changes);
+    });
+  }
+}
+
+export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn: Warn): Promise<void> {
+  if (quotas.length === 0) return;
+  const keyOf = ({ owner }: Quota): string => JSON.stringify(Object.entries(owner).sort());
+  await unlessRefused(cluster, 'quotas were not restored', warn, async () => {
+    const existing = new Set((await describeQuotas(cluster)).map(keyOf));
+    for (const quota of quotas) {
+      if (!existing.has(keyOf(quota))) await alterQuotas(cluster, quota.owner, Object.entries(quota.values));
+    }
+  });
+}
+
+/**
+ * The ACLs to create. Those that name a restored topic follow it to its new name, unless the cluster already has ACLs for
+ * that name. All others are restored only with the whole backup.
+ * @param names the new name of each restored topic
+ */
+export function aclsToRestore(
+  archived: readonly Acl[],
+  existing: readonly Acl[],
+  names: ReadonlyMap<string, string>,
+  isWhole: boolean,
+): Acl[] {
+  const isOfTopic = (acl: Acl) => acl.resourceType === ResourceType.TOPIC && acl.patternType === PatternType.LITERAL;
+  const governed = new Set(existing.filter(isOfTopic).map(({ resourceName }) => resourceName));
+  return archived.flatMap((acl) => {
+    const name = isOfTopic(acl) ? names.get(acl.resourceName) : undefined;
+    if (name === undefined) return isWhole ? [acl] : [];
+    return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];
+  });
+}

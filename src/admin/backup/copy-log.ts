@@ -1,0 +1,102 @@
+/** Copies one partition into an archive, starting where the archive ends if that is safe. */
+import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { listOffsets } from '../../client/offsets.ts';
+import { type Archive, type ArchivedLog, BackupError } from './archive.ts';
+import { endOfEpoch, fetchBatches } from './cluster-log.ts';
+import type { Advance } from './transfer.ts';
+
+export interface LogRange extends TopicIdPartition {
+  readonly startOffset: number;
+  readonly endOffset: number;
+}
+
+export interface CopyPorts {
+  readonly cluster: Cluster;
+  readonly archive: Archive;
+  readonly segmentBytes: number;
+  readonly signal: AbortSignal;
+  readonly advance: Advance;
+  /** Called after each segment, with everything that is archived so far. */
+  readonly onSegment: (log: ArchivedLog) => void;
+}
+
+const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
+
+/**
+ * Whether compaction may have removed tombstones or transaction markers that were written in the last `ageMs`. Older
+ * archived records would then come back to life in a restore.
+ */
+export function mayMissTombstones(configs: Readonly<Record<string, string>>, ageMs: number): boolean {
+  const isCompacted = configs['cleanup.policy']?.includes('compact') === true;
+  return isCompacted && ageMs >= Number(configs['delete.retention.ms'] ?? DEFAULT_DELETE_RETENTION_MS);
+}
+
+/** Whether archived records were truncated from the leader's log, such as by an unclean leader election. */
+export async function hasDiverged(cluster: Cluster, range: LogRange, log: ArchivedLog): Promise<boolean> {
+  if (log.endOffset > range.endOffset) return true;
+  if (log.leaderEpoch < 0 || log.endOffset <= range.startOffset) return false;
+  return (await endOfEpoch(cluster, range, log.leaderEpoch)) < log.endOffset;
+}
+
+export function emptyLog(startOffset: number, isContinuation: boolean): ArchivedLog {
+  return { startOffset, endOffset: startOffset, leaderEpoch: -1, segments: [], isContinuation };
+}
+
+/** Drops the segments that retention has deleted from the cluster. Earlier backups keep them. */
+export function startingAt(log: ArchivedLog, startOffset: number): ArchivedLog {
+  if (startOffset >= log.endOffset || startOffset < log.startOffset) return emptyLog(startOffset, log.isContinuation);
+  return { ...log, startOffset, segments: log.segments.filter(({ nextOffset }) => nextOffset > startOffset) };
+}
+
+/** Extends `log` to the end of the range. */
+export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPorts): Promise<ArchivedLog> {
+  const { cluster, archive, segmentBytes, signal, advance } = ports;
+  const { topic, topicId, partition } = range;
+  const name = partitionName(range);
+  const truncated = () => new BackupError(`${name} was truncated during the backup; run the backup again`);
+  let { endOffset: offset, leaderEpoch } = log;
+  let parts: Buffer[] = [];
+  let bytes = 0;
+  while (offset < range.endOffset) {
+    const from = offset;
+    const batches = await fetchBatches(cluster, range, from, signal).catch((failure: unknown) => {
+      if (failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE') return undefined;
+      throw failure;
+    });
+    if (batches === undefined) {
+      const startOffset = (await listOffsets(cluster, [range], EARLIEST_TIMESTAMP)).get(name)!;
+      if (startOffset <= from) throw truncated();
+      // Retention has overtaken the backup.
+      advance(Math.min(startOffset, range.endOffset) - from, 0);
+      return copyLog(range, emptyLog(startOffset, log.isContinuation), ports);
+    }
+    if (leaderEpoch >= 0 && batches[0]!.partitionLeaderEpoch !== leaderEpoch) {
+      const end = await endOfEpoch(cluster, range, leaderEpoch);
+      if (end >= 0 && end < from) throw truncated();
+    }
+    const before = bytes;
+    for (const batch of batches.filter(({ baseOffset }) => baseOffset < range.endOffset)) {
+      parts.push(batch.bytes());
+      bytes += batch.sizeInBytes;
+      leaderEpoch = batch.partitionLeaderEpoch;
+    }
+    offset = Math.min(batches.at(-1)!.nextOffset, range.endOffset);
+    advance(offset - from, bytes - before);
+    if (bytes === 0 || (bytes < segmentBytes && offset < range.endOffset)) continue;
+    const content = { startOffset: log.endOffset, nextOffset: offset, bytes: Buffer.concat(parts, bytes) };
+    [parts, bytes] = [[], 0];
+    const { clock, random } = cluster.ports;
+    const segment = await archive.writeSegment({ topic, topicId, partition }, content, {
+      nowMs: clock.now(),
+      random,
+      signal,
+    });
+    log = { ...log, endOffset: offset, leaderEpoch, segments: [...log.segments, segment] };
+    ports.onSegment(log);
+  }
+  // If compaction has emptied the end of the range, the last archived epoch need not reach it.
+  return offset === log.endOffset ? log : { ...log, endOffset: offset, leaderEpoch: -1 };
+}

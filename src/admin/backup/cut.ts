@@ -1,0 +1,122 @@
+/**
+ * Decides which records a restore includes. A transaction's markers are written at slightly different times, so a point
+ * in time can fall between them. The transaction is then restored in all its partitions (ADR 0095).
+ */
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { totalBytes } from './archive.ts';
+import { transactionEnds } from './history.ts';
+import { type Marker, PartitionScan, type ProducerScan } from './partition-scan.ts';
+import { readBatches, type SourcePartition } from './restore-source.ts';
+import { type TransferOptions, transferEach } from './transfer.ts';
+
+export interface CutOptions extends TransferOptions {
+  readonly atMs?: number | undefined;
+  /** The partitions of `__transaction_state`. */
+  readonly transactionLog: readonly SourcePartition[];
+  /** Whether the partitions end at unrelated times, as in a tiered storage bucket. */
+  readonly hasUnevenEnds: boolean;
+}
+
+export interface Cut {
+  readonly scans: ReadonlyMap<SourcePartition, PartitionScan>;
+  readonly warnings: readonly string[];
+}
+
+/** Reads and verifies all segments of the partitions. Rejects with `DamagedObject`. */
+export async function findCut(partitions: readonly SourcePartition[], options: CutOptions): Promise<Cut> {
+  const { atMs = Number.POSITIVE_INFINITY } = options;
+  const warnings: string[] = [];
+  const scans = new Map<SourcePartition, PartitionScan>();
+  const scan = async (label: string, some: readonly SourcePartition[], limits: ReadonlyMap<number, number>) => {
+    const total = totalBytes(some.flatMap(({ segments }) => segments));
+    await transferEach(some, { ...options, label, total }, async (partition, advance, signal) => {
+      const found = new PartitionScan(partition, (producerId = -1) => Math.min(atMs, limits.get(producerId) ?? atMs));
+      for await (const chunk of readBatches(partition, 0, advance, signal)) for (const batch of chunk) found.add(batch);
+      scans.set(partition, found);
+    });
+  };
+  await scan('verifying', partitions, new Map());
+  const limits = options.hasUnevenEnds ? completeUntil([...scans.values()]) : new Map<number, number>();
+  if (limits.size > 0) {
+    const affected = partitions.filter((each) => [...scans.get(each)!.producers.keys()].some((id) => limits.has(id)));
+    await scan('matching transactions', affected, limits);
+    const since = new Date([...limits.values()].reduce((a, b) => Math.min(a, b))).toISOString();
+    warnings.push(
+      `some transactions after ${since} are left out, because not all of their partitions were uploaded. ` +
+        'To restore what there is, add --partial-transactions',
+    );
+  }
+  const estimated = await completeTransactions([...scans.values()], options);
+  if (estimated.length > 0) {
+    warnings.push(
+      `the last restored transaction of producer ID ${estimated.join(', ')} may be incomplete: its end was estimated from ` +
+        'timestamps, because the source does not have that part of __transaction_state',
+    );
+  }
+  return { scans, warnings };
+}
+
+/** For each producer with transactions that may continue past the end of a partition, the time until which none does. */
+function completeUntil(scans: readonly PartitionScan[]): Map<number, number> {
+  const limits = new Map<number, number>();
+  const lastMs = new Map<number, number>();
+  for (const { producers, lastMarkerMs } of scans) {
+    for (const [id, { open, before }] of producers) {
+      const limitMs = open?.appendedAfterMs ?? lastMarkerMs!;
+      limits.set(id, Math.min(limitMs, limits.get(id) ?? limitMs));
+      lastMs.set(id, Math.max(before?.timestampMs ?? 0, lastMs.get(id) ?? 0));
+    }
+  }
+  // A producer that writes to one partition has no such transactions.
+  const isSpread = (id: number): boolean => scans.filter(({ producers }) => producers.has(id)).length > 1;
+  return new Map([...limits].filter(([id, limitMs]) => limitMs < lastMs.get(id)! && isSpread(id)));
+}
+
+/** Extends each producer's last transaction to all its partitions. Returns the producers for which that is a guess. */
+async function completeTransactions(scans: readonly PartitionScan[], options: CutOptions): Promise<number[]> {
+  const producers = new Map<number, ProducerScan[]>();
+  for (const scan of scans) for (const [id, each] of scan.producers) getOrInsert(producers, id, () => []).push(each);
+  const lastMarkers = new Map<number, Marker>();
+  for (const [id, partitions] of producers) {
+    const markers = partitions.flatMap(({ before }) => before ?? []);
+    const [last] = markers.sort((a, b) => b.epoch - a.epoch || b.timestampMs - a.timestampMs);
+    // The order within a partition is exact, so a producer with one partition needs no more work.
+    if (last !== undefined && partitions.length > 1) lastMarkers.set(id, last);
+  }
+  const ambiguous = [...lastMarkers]
+    .filter(([id, last]) =>
+      producers.get(id)!.some(({ after }) => after.some((each) => byEpoch(each, last) === undefined)),
+    )
+    .map(([id, last]) => [id, last.timestampMs] as const);
+  const ends = await transactionEnds(options.transactionLog, new Map(ambiguous), options);
+  const estimated = new Set<number>();
+  for (const [id, last] of lastMarkers) {
+    const endMs = ends.get(id);
+    const byTime = (marker: Marker, previous: Marker | undefined): boolean => {
+      if (endMs !== undefined) return marker.timestampMs <= endMs;
+      // A transaction has one marker per partition, and follows all its records.
+      if (previous !== undefined && previous.timestampMs >= last.timestampMs) return false;
+      if (marker.data!.timestampMs > last.timestampMs) return false;
+      estimated.add(id);
+      return marker.timestampMs - last.timestampMs < last.timestampMs - (previous?.timestampMs ?? 0);
+    };
+    for (const producer of producers.get(id)!) {
+      let previous = producer.before;
+      for (const marker of producer.after) {
+        if (!(byEpoch(marker, last) ?? byTime(marker, previous))) break;
+        producer.keptThrough = marker.offset;
+        previous = marker;
+      }
+    }
+  }
+  return [...estimated];
+}
+
+/**
+ * Whether a marker is no later than the transaction that `last` ends. With KIP-890, each transaction's markers have an
+ * epoch of their own, one above that of its records. Undefined for older clients, whose transactions share an epoch.
+ */
+function byEpoch(marker: Marker, last: Marker): boolean | undefined {
+  if (marker.epoch !== last.epoch) return marker.epoch < last.epoch;
+  return marker.data === undefined || marker.data.epoch < marker.epoch ? true : undefined;
+}

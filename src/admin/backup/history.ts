@@ -1,0 +1,139 @@
+/** Reads the archived logs of the transaction and group coordinators, which tell the state between two backups. */
+import { codec } from '../../../protocol/codec.ts';
+import { type BatchView, type Record, records } from '../../../protocol/records/batch.ts';
+import { controlType } from '../../../protocol/records/control.ts';
+import { offsetCommitKey, offsetCommitValue } from '../../../protocol/schema/records/consumer-offsets.ts';
+import { transactionLogKey, transactionLogValue } from '../../../protocol/schema/records/transaction-log.ts';
+import { type Decoded, inVersions, type Message } from '../../../protocol/schema/table.ts';
+import { Reader } from '../../../protocol/wire/reader.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import type { GroupOffset } from '../copy/group-offsets.ts';
+import { totalBytes } from './archive.ts';
+import type { PartitionScan } from './partition-scan.ts';
+import { readBatches, type SourcePartition } from './restore-source.ts';
+import { type TransferOptions, transferEach } from './transfer.ts';
+
+/** The IDs of the states PrepareCommit and PrepareAbort. */
+const DECIDED_STATES = [2, 3];
+
+/**
+ * For each producer, a time that is after all markers of the transactions decided by `timesMs`, and before all markers of
+ * later ones. A producer is left out if compaction has removed the records that would tell.
+ */
+export async function transactionEnds(
+  log: readonly SourcePartition[],
+  timesMs: ReadonlyMap<number, number>,
+  options: TransferOptions,
+): Promise<Map<number, number>> {
+  const ends = new Map<number, number>();
+  if (timesMs.size === 0) return ends;
+  await replay(log, 'reading transaction history', options, () => {
+    /** The producers whose decisions have all been read, since one that precedes their time. */
+    const followed = new Set<number>();
+    const add = (batch: BatchView, isAfterGap: boolean): void => {
+      if (isAfterGap) followed.clear();
+      for (const { key, value } of batch.isControl ? [] : records(batch)) {
+        const state =
+          isOfType(key, transactionLogKey) && value !== null ? decode(transactionLogValue, value) : undefined;
+        if (state === undefined || !DECIDED_STATES.includes(state.transactionStatus)) continue;
+        const { producerId, transactionStartTimestampMs: startMs, transactionLastUpdateTimestampMs: decidedMs } = state;
+        const timeMs = timesMs.get(producerId);
+        if (timeMs === undefined) continue;
+        if (decidedMs <= timeMs) followed.add(producerId);
+        // A transaction starts after the markers of the previous one, and its own follow its decision. The midpoint
+        // tolerates the most clock skew. If both times are equal, they separate nothing, so the transaction is included.
+        else if (startMs < decidedMs && followed.delete(producerId)) ends.set(producerId, (startMs + decidedMs) / 2);
+      }
+    };
+    const finish = (): void => {
+      for (const producerId of followed) ends.set(producerId, Number.POSITIVE_INFINITY);
+    };
+    return { add, finish };
+  });
+  return ends;
+}
+
+export interface OffsetHistory {
+  /** By `offsetKey`. Null if the offset was deleted. */
+  readonly offsets: ReadonlyMap<string, GroupOffset | null>;
+  /** Whether compaction has removed nothing, so that an unknown offset did not exist yet. */
+  readonly isComplete: boolean;
+}
+
+export function offsetKey({ group, topic, partition }: Pick<GroupOffset, 'group' | 'topic' | 'partition'>): string {
+  return `${topic}:${partition}:${group}`;
+}
+
+/** The committed offsets at the cut. Offsets that were committed in a transaction are included only with its records. */
+export async function offsetHistory(scans: readonly PartitionScan[], options: TransferOptions): Promise<OffsetHistory> {
+  const offsets = new Map<string, GroupOffset | null>();
+  let isComplete = scans.length > 0;
+  const scanOf = new Map(scans.map((scan) => [scan.source, scan]));
+  await replay([...scanOf.keys()], 'reading group history', options, (partition) => {
+    const pending = new Map<number, Record[]>();
+    /** The log offset of each key's current record. As in the coordinator, the later record wins, not the later commit. */
+    const positions = new Map<string, number>();
+    const apply = ({ key, value, offset: position }: Record): void => {
+      if (!isOfType(key, offsetCommitKey)) return;
+      const place = codec(offsetCommitKey, 0).decode(new Reader(key, 2));
+      const found = value === null ? null : decode(offsetCommitValue, value);
+      const name = offsetKey(place);
+      if (found === undefined || position < (positions.get(name) ?? 0)) return;
+      positions.set(name, position);
+      offsets.set(name, found && { ...place, offset: found.offset, metadata: found.metadata, isShareGroup: false });
+    };
+    const add = (stored: BatchView, isAfterGap: boolean): void => {
+      if (isAfterGap) isComplete = false;
+      const batch = scanOf.get(partition)!.select(stored);
+      if (batch === undefined) return;
+      const found = [...records(batch)];
+      if (batch.isControl) {
+        if (controlType(found[0]!) === 'commit') pending.get(batch.producerId)?.forEach(apply);
+        pending.delete(batch.producerId);
+      } else if (batch.isTransactional) {
+        for (const record of found) getOrInsert(pending, batch.producerId, () => []).push(record);
+      } else if (batch.baseOffset < partition.cutOffset) {
+        // A later commit may cover records whose output is not in the backup.
+        found.forEach(apply);
+      }
+    };
+    return { add };
+  });
+  return { offsets, isComplete };
+}
+
+interface Replayer {
+  /** @param isAfterGap whether compaction has removed records before or within the batch */
+  add(batch: BatchView, isAfterGap: boolean): void;
+  finish?(): void;
+}
+
+async function replay(
+  partitions: readonly SourcePartition[],
+  label: string,
+  options: TransferOptions,
+  start: (partition: SourcePartition) => Replayer,
+): Promise<void> {
+  const total = totalBytes(partitions.flatMap(({ segments }) => segments));
+  await transferEach(partitions, { ...options, label, total }, async (partition, advance, signal) => {
+    const replayer = start(partition);
+    let offset = 0;
+    for await (const chunk of readBatches(partition, 0, advance, signal)) {
+      for (const batch of chunk) {
+        replayer.add(batch, batch.nextOffset - offset > batch.count);
+        offset = batch.nextOffset;
+      }
+    }
+    replayer.finish?.();
+  });
+}
+
+function isOfType(key: Buffer | null, { apiKey }: Message): key is Buffer {
+  return key !== null && key.length >= 2 && key.readInt16BE(0) === apiKey;
+}
+
+/** Decodes a value that starts with its version. Undefined for a version of a later Kafka release. */
+function decode<M extends Message>(message: M, value: Buffer): Decoded<M> | undefined {
+  const version = value.readInt16BE(0);
+  return inVersions(message.versions, version) ? codec(message, version).decode(new Reader(value, 2)) : undefined;
+}

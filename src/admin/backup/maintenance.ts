@@ -1,0 +1,182 @@
+/** Lists, verifies and prunes the backups in an archive. None of this needs a cluster. */
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import type { Store } from '../../common/storage/store.ts';
+import {
+  Archive,
+  type ArchivedSegment,
+  BackupError,
+  backupTimeMs,
+  type Contents,
+  DamagedObject,
+  damage,
+  segmentsOf,
+  totalBytes,
+} from './archive.ts';
+import { tierSource } from './tier-source.ts';
+import { type TransferOptions, transferEach } from './transfer.ts';
+
+export interface ListedBackup {
+  readonly id: string;
+  readonly time: string;
+  /** These are null if the backup's object is damaged. `bytes` includes the segments that it shares with others. */
+  readonly topics: number | null;
+  readonly groups: number | null;
+  readonly bytes: number | null;
+}
+
+export interface Verification {
+  /** Empty for a tiered storage bucket. */
+  readonly backups: readonly string[];
+  readonly segments: number;
+  readonly bytes: number;
+  /** `backups` lists those that cannot be restored in full. */
+  readonly damaged: readonly { readonly key: string; readonly fault: string; readonly backups: readonly string[] }[];
+  readonly warnings: readonly string[];
+}
+
+export function isArchive({ clusterId, damagedIndex }: Contents): boolean {
+  return clusterId !== undefined || damagedIndex !== undefined;
+}
+
+export async function listBackups(store: Store): Promise<ListedBackup[]> {
+  const archive = new Archive(store);
+  const listed: ListedBackup[] = [];
+  for (const id of (await archive.contents()).ids) {
+    const found = await archive.readBackup(id).catch(damage);
+    const backup = found instanceof DamagedObject ? null : found;
+    listed.push({
+      id,
+      time: new Date(backupTimeMs(id)).toISOString(),
+      topics: backup?.topics.filter(({ role }) => role === 'data').length ?? null,
+      groups: backup && new Set(backup.offsets.map(({ group }) => group)).size,
+      bytes: backup && totalBytes(segmentsOf(backup).values()),
+    });
+  }
+  return listed;
+}
+
+/** Reads every object of one or all backups, or of a tiered storage bucket, and reports all that are damaged. */
+export async function verify(
+  store: Store,
+  options: TransferOptions & { backupId?: string | undefined },
+): Promise<Verification> {
+  const { backupId } = options;
+  const archive = new Archive(store);
+  const contents = await archive.contents();
+  if (backupId !== undefined && !contents.ids.includes(backupId)) {
+    throw new BackupError(`${store.name} has no backup ${backupId}; samsa backup list shows the IDs`);
+  }
+  if (!isArchive(contents)) return verifyTier(store, options);
+  const { ids, damagedIndex } = contents;
+  if (ids.length === 0 && damagedIndex === undefined) throw new BackupError(`${store.name} has no complete backup`);
+  const { result } = await verifyBackups(archive, backupId === undefined ? ids : [backupId], options);
+  return damagedIndex === undefined ? result : { ...result, damaged: [report(damagedIndex), ...result.damaged] };
+}
+
+function report({ key, fault }: DamagedObject, backups: readonly string[] = []): Verification['damaged'][number] {
+  return { key, fault, backups };
+}
+
+async function verifyBackups(archive: Archive, ids: readonly string[], options: TransferOptions) {
+  const damaged: Verification['damaged'][number][] = [];
+  const segments = new Map<string, ArchivedSegment & { backups: string[] }>();
+  for (const id of ids) {
+    options.signal.throwIfAborted();
+    const backup = await archive.readBackup(id).catch(damage);
+    if (backup instanceof DamagedObject) damaged.push(report(backup, [id]));
+    for (const [key, segment] of backup instanceof DamagedObject ? [] : segmentsOf(backup)) {
+      getOrInsert(segments, key, () => ({ ...segment, backups: [] })).backups.push(id);
+    }
+  }
+  const total = totalBytes(segments.values());
+  await transferEach(
+    [...segments],
+    { ...options, label: 'verifying', total },
+    async ([key, segment], advance, signal) => {
+      await archive
+        .readSegment(key, segment, signal)
+        .catch((failure) => damaged.push(report(damage(failure), segment.backups)));
+      advance(segment.sizeBytes);
+    },
+  );
+  const result: Verification = { backups: ids, segments: segments.size, bytes: total, damaged, warnings: [] };
+  return { result, segments };
+}
+
+async function verifyTier(store: Store, options: TransferOptions): Promise<Verification> {
+  const { topics } = await tierSource(store, options.signal);
+  const damaged = topics.flatMap((topic) => topic.damaged.map((each) => report(each)));
+  const segments = topics.flatMap(({ partitions }) => partitions).flatMap((partition) => partition.segments);
+  const total = totalBytes(segments);
+  await transferEach(segments, { ...options, label: 'verifying', total }, async (segment, advance, signal) => {
+    try {
+      for await (const bytes of segment.read(signal)) advance(bytes.length);
+    } catch (failure) {
+      damaged.push(report(damage(failure)));
+    }
+  });
+  return {
+    backups: [],
+    segments: segments.length,
+    bytes: total,
+    damaged,
+    warnings: topics.flatMap(({ warnings }) => warnings),
+  };
+}
+
+export interface PruneOptions extends TransferOptions {
+  /** Keeps this many of the newest backups; at least one. */
+  readonly keep: number;
+  /** Also keeps the backups that a restore to this time or later needs. */
+  readonly keepSinceMs?: number | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface Pruned {
+  readonly kept: readonly string[];
+  readonly deleted: readonly string[];
+  readonly deletedSegments: number;
+  readonly freedBytes: number;
+}
+
+/** Deletes old backups and the segments that only they need, after verifying the backups that stay. */
+export async function prune(store: Store, options: PruneOptions): Promise<Pruned> {
+  const archive = new Archive(store);
+  const { ids, clusterId, damagedIndex } = await archive.contents();
+  if (damagedIndex !== undefined)
+    throw new BackupError(`${damagedIndex.message}. Take a backup to replace it, then prune`);
+  if (clusterId === undefined || ids.length === 0) throw new BackupError(`${store.name} has no complete backup`);
+  const { keep, keepSinceMs } = options;
+  const firstNeeded =
+    keepSinceMs === undefined ? ids.length : ids.findLastIndex((id) => backupTimeMs(id) <= keepSinceMs);
+  const count = Math.max(0, Math.min(ids.length - Math.max(keep, 1), firstNeeded));
+  const [deleted, kept] = [ids.slice(0, count), ids.slice(count)];
+  const { result, segments } = await verifyBackups(archive, kept, options);
+  for (const { key, fault } of result.damaged) {
+    const advice = 'Run samsa backup --full, and keep only the backups from then on';
+    throw new BackupError(`nothing was pruned, because ${key} in ${store.name} ${fault}. ${advice}`);
+  }
+  // Newer segments may belong to a backup that is running, or that will be resumed.
+  const latestMs = backupTimeMs(ids.at(-1)!);
+  const unneeded = [...(await archive.listSegments())].filter(
+    ([key, { createdMs }]) => !segments.has(key) && createdMs < latestMs,
+  );
+  const total = totalBytes(unneeded.map(([, segment]) => segment));
+  if (options.dryRun !== true) {
+    // In this order, an interruption never leaves a backup without its segments.
+    await archive.writeIndex({
+      clusterId,
+      backups: (await archive.contents()).ids.filter((id) => !deleted.includes(id)),
+    });
+    for (const id of deleted) await archive.deleteBackup(id);
+    await transferEach(
+      unneeded,
+      { ...options, label: 'deleting', total },
+      async ([key, { sizeBytes }], advance, signal) => {
+        await store.delete(key, signal);
+        advance(sizeBytes);
+      },
+    );
+  }
+  return { kept, deleted, deletedSegments: unneeded.length, freedBytes: total };
+}

@@ -1,0 +1,130 @@
+/** Finds where a point in time lies in one partition, and then selects the batches before it. */
+import { BatchView, records } from '../../../protocol/records/batch.ts';
+import { buildBatch } from '../../../protocol/records/builder.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import type { SourcePartition } from './restore-source.ts';
+
+/** The end of a transaction in one partition. */
+export interface Marker {
+  readonly offset: number;
+  /** Set by the broker, unlike the timestamps of records. */
+  readonly timestampMs: number;
+  readonly epoch: number;
+  /** Undefined if the transaction has no records in this partition. */
+  readonly data: OpenTransaction | undefined;
+}
+
+interface OpenTransaction {
+  readonly epoch: number;
+  /** The largest timestamp of its last batch. */
+  readonly timestampMs: number;
+  /** A time before its last batch was appended. */
+  readonly appendedAfterMs: number;
+}
+
+/** One transactional producer in one partition. */
+export class ProducerScan {
+  open: OpenTransaction | undefined;
+  /** The last marker before the point in time. */
+  before: Marker | undefined;
+  /** The first few markers after it. */
+  after: Marker[] = [];
+  /** The producer's batches are restored up to and including this offset. */
+  keptThrough = -1;
+}
+
+const MAX_MARKERS_AFTER = 64;
+
+export class PartitionScan {
+  readonly source: SourcePartition;
+  readonly producers = new Map<number, ProducerScan>();
+  lastMarkerMs: number | undefined;
+  /** The largest timestamp of the first batch. */
+  firstTimestampMs: number | undefined;
+  readonly #timeMs: (producerId?: number) => number;
+  /** Non-transactional records are restored below this offset. */
+  #plainEnd = 0;
+  #lastPlainEnd = 0;
+  #isPast = false;
+
+  /** @param timeMs the point in time, which may be earlier for the transactions of a producer */
+  constructor(source: SourcePartition, timeMs: (producerId?: number) => number) {
+    this.source = source;
+    this.#timeMs = timeMs;
+  }
+
+  /** Call this for each batch, in order. */
+  add(batch: BatchView): void {
+    if (isEmpty(batch)) return;
+    this.firstTimestampMs ??= batch.maxTimestamp;
+    if (!batch.isTransactional) {
+      this.#addPlain(batch);
+      return;
+    }
+    const { producerId, producerEpoch: epoch, maxTimestamp: timestampMs, baseOffset: offset } = batch;
+    const producer = getOrInsert(this.producers, producerId, () => new ProducerScan());
+    if (!batch.isControl) {
+      producer.open = { epoch, timestampMs, appendedAfterMs: (this.lastMarkerMs ?? timestampMs) - 1 };
+      return;
+    }
+    const marker = { offset, timestampMs, epoch, data: producer.open };
+    producer.open = undefined;
+    this.lastMarkerMs = timestampMs;
+    const isEarlier = offset < this.source.earlierOffset;
+    if (isEarlier || (offset < this.source.cutOffset && timestampMs <= this.#timeMs(producerId))) {
+      Object.assign(producer, { before: marker, after: [], keptThrough: offset });
+    } else if (producer.after.length < MAX_MARKERS_AFTER) {
+      producer.after.push(marker);
+    }
+    // The broker's clock overrules the timestamps that producers have set.
+    this.#isPast = !isEarlier && timestampMs > this.#timeMs();
+    if (!this.#isPast) this.#plainEnd = this.#lastPlainEnd;
+  }
+
+  #addPlain(batch: BatchView): void {
+    this.#lastPlainEnd = batch.nextOffset;
+    if (this.#isPast) return;
+    const timeMs = this.#timeMs();
+    if (batch.baseOffset < this.source.earlierOffset || batch.maxTimestamp <= timeMs) {
+      this.#plainEnd = batch.nextOffset;
+      return;
+    }
+    this.#isPast = true;
+    for (const { offset, timestamp } of batch.magic < 2 ? [] : records(batch)) {
+      if (timestamp > timeMs) return;
+      this.#plainEnd = offset + 1;
+    }
+  }
+
+  /** The offset after the last restored record. */
+  get endOffset(): number {
+    let end = Math.max(this.source.startOffset, this.#plainEnd);
+    for (const { keptThrough } of this.producers.values()) end = Math.max(end, keptThrough + 1);
+    return end;
+  }
+
+  /** The part of the batch that is restored, if any. Open and later transactions are left out entirely. */
+  select(batch: BatchView): BatchView | undefined {
+    if (isEmpty(batch) || batch.nextOffset <= this.source.startOffset) return undefined;
+    if (batch.isTransactional) {
+      return batch.baseOffset <= (this.producers.get(batch.producerId)?.keptThrough ?? -1) ? batch : undefined;
+    }
+    if (batch.nextOffset <= this.#plainEnd) return batch;
+    return batch.baseOffset < this.#plainEnd ? shortened(batch, this.#plainEnd) : undefined;
+  }
+}
+
+/** Compaction leaves empty batches, whose timestamps and markers mean nothing. */
+function isEmpty(batch: BatchView): boolean {
+  return batch.magic >= 2 && batch.count === 0;
+}
+
+function shortened(batch: BatchView, endOffset: number): BatchView {
+  const { baseOffset, compression, producerId, producerEpoch, baseSequence, deleteHorizonMs } = batch;
+  const kept = [...records(batch)]
+    .filter(({ offset }) => offset < endOffset)
+    .map((record) => ({ ...record, offsetDelta: record.offset - baseOffset }));
+  return new BatchView(
+    buildBatch(kept, { baseOffset, compression, producerId, producerEpoch, baseSequence, deleteHorizonMs }),
+  );
+}

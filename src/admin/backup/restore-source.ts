@@ -1,0 +1,181 @@
+/** What a restore reads, and how it is assembled from the backups of an archive. */
+import { type BatchView, batches } from '../../../protocol/records/batch.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import {
+  type Archive,
+  type ArchivedPartition,
+  type ArchivedTopic,
+  type Backup,
+  BackupError,
+  backupTimeMs,
+  type ClusterState,
+  type Contents,
+  type DamagedObject,
+  segmentKey,
+} from './archive.ts';
+import type { Advance } from './transfer.ts';
+
+export interface SourceSegment {
+  readonly nextOffset: number;
+  readonly sizeBytes: number;
+  /** Yields whole, verified batches. Rejects with `DamagedObject`. */
+  read(signal: AbortSignal): AsyncIterable<Buffer>;
+}
+
+export interface SourcePartition
+  extends TopicPartition,
+    Pick<ArchivedPartition, 'startOffset' | 'cutOffset' | 'endOffset'> {
+  /** Records below this offset were written before the restore's point in time, whatever their timestamps say. */
+  readonly earlierOffset: number;
+  /** In offset order. They may overlap. */
+  readonly segments: readonly SourceSegment[];
+}
+
+export interface SourceTopic extends Omit<ArchivedTopic, 'partitions'> {
+  readonly partitions: readonly SourcePartition[];
+  /** Known damage, which prevents a restore of this topic. */
+  readonly damaged: readonly DamagedObject[];
+  /** Shown if this topic is restored. */
+  readonly warnings: readonly string[];
+}
+
+export interface RestoreSource {
+  /** Null for a tiered storage bucket. */
+  readonly backupId: string | null;
+  readonly clusterId: string | null;
+  /** If a name was reused, the topic that is restored by default comes last. */
+  readonly topics: readonly SourceTopic[];
+  /** The state as of the last backup before the point in time, or else the first one after it. */
+  readonly state: ClusterState;
+  /** The group offsets that were read before the point in time, and those read after it. */
+  readonly earlierOffsets: ClusterState['offsets'];
+  readonly laterOffsets: ClusterState['offsets'];
+  readonly warnings: readonly string[];
+}
+
+/** Yields a partition's batches from `fromOffset` on, a chunk at a time. Progress is counted in stored bytes. */
+export async function* readBatches(
+  { segments }: SourcePartition,
+  fromOffset: number,
+  advance: Advance,
+  signal: AbortSignal,
+): AsyncGenerator<BatchView[]> {
+  let offset = fromOffset;
+  for (const segment of segments) {
+    if (segment.nextOffset <= offset) {
+      advance(segment.sizeBytes, 0);
+      continue;
+    }
+    for await (const bytes of segment.read(signal)) {
+      signal.throwIfAborted();
+      yield [...batches(bytes)].filter(({ nextOffset }) => nextOffset > offset);
+      advance(bytes.length);
+    }
+    offset = segment.nextOffset;
+  }
+}
+
+/**
+ * Chooses the backup for a point in time: the first one after it, or else the latest. Its predecessor supplies the
+ * records and topics that were deleted between the two.
+ */
+export async function backupSource(
+  archive: Archive,
+  { ids, damagedIndex }: Contents,
+  { atMs, backupId }: { readonly atMs?: number | undefined; readonly backupId?: string | undefined },
+): Promise<RestoreSource> {
+  const { name } = archive.store;
+  if (ids.length === 0) throw new BackupError(`${name} has no complete backup`);
+  if (backupId !== undefined && !ids.includes(backupId)) {
+    throw new BackupError(`${name} has no backup ${backupId}; samsa backup list shows the IDs`);
+  }
+  if (backupId === undefined && damagedIndex !== undefined) {
+    throw new BackupError(
+      `${damagedIndex.message}, so a backup may be missing. Choose one, such as with --backup ${ids.at(-1)}`,
+    );
+  }
+  const isAfter = (id: string): boolean => atMs !== undefined && backupTimeMs(id) > atMs;
+  const id = backupId ?? ids.find(isAfter) ?? ids.at(-1)!;
+  const backup = await archive.readBackup(id);
+  const previousId = atMs === undefined || backupId !== undefined ? undefined : ids[ids.indexOf(id) - 1];
+  const previous = previousId === undefined ? undefined : await archive.readBackup(previousId);
+  const earlier = isAfter(id) ? previous : backup;
+  const isTooLate = atMs !== undefined && atMs > backupTimeMs(id);
+  return {
+    backupId: id,
+    clusterId: backup.clusterId,
+    topics: mergeTopics(archive, backup, previous, isAfter(id)),
+    state: earlier ?? backup,
+    earlierOffsets: earlier?.offsets ?? [],
+    laterOffsets: earlier === backup ? [] : backup.offsets,
+    warnings: isTooLate ? [`backup ${id} was taken before the requested time, and has no later records`] : [],
+  };
+}
+
+/** @param isBetween whether the point in time is between the two backups, rather than after both */
+function mergeTopics(
+  archive: Archive,
+  backup: Backup,
+  previous: Backup | undefined,
+  isBetween: boolean,
+): SourceTopic[] {
+  const before = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
+  const topics = backup.topics.map((topic) => {
+    const earlier = before.get(topic.topicId);
+    before.delete(topic.topicId);
+    const warnings: string[] = [];
+    const partitions = topic.partitions.map((log, partition): SourcePartition => {
+      const own = partitionOf(archive, topic, partition);
+      const old = earlier?.partitions[partition];
+      if (old === undefined || !log.isContinuation) return own;
+      if (!isBetween) return { ...own, earlierOffset: old.cutOffset };
+      const { segments, ...older } = partitionOf(archive, earlier!, partition);
+      if (log.startOffset <= old.endOffset) {
+        const added = own.segments.filter(({ nextOffset }) => nextOffset > old.endOffset);
+        return {
+          ...own,
+          startOffset: old.startOffset,
+          earlierOffset: old.cutOffset,
+          segments: [...segments, ...added],
+        };
+      }
+      const lost = `offsets ${old.endOffset} to ${log.startOffset - 1} of ${partitionName(own)} were deleted before they were backed up`;
+      const isEmpty = segments.length === 0;
+      warnings.push(
+        isEmpty ? lost : `${lost}, so it ends there. For the records after them, add --backup ${backup.id}`,
+      );
+      return isEmpty ? own : { ...older, segments, earlierOffset: old.cutOffset };
+    });
+    return { ...topic, configs: (isBetween && earlier?.configs) || topic.configs, partitions, damaged: [], warnings };
+  });
+  const deleted = [...(isBetween ? before.values() : [])].map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.map((_, partition) => partitionOf(archive, topic, partition)),
+    damaged: [],
+    warnings: [`${topic.name} is not in backup ${backup.id}, so it has only the records of backup ${previous!.id}`],
+  }));
+  return [...topics, ...deleted];
+}
+
+function partitionOf(
+  archive: Archive,
+  { name: topic, topicId, partitions }: ArchivedTopic,
+  partition: number,
+): SourcePartition {
+  const { startOffset, cutOffset, endOffset, segments } = partitions[partition]!;
+  return {
+    topic,
+    partition,
+    startOffset,
+    cutOffset,
+    endOffset,
+    earlierOffset: 0,
+    segments: segments.map((segment) => ({
+      nextOffset: segment.nextOffset,
+      sizeBytes: segment.sizeBytes,
+      async *read(signal) {
+        yield await archive.readSegment(segmentKey({ topic, topicId, partition }, segment), segment, signal);
+      },
+    })),
+  };
+}

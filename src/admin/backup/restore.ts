@@ -1,0 +1,332 @@
+/**
+ * Restores topics from an archive or a tiered storage bucket: verifies the source, appends its batches to mirror topics at
+ * their original offsets, and promotes them (ADR 0095). The mirror topics hold the progress, so a rerun resumes.
+ */
+import { createHash } from 'node:crypto';
+import { ErrorCode } from '../../../protocol/errors.ts';
+import { records } from '../../../protocol/records/batch.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import type { SchemaRecord } from '../../client/schemas-topic.ts';
+import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import type { Store } from '../../common/storage/store.ts';
+import { addAcls, readAcls } from '../copy/acls.ts';
+import { type GroupOffset, writeGroupOffsets } from '../copy/group-offsets.ts';
+import { addSchemas, readSchemas } from '../copy/schemas.ts';
+import { topicMatcher } from '../copy/topics.ts';
+import {
+  checkMirrorSupport,
+  createMirrorTopic,
+  isPortableConfig,
+  listMirrorTopics,
+  type NewMirrorTopic,
+  promoteTopics,
+} from '../mirror/mirror-topics.ts';
+import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
+import { Archive, BackupError, totalBytes } from './archive.ts';
+import { aclsToRestore, addGroupConfigs, addQuotas, type Warn } from './cluster-state.ts';
+import { type Cut, findCut } from './cut.ts';
+import { type OffsetHistory, offsetHistory, offsetKey } from './history.ts';
+import { isArchive } from './maintenance.ts';
+import type { PartitionScan } from './partition-scan.ts';
+import {
+  backupSource,
+  type RestoreSource,
+  readBatches,
+  type SourcePartition,
+  type SourceTopic,
+} from './restore-source.ts';
+import { tierSource } from './tier-source.ts';
+import { type TransferOptions, transferEach } from './transfer.ts';
+
+export interface RestoreOptions extends TransferOptions {
+  /** The point in time. Default: the end of the backup. */
+  readonly atMs?: number | undefined;
+  /** Default: the backup that covers the point in time. */
+  readonly backupId?: string | undefined;
+  /** Names, globs or topic IDs. Default: everything in the source. */
+  readonly topics?: readonly string[] | undefined;
+  readonly renames?: ReadonlyMap<string, string>;
+  /** Override the archived topic configs. */
+  readonly configs?: ReadonlyMap<string, string>;
+  readonly replicationFactor?: number | undefined;
+  /** Null leaves the schema registry alone. */
+  readonly schemasTopic?: string | null | undefined;
+  /** Restores transactions from a tiered storage bucket even if some of their partitions were not uploaded. */
+  readonly partialTransactions?: boolean | undefined;
+  readonly dryRun?: boolean | undefined;
+}
+
+export interface RestoreResult {
+  /** Null for a tiered storage bucket. */
+  readonly backupId: string | null;
+  readonly topics: readonly {
+    readonly topic: string;
+    readonly from: string;
+    readonly partitions: readonly { readonly partition: number; readonly start: number; readonly end: number }[];
+  }[];
+  readonly groups: readonly string[];
+  readonly acls: number;
+  readonly schemaRecords: number;
+  readonly warnings: readonly string[];
+}
+
+interface Target {
+  readonly source: SourceTopic;
+  readonly topic: NewMirrorTopic;
+}
+
+const MIRROR_NAME = 'restore';
+const DEFAULT_RETENTION_MS = 7 * 86_400_000;
+
+export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
+  const archive = new Archive(store);
+  const contents = await archive.contents();
+  const isBackup = isArchive(contents) || options.backupId !== undefined;
+  const source = await (isBackup ? backupSource(archive, contents, options) : tierSource(store, options.signal));
+  const warnings = [...source.warnings];
+  const warn: Warn = (warning) => void warnings.push(warning);
+  const targets = selectTargets(source, options, warn);
+  await checkMirrorSupport(cluster);
+  const { unfinished, isPromoting } = await findUnfinished(cluster, targets);
+  const missing = isPromoting ? [] : targets.filter(({ topic }) => !unfinished.has(topic.name));
+  for (const { topic } of missing) await createMirrorTopic(cluster, topic, { validateOnly: true });
+
+  const plan = await planRestore(cluster, source, targets, options, warn);
+  const { cut, offsets, acls, schemas, schemasTopic } = plan;
+  const topics = targets.map(({ source: { name: from, partitions }, topic }) => ({
+    topic: topic.name,
+    from,
+    partitions: partitions.map((each) => ({
+      partition: each.partition,
+      start: each.startOffset,
+      end: plan.endOf(each),
+    })),
+  }));
+  const groups = new Set(offsets.map(({ group }) => group));
+  const schemaRecords = await addSchemas(cluster, schemas, schemasTopic, { validateOnly: options.dryRun === true });
+  if (options.dryRun !== true) {
+    options.signal.throwIfAborted();
+    if (!isPromoting) {
+      // ACLs come first, so that no record is ever readable without them.
+      await addAcls(cluster, acls);
+      for (const { topic } of missing) await createMirrorTopic(cluster, topic);
+      await copyRecords(cluster, targets, cut, plan.endOf, options);
+      await addQuotas(cluster, plan.isWhole ? source.state.quotas : [], warn);
+      const groupConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));
+      await addGroupConfigs(cluster, groupConfigs, warn);
+      for (const { group, reason } of await writeGroupOffsets(cluster, offsets)) {
+        groups.delete(group);
+        warn(`the offsets of group ${group} were not restored, because ${reason}; see samsa group reset`);
+      }
+    }
+    await promoteTopics(cluster, isPromoting ? [...unfinished] : topics.map(({ topic }) => topic));
+  }
+  return { backupId: source.backupId, topics, groups: [...groups].sort(), acls: acls.length, schemaRecords, warnings };
+}
+
+function selectTargets(source: RestoreSource, options: RestoreOptions, warn: Warn): Target[] {
+  const {
+    topics: patterns = [],
+    renames = new Map<string, string>(),
+    configs = new Map<string, string>(),
+    atMs,
+  } = options;
+  const data = source.topics.filter(({ role }) => role === 'data');
+  const selects = (pattern: string, { name, topicId }: SourceTopic) =>
+    pattern === topicId || topicMatcher([pattern])(name);
+  for (const pattern of patterns) {
+    if (!data.some((topic) => selects(pattern, topic)))
+      throw new BackupError(`no topic in the source matches ${pattern}`);
+  }
+  const matching = data.filter((topic) => patterns.length === 0 || patterns.some((pattern) => selects(pattern, topic)));
+  const byName = new Map(matching.map((topic) => [topic.name, topic]));
+  for (const { name, topicId } of matching.filter((topic) => byName.get(topic.name) !== topic)) {
+    warn(`the source has another topic named ${name}. To restore that one instead, use --topics ${topicId}`);
+  }
+  for (const name of renames.keys()) {
+    if (!byName.has(name))
+      throw new BackupError(`${name} cannot be renamed, because it is not among the restored topics`);
+  }
+  for (const key of configs.keys()) {
+    if (!isPortableConfig(key)) throw new BackupError(`a restore cannot set ${key}; use samsa topic alter afterwards`);
+  }
+  const selected = [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  // Identifies the restored records, so that only a restore of the same records continues an unfinished topic.
+  const ranges = selected.map(({ topicId, partitions }) => [topicId, partitions.map(({ endOffset }) => endOffset)]);
+  const digest = createHash('sha256').update(JSON.stringify([ranges, options.partialTransactions === true]));
+  const origin = source.backupId === null ? 'tiered storage' : `backup ${source.backupId}`;
+  const time = atMs === undefined ? '' : ` at ${new Date(atMs).toISOString()}`;
+  const identity = `${origin}${time} (${digest.digest('hex').slice(0, 16)})`;
+  const targets = selected.map((topic) => ({
+    source: topic,
+    topic: {
+      name: renames.get(topic.name) ?? topic.name,
+      partitions: topic.partitions.length,
+      configs: new Map([...Object.entries(topic.configs), ...configs]),
+      mirror: MIRROR_NAME,
+      source: `${topic.name} from ${identity}`,
+      replicationFactor: options.replicationFactor,
+    },
+  }));
+  const names = new Set<string>();
+  for (const { source: from, topic } of targets) {
+    if (names.has(topic.name)) throw new BackupError(`two topics would be restored as ${topic.name}`);
+    names.add(topic.name);
+    for (const damaged of from.damaged) throw damaged;
+    from.warnings.forEach(warn);
+  }
+  return targets;
+}
+
+/** The topics that an interrupted run of this restore has left. Rejects if any other topic is in the way. */
+async function findUnfinished(cluster: Cluster, targets: readonly Target[]) {
+  const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
+  const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
+  const restores = mirrors.filter(({ mirror }) => mirror === MIRROR_NAME);
+  for (const { name, source } of restores.filter((each) => each.source !== sources.get(each.name))) {
+    throw new BackupError(
+      `${name} is an unfinished restore of ${source}. Repeat that restore with the same --backup, --at and --topics, or delete the topic`,
+    );
+  }
+  const unfinished = new Set(restores.map(({ name }) => name));
+  // Promotion begins only after everything else is done, and may already have made some topics writable.
+  const isPromoting = restores.some(({ isStopping }) => isStopping);
+  const { topics } = await cluster.retrying(() => cluster.metadata([...sources.keys()]));
+  const taken = topics.filter(({ name, errorCode }) => errorCode === ErrorCode.NONE && !unfinished.has(name!));
+  if (taken.length > 0 && !isPromoting) {
+    throw new BackupError(
+      `a restore never overwrites a topic, and these exist: ${taken.map(({ name }) => name).join(', ')}. ` +
+        'Select others with --topics, or use --rename OLD=NEW',
+    );
+  }
+  return { unfinished, isPromoting };
+}
+
+/** Reads and verifies everything that the restore needs. Changes nothing. */
+async function planRestore(
+  cluster: Cluster,
+  source: RestoreSource,
+  targets: readonly Target[],
+  options: RestoreOptions,
+  warn: Warn,
+) {
+  const { atMs, topics: patterns = [] } = options;
+  const isWhole = patterns.length === 0;
+  const partitionsOf = (wanted: (topic: SourceTopic) => boolean) => source.topics.findLast(wanted)?.partitions ?? [];
+  const historyOf = (topic: string) => partitionsOf(({ name, role }) => role === 'history' && name === topic);
+  const schemasTopic = options.schemasTopic ?? SCHEMAS_TOPIC;
+  // The registry of the backed-up cluster is newer than the backup, and its deleted schemas must stay deleted.
+  const isSameCluster = (await cluster.retrying(() => cluster.metadata([]))).clusterId === source.clusterId;
+  const skipsSchemas =
+    options.schemasTopic === null || (isSameCluster && (await readSchemas(cluster, schemasTopic)).length > 0);
+  const schemaLog = skipsSchemas ? [] : partitionsOf(({ role }) => role === 'schemas');
+  const groupLog = historyOf(GROUP_METADATA_TOPIC);
+  const cut = await findCut([...targets.flatMap((target) => target.source.partitions), ...groupLog, ...schemaLog], {
+    ...options,
+    transactionLog: historyOf(TRANSACTION_STATE_TOPIC),
+    hasUnevenEnds: source.backupId === null && options.partialTransactions !== true,
+  });
+  cut.warnings.forEach(warn);
+  const scanOf = (partition: SourcePartition): PartitionScan => cut.scans.get(partition)!;
+  const endOf = (partition: SourcePartition): number =>
+    atMs === undefined ? partition.endOffset : scanOf(partition).endOffset;
+  for (const { source: from, topic } of targets) {
+    if (hasExpiredRecords(topic, from.partitions.map(scanOf), cluster.ports.clock.now())) {
+      warn(
+        `${topic.name} has records older than its retention, which will soon delete them. To keep them, restore with -c retention.ms=-1`,
+      );
+    }
+  }
+
+  const names = new Map(targets.map((target) => [target.source.name, target.topic.name]));
+  const ends = new Map(
+    targets.flatMap((target) => target.source.partitions).map((each) => [partitionName(each), endOf(each)]),
+  );
+  const history = await offsetHistory(groupLog.map(scanOf), options);
+  const offsets = offsetsAtCut(source, history, (each) => ends.has(partitionName(each)), warn).map((each) => ({
+    ...each,
+    topic: names.get(each.topic)!,
+    offset: Math.min(each.offset, ends.get(partitionName(each))!),
+  }));
+
+  const existingAcls = await readAcls(cluster);
+  const acls = aclsToRestore(source.state.acls, existingAcls ?? [], names, isWhole);
+  if (existingAcls === null && acls.length > 0) {
+    warn('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
+  }
+  const { users } = source.state;
+  if (isWhole && users.length > 0)
+    warn(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
+  const schemas = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
+  return { isWhole, cut, endOf, offsets, acls: existingAcls === null ? [] : acls, schemas, schemasTopic };
+}
+
+function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly PartitionScan[], nowMs: number): boolean {
+  const retentionMs = Number(configs.get('retention.ms') ?? DEFAULT_RETENTION_MS);
+  if (retentionMs < 0 || configs.get('cleanup.policy')?.includes('delete') === false) return false;
+  return scans.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && nowMs - firstTimestampMs > retentionMs);
+}
+
+/** Takes each offset from the best evidence: the coordinator's log, else the backup before the cut, else the one after. */
+function offsetsAtCut(
+  { earlierOffsets, laterOffsets }: RestoreSource,
+  history: OffsetHistory,
+  isRestored: (offset: GroupOffset) => boolean,
+  warn: Warn,
+): GroupOffset[] {
+  const isNeeded = (each: GroupOffset): boolean => isRestored(each) && (each.isShareGroup || !history.isComplete);
+  const earlier = earlierOffsets.filter(isNeeded).map((each) => [offsetKey(each), each] as const);
+  const known = new Map([...earlier, ...history.offsets]);
+  const later = laterOffsets.filter((each) => isNeeded(each) && !known.has(offsetKey(each)));
+  for (const group of new Set(later.map((each) => each.group))) {
+    warn(
+      `the position of ${group} at that time is unknown, so it continues after the records that it has processed since`,
+    );
+  }
+  const shareGroups = new Set([...earlierOffsets, ...later].flatMap((each) => (each.isShareGroup ? [each.group] : [])));
+  return [...known.values(), ...later]
+    .flatMap((each) => each ?? [])
+    .filter((each) => isRestored(each) && each.offset >= 0 && each.isShareGroup === shareGroups.has(each.group));
+}
+
+async function schemaRecordsIn(scan: PartitionScan, signal: AbortSignal): Promise<SchemaRecord[]> {
+  const found: SchemaRecord[] = [];
+  for await (const chunk of readBatches(scan.source, 0, () => {}, signal)) {
+    for (const batch of chunk.flatMap((each) => scan.select(each) ?? [])) {
+      for (const { key, value } of batch.isControl ? [] : records(batch)) {
+        if (key !== null) found.push({ key: key.toString(), value: value?.toString() ?? null });
+      }
+    }
+  }
+  return found;
+}
+
+async function copyRecords(
+  cluster: Cluster,
+  targets: readonly Target[],
+  { scans }: Cut,
+  endOf: (partition: SourcePartition) => number,
+  options: TransferOptions,
+): Promise<void> {
+  const jobs = targets.flatMap(({ source, topic }) =>
+    source.partitions.map((partition) => {
+      const last = partition.segments.findIndex(({ nextOffset }) => nextOffset >= endOf(partition));
+      return { topic: topic.name, partition, segments: partition.segments.slice(0, last < 0 ? undefined : last + 1) };
+    }),
+  );
+  const total = totalBytes(jobs.flatMap(({ segments }) => segments));
+  await transferEach(
+    jobs,
+    { ...options, label: 'restoring', total },
+    async ({ topic, partition, segments }, advance, signal) => {
+      const scan = scans.get(partition)!;
+      const writer = await MirrorPartitionWriter.open(cluster, { topic, partition: partition.partition });
+      for await (const chunk of readBatches({ ...partition, segments }, writer.endOffset, advance, signal)) {
+        await writer.append(Buffer.concat(chunk.flatMap((batch) => scan.select(batch)?.bytes() ?? [])));
+      }
+      await writer.skipTo(endOf(partition));
+      if (partition.startOffset > 0) await writer.deleteBefore(partition.startOffset);
+    },
+  );
+}

@@ -1,0 +1,207 @@
+/**
+ * Reads a tiered storage bucket without `__remote_log_metadata`. Each segment's manifest repeats its offsets and leader
+ * epochs, which is enough to reassemble the logs (ADR 0095).
+ */
+import { KafkaError } from '../../../protocol/errors.ts';
+import { decompress } from '../../../protocol/records/compression.ts';
+import { verifiedBatches } from '../../../protocol/records/verified-batches.ts';
+import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
+import { inParallel } from '../../common/async/in-parallel.ts';
+import { getOrInsert } from '../../common/collections/get-or-insert.ts';
+import { describeSegment, folderOf, type StoredSegment } from '../../common/storage/manifest.ts';
+import { type Store, StoreError } from '../../common/storage/store.ts';
+import { BackupError, DamagedObject, damage, readObject } from './archive.ts';
+import type { RestoreSource, SourcePartition, SourceSegment, SourceTopic } from './restore-source.ts';
+
+const OBJECT_KEY = /^(([\w.-]+)-([\w-]{22})\/(\d{1,9})\/(\d{20})-[\w-]{22})\.(log|rsm-manifest)$/;
+const CHUNK_BYTES = 4 * 1024 ** 2;
+const PARALLEL_READS = 16;
+
+interface Found extends TopicIdPartition {
+  /** The key of the segment's objects, without a suffix. */
+  readonly stem: string;
+  readonly startOffset: number;
+  hasManifest: boolean;
+  description?: StoredSegment | DamagedObject;
+}
+
+interface Copy extends StoredSegment {
+  readonly stem: string;
+}
+
+export async function tierSource(store: Store, signal: AbortSignal): Promise<RestoreSource> {
+  const found = new Map<string, Found>();
+  for await (const { key } of store.list('', signal)) {
+    const [, stem, topic = '', topicId = '', partition, offset, suffix] = OBJECT_KEY.exec(key) ?? [];
+    if (stem === undefined) continue;
+    const place = { topic, topicId, partition: Number(partition), startOffset: Number(offset) };
+    getOrInsert(found, stem, () => ({ ...place, stem, hasManifest: false })).hasManifest ||= suffix !== 'log';
+  }
+  if (found.size === 0)
+    throw new BackupError(`${store.name} has neither backups nor tiered segments; check the prefix`);
+  const byTopic = new Map<string, Found[]>();
+  for (const each of found.values()) getOrInsert(byTopic, each.topicId, () => []).push(each);
+  await inParallel([...found.values()], PARALLEL_READS, async (each) => {
+    if (each.hasManifest) each.description = await readManifest(store, each, signal).catch(damage);
+  });
+  const uploadedMs = (segments: readonly Found[]) =>
+    copiesIn(segments).reduce((newest, { eventTimestampMs }) => Math.max(newest, eventTimestampMs), 0);
+  return {
+    backupId: null,
+    clusterId: null,
+    topics: [...byTopic.values()].sort((a, b) => uploadedMs(a) - uploadedMs(b)).map((each) => topicOf(store, each)),
+    state: { offsets: [], groupConfigs: [], acls: [], quotas: [], users: [] },
+    earlierOffsets: [],
+    laterOffsets: [],
+    warnings: [
+      'a tiered storage bucket has only uploaded segments: the newest records, group offsets, ACLs and schemas are not in it',
+      'topic configs are unknown, so retention is off; partitions are counted up to the last one that has a segment',
+    ],
+  };
+}
+
+async function readManifest(store: Store, { stem, startOffset }: Found, signal: AbortSignal): Promise<StoredSegment> {
+  const key = `${stem}.rsm-manifest`;
+  const bytes = await readObject(store, key, undefined, signal);
+  let description: StoredSegment;
+  try {
+    description = describeSegment(bytes, 'it');
+  } catch (cause) {
+    if (!(cause instanceof StoreError)) throw cause;
+    throw new DamagedObject(store, key, `cannot be used: ${cause.message}`, { cause });
+  }
+  if (description.startOffset === startOffset) return description;
+  throw new DamagedObject(store, key, `is corrupt: it has start offset ${description.startOffset}`);
+}
+
+function copiesIn(segments: readonly Found[]): Copy[] {
+  return segments.flatMap(({ stem, description }) =>
+    description === undefined || description instanceof DamagedObject ? [] : [{ ...description, stem }],
+  );
+}
+
+function topicOf(store: Store, segments: readonly Found[]): SourceTopic {
+  const { topic, topicId } = segments[0]!;
+  const damaged = segments.flatMap(({ description }) => (description instanceof DamagedObject ? [description] : []));
+  const warnings: string[] = [];
+  const count = 1 + segments.reduce((last, { partition }) => Math.max(last, partition), 0);
+  const partitions = Array.from({ length: count }, (_, partition): SourcePartition => {
+    const own = segments.filter((each) => each.partition === partition);
+    const spans = lineage(copiesIn(own));
+    const startOffset = spans[0]?.copy.startOffset ?? 0;
+    const endOffset = spans.at(-1)?.nextOffset ?? 0;
+    for (const [at, { copy }] of spans.entries()) {
+      const from = spans[at - 1]?.nextOffset ?? startOffset;
+      if (copy.startOffset <= from) continue;
+      const known = own.find((each) => each.startOffset === from);
+      if (known?.description instanceof DamagedObject) continue;
+      const stem = known?.stem ?? `${folderOf({ topic, topicId, partition })}${String(from).padStart(20, '0')}-*`;
+      const key = `${stem}.${known === undefined ? 'log' : 'rsm-manifest'}`;
+      damaged.push(
+        new DamagedObject(store, key, `is missing: no segment has offsets ${from} to ${copy.startOffset - 1}`),
+      );
+    }
+    for (const { stem, hasManifest, startOffset: offset } of own) {
+      if (hasManifest || (offset >= startOffset && offset < endOffset)) continue;
+      warnings.push(
+        `${stem}.log is skipped, because ${stem}.rsm-manifest is missing; its upload or deletion was not finished`,
+      );
+    }
+    const place = { topic, partition };
+    const sources = spans.map(({ copy, nextOffset }) => segmentOf(store, copy, nextOffset, partitionName(place)));
+    return { ...place, startOffset, cutOffset: endOffset, endOffset, earlierOffset: 0, segments: sources };
+  });
+  return {
+    name: topic,
+    topicId,
+    role: 'data',
+    configs: { 'retention.ms': '-1', 'retention.bytes': '-1' },
+    partitions,
+    damaged,
+    warnings,
+  };
+}
+
+/**
+ * The copies that make up the log, each with the offset at which it ends or diverges. After an unclean election, a
+ * bucket also has records that were truncated: those of an epoch at offsets where a later epoch has begun.
+ */
+function lineage(copies: readonly Copy[]): { copy: Copy; nextOffset: number }[] {
+  const starts = new Map<number, number>();
+  for (const { leaderEpoch, offset } of copies.flatMap(({ leaderEpochs }) => leaderEpochs)) {
+    starts.set(leaderEpoch, Math.min(offset, starts.get(leaderEpoch) ?? offset));
+  }
+  const ends = new Map<number, number>();
+  let end = Number.POSITIVE_INFINITY;
+  for (const [leaderEpoch, offset] of [...starts].sort(([a], [b]) => b - a)) {
+    ends.set(leaderEpoch, end);
+    end = Math.min(end, offset);
+  }
+  const spans: { copy: Copy; nextOffset: number }[] = [];
+  for (const copy of [...copies].sort((a, b) => a.startOffset - b.startOffset)) {
+    let nextOffset = copy.endOffset + 1;
+    for (const [at, { leaderEpoch, offset }] of copy.leaderEpochs.entries()) {
+      const epochEnd = ends.get(leaderEpoch)!;
+      if (epochEnd >= (copy.leaderEpochs[at + 1]?.offset ?? nextOffset)) continue;
+      nextOffset = Math.max(epochEnd, offset);
+      break;
+    }
+    if (nextOffset > Math.max(copy.startOffset, spans.at(-1)?.nextOffset ?? 0)) spans.push({ copy, nextOffset });
+  }
+  return spans;
+}
+
+function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: string): SourceSegment {
+  const key = `${copy.stem}.log`;
+  const corrupt = (fault: string, cause?: unknown) => new DamagedObject(store, key, `is corrupt: ${fault}`, { cause });
+  async function* read(signal: AbortSignal): AsyncGenerator<Buffer> {
+    let rest: Buffer = Buffer.alloc(0);
+    let offset = copy.startOffset;
+    let sizeBytes = 0;
+    for await (const chunk of chunksOf(store, key, copy, signal)) {
+      sizeBytes += chunk.length;
+      const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+      let [end, wantedEnd] = [0, 0];
+      try {
+        for (const batch of verifiedBatches(bytes, partition, offset)) {
+          // The CRC does not cover the base offset.
+          if (batch.baseOffset < offset || batch.lastOffset > copy.endOffset) {
+            throw corrupt(
+              `a batch has offsets ${batch.baseOffset} to ${batch.lastOffset}, expected ${offset} to at most ${copy.endOffset}`,
+            );
+          }
+          offset = batch.nextOffset;
+          end += batch.sizeInBytes;
+          if (offset <= nextOffset) wantedEnd = end;
+        }
+      } catch (cause) {
+        throw cause instanceof KafkaError ? corrupt(`the batch at offset ${offset} is invalid`, cause) : cause;
+      }
+      rest = bytes.subarray(end);
+      yield bytes.subarray(0, wantedEnd);
+    }
+    if (sizeBytes !== copy.sizeBytes) throw corrupt(`it has ${sizeBytes} bytes instead of ${copy.sizeBytes}`);
+    if (rest.length > 0) throw corrupt(`the batch at offset ${offset} is incomplete`);
+  }
+  return { nextOffset, sizeBytes: copy.sizeBytes, read };
+}
+
+async function* chunksOf(store: Store, key: string, { sizeBytes, compressed }: Copy, signal: AbortSignal) {
+  if (compressed === undefined) {
+    for (let position = 0; position < sizeBytes; position += CHUNK_BYTES) {
+      yield await readObject(store, key, { position, length: CHUNK_BYTES }, signal);
+    }
+    return;
+  }
+  const { positions, chunkBytes } = compressed;
+  for (const [at, end] of positions.slice(1).entries()) {
+    const stored = await readObject(store, key, { position: positions[at]!, length: end - positions[at]! }, signal);
+    let chunk: Buffer;
+    try {
+      chunk = decompress('zstd', stored, { maxBytes: chunkBytes });
+    } catch (cause) {
+      throw new DamagedObject(store, key, 'is corrupt: it cannot be decompressed', { cause });
+    }
+    yield chunk;
+  }
+}

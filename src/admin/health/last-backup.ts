@@ -1,0 +1,37 @@
+/** The time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
+import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import { AlterConfigOp } from '../../../protocol/constants.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { alterConfigs } from '../../client/configs.ts';
+import { describeBroker, fromBrokers } from '../../client/reports.ts';
+import { DEFAULT_MAX_BACKUP_AGE_MS, LAST_BACKUP, MAX_BACKUP_AGE } from '../../common/config/backup-keys.ts';
+import { roughly } from '../../common/config/units.ts';
+import { ALL_BROKERS, valueOnAnyBroker } from '../excluded-brokers.ts';
+import type { Finding } from './finding.ts';
+
+/** Does nothing on Apache Kafka. */
+export async function recordBackup(cluster: Cluster, timeMs: number): Promise<void> {
+  if ((await valueOnAnyBroker(cluster, REPORT_KEYS.dataSafety)) === undefined) return;
+  await alterConfigs(cluster, ALL_BROKERS, [
+    { name: LAST_BACKUP, value: String(timeMs), configOperation: AlterConfigOp.SET },
+  ]);
+}
+
+/** Empty if the cluster was never backed up, or if the user may not describe broker configs. */
+export async function backupFindings(
+  cluster: Cluster,
+  brokerIds: readonly number[],
+  timeoutMs: number,
+): Promise<Finding[]> {
+  const [response] = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds.slice(0, 1) }, (_, id) =>
+    describeBroker(cluster, id, [LAST_BACKUP, MAX_BACKUP_AGE]),
+  );
+  // Brokers describe Samsa's configs only if they are set.
+  const numberOf = (key: string, unset = -1) =>
+    Number(response?.report?.find(({ name }) => name === key)?.value ?? unset);
+  if (numberOf(LAST_BACKUP) < 0) return [];
+  const ageMs = Math.max(1000, cluster.ports.clock.now() - numberOf(LAST_BACKUP));
+  const text = `the last backup is ${roughly(ageMs, 'ms')} old`;
+  if (ageMs <= numberOf(MAX_BACKUP_AGE, DEFAULT_MAX_BACKUP_AGE_MS)) return [{ status: 'ok', text }];
+  return [{ status: 'warning', text, advice: `Check the job that runs \`samsa backup\`, or raise ${MAX_BACKUP_AGE}.` }];
+}

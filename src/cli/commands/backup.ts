@@ -1,0 +1,177 @@
+/** `samsa backup` and `samsa restore`. */
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { BackupError, DamagedObject } from '../../admin/backup/archive.ts';
+import { takeBackup } from '../../admin/backup/backup.ts';
+import { listBackups as list, prune, verify } from '../../admin/backup/maintenance.ts';
+import { restore as restoreFrom } from '../../admin/backup/restore.ts';
+import type { TransferOptions } from '../../admin/backup/transfer.ts';
+import { count } from '../../admin/health/finding.ts';
+import { parseTime } from '../../client/offset-spec.ts';
+import { roughly } from '../../common/config/units.ts';
+import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts';
+import { openStore } from '../../common/storage/open-store.ts';
+import type { Store } from '../../common/storage/store.ts';
+import { ExitCode } from '../exit-code.ts';
+import { parseAssignment, type Session, UsageError } from './session.ts';
+
+const STORE_TIMEOUT_MS = 30_000;
+
+interface SharedFlags {
+  readonly topics?: readonly string[];
+  readonly schemasTopic?: string;
+  readonly dryRun?: boolean;
+}
+
+export function backup(session: Session, flags: SharedFlags & { to: string; full?: boolean }): Promise<number> {
+  const { cluster, output } = session;
+  return withStore(session, flags.to, async (store, transfer) => {
+    const result = await takeBackup(cluster, store, { ...flags, ...transfer, topics: patternsOf(flags) });
+    const { id, topics, groups, acls, copiedBytes, totalBytes, warnings } = result;
+    finish(session, result, warnings);
+    const rows = topics.map(({ topic, partitions, newOffsets }) => ({ topic, partitions, 'new-offsets': newOffsets }));
+    if (!output.isJson) output.table(rows, ['topic', 'partitions', 'new-offsets']);
+    const content = `${count(topics.length, 'topic')}, ${count(groups, 'group')}, ${count(acls, 'ACL')}`;
+    if (id === null) output.line(`would back up ${content}; nothing was changed (--dry-run)`);
+    else output.line(`backup ${id}: ${content}; copied ${size(copiedBytes)} of ${size(totalBytes ?? 0)}`);
+  });
+}
+
+export function listBackups(session: Session, url: string): Promise<number> {
+  return withStore(session, url, async (store) => {
+    const rows = (await list(store)).map((each) => ({ ...each }));
+    session.output.table(rows, ['id', 'time', 'topics', 'groups', 'bytes']);
+  });
+}
+
+export function verifyBackups(session: Session, url: string, flags: { backup?: string }): Promise<number> {
+  const { output } = session;
+  return withStore(session, url, async (store, transfer) => {
+    const result = await verify(store, { ...transfer, backupId: flags.backup });
+    const { backups, segments, bytes, damaged, warnings } = result;
+    finish(session, result, warnings);
+    for (const { key, fault, backups: affected } of damaged) {
+      output.finding({ status: 'problem', text: `${key} ${fault}` });
+      if (affected.length > 0) output.line(`  affects backup ${affected.join(', ')}`);
+    }
+    if (damaged.length > 0) {
+      const advice = 'Recover them from an earlier version in the bucket, or run samsa backup --full';
+      throw new BackupError(
+        `${store.name} has ${count(damaged.length, 'damaged object')}, such as ${damaged[0]!.key}. ${advice}`,
+      );
+    }
+    const what = backups.length === 0 ? 'tiered storage' : count(backups.length, 'backup');
+    output.finding({ status: 'ok', text: `verified ${what}: ${count(segments, 'segment')}, ${size(bytes)}` });
+  });
+}
+
+export function pruneBackups(
+  session: Session,
+  url: string,
+  { keep, keepSince, dryRun = false }: { keep?: number; keepSince?: string; dryRun?: boolean },
+): Promise<number> {
+  if (keep === undefined && keepSince === undefined) throw new UsageError('specify --keep, --keep-since, or both');
+  if (keep === 0) throw new UsageError('--keep must be at least 1');
+  const keepSinceMs = timeOf('--keep-since', keepSince);
+  return withStore(session, url, async (store, transfer) => {
+    const result = await prune(store, { ...transfer, keep: keep ?? 1, keepSinceMs, dryRun });
+    finish(session, { ...result, changed: !dryRun }, []);
+    const verb = dryRun ? 'would delete' : 'deleted';
+    for (const id of result.deleted) session.output.line(`${verb} backup ${id}`);
+    const segments = `${count(result.deletedSegments, 'segment')} (${size(result.freedBytes)})`;
+    session.output.line(`${verb} ${segments}; keeping ${count(result.kept.length, 'backup')}`);
+  });
+}
+
+interface RestoreFlags extends SharedFlags {
+  readonly from: string;
+  readonly at?: string;
+  readonly backup?: string;
+  readonly rename?: readonly string[];
+  readonly config?: readonly string[];
+  readonly replicationFactor?: number;
+  readonly schemas: boolean;
+  readonly partialTransactions?: boolean;
+}
+
+export function restore(session: Session, flags: RestoreFlags): Promise<number> {
+  const { cluster, output } = session;
+  const { dryRun = false, replicationFactor, partialTransactions } = flags;
+  const options = {
+    atMs: timeOf('--at', flags.at),
+    backupId: flags.backup,
+    topics: patternsOf(flags),
+    renames: new Map(flags.rename?.map(parseAssignment)),
+    configs: new Map(flags.config?.map(parseAssignment)),
+    schemasTopic: flags.schemas ? flags.schemasTopic : null,
+    replicationFactor,
+    partialTransactions,
+    dryRun,
+  };
+  return withStore(session, flags.from, async (store, transfer) => {
+    const result = await restoreFrom(cluster, store, { ...options, ...transfer }).catch((failure: unknown) => {
+      if (!(failure instanceof DamagedObject)) throw failure;
+      const advice = 'samsa backup verify lists all damaged objects. Use --topics or --backup to restore without them';
+      throw new BackupError(`${failure.message}. ${advice}`, { cause: failure });
+    });
+    const { backupId, topics, groups, acls, schemaRecords, warnings } = result;
+    finish(session, { ...result, changed: !dryRun }, warnings);
+    const rows = topics.flatMap(({ topic, from, partitions }) => partitions.map((each) => ({ topic, from, ...each })));
+    if (!output.isJson) output.table(rows, ['topic', 'from', 'partition', 'start', 'end']);
+    const content = [
+      count(topics.length, 'topic'),
+      count(groups.length, 'group'),
+      count(acls, 'ACL'),
+      count(schemaRecords, 'schema record'),
+    ];
+    const origin = backupId === null ? 'tiered storage' : `backup ${backupId}`;
+    output.line(`${dryRun ? 'would restore' : 'restored'} ${content.join(', ')} from ${origin}`);
+  });
+}
+
+/** Opens an `s3://` or `file://` URL, or a path. Exits with a failure code if a signal interrupts the work. */
+async function withStore(
+  session: Session,
+  location: string,
+  work: (store: Store, transfer: TransferOptions) => Promise<void>,
+): Promise<number> {
+  const isUrl = /^[a-z][a-z\d+]+:/i.test(location);
+  if (isUrl && !/^(?:s3:\/\/[\w.-]+(?:\/[^?#]*)?|file:\/\/\/.*)$/.test(location)) {
+    throw new UsageError('the location must have the form s3://bucket/prefix or file:///directory');
+  }
+  const url = isUrl ? location : pathToFileURL(resolve(location)).href;
+  const settings = { samsaRemoteStorage: url, samsaRemoteStorageTimeoutMs: STORE_TIMEOUT_MS };
+  const store = await openStore(settings, { fs: new NodeFileSystem(), clock: session.cluster.ports.clock });
+  const signal = session.signal();
+  try {
+    await work(store, { signal, onProgress: session.progress.update });
+    return ExitCode.OK;
+  } catch (failure) {
+    if (!signal.aborted) throw failure;
+    session.stderr.write('samsa: stopped. Run the same command again to resume.\n');
+    return ExitCode.FAILED;
+  } finally {
+    store.close();
+  }
+}
+
+/** Warnings go to standard error, so that they show with --json and in the mail of a cron job. */
+function finish({ output, progress, stderr }: Session, result: object, warnings: readonly string[]): void {
+  progress.clear();
+  for (const warning of warnings) stderr.write(`samsa: warning: ${warning}\n`);
+  output.json(result);
+}
+
+function patternsOf({ topics }: SharedFlags): string[] | undefined {
+  return topics?.flatMap((each) => each.split(','));
+}
+
+function timeOf(flag: string, text: string | undefined): number | undefined {
+  const timeMs = text === undefined ? undefined : parseTime(text, Date.now());
+  if (text === undefined || timeMs !== undefined) return timeMs;
+  throw new UsageError(`${flag} must be a date such as 2026-01-31T12:00Z, or 5m for five minutes ago, not '${text}'`);
+}
+
+function size(bytes: number): string {
+  return roughly(bytes, 'bytes');
+}

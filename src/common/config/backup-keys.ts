@@ -1,0 +1,5 @@
+/** The broker configs through which `samsa backup` reports to a cluster. */
+
+export const LAST_BACKUP = 'samsa.backup.last.timestamp';
+export const MAX_BACKUP_AGE = 'samsa.backup.max.age.ms';
+export const DEFAULT_MAX_BACKUP_AGE_MS = 2 * 86_400_000;

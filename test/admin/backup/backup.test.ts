@@ -1,0 +1,199 @@
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { takeBackup } from '../../../src/admin/backup/backup.ts';
+import { restore } from '../../../src/admin/backup/restore.ts';
+import { readAcls } from '../../../src/admin/copy/acls.ts';
+import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
+import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
+import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
+import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
+import { fakeS3, listen } from '../../broker/tier/fake-s3.ts';
+import { eventually } from '../../support/eventually.ts';
+import { filesIn, startNode, temporaryDirectory } from './support.ts';
+
+const BACKUPS = 's3://my-bucket/backups/prod';
+const SECURED = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+  'http.listeners': 'http://127.0.0.1:0',
+};
+const SCHEMA = {
+  key: '{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}',
+  value: '{"subject":"orders-value","version":1,"id":41,"schema":"\\"int\\"","deleted":false}',
+};
+const place = { topic: 'orders', partition: 0, metadata: '' };
+
+test('after the loss of all disks, a restore from S3 brings back records, groups, queues, ACLs and schemas', async () => {
+  const s3 = await listen(fakeS3());
+  onTestFinished(() => {
+    s3.close();
+    vi.unstubAllEnvs();
+  });
+  const env = { AWS_ENDPOINT_URL_S3: s3.url, AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'key', AWS_REGION: 'x-1' };
+  for (const [name, value] of Object.entries(env)) vi.stubEnv(name, value);
+  const values = { [BACKUPS]: 's3://bucket/prod' };
+  const old = await startNode({ configs: SECURED });
+  await old.json('topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=999999999');
+  await old.broker.produce(
+    'orders',
+    ['a', 'b', 'c'].map((value) => ({ value, partition: 0 })),
+  );
+  await old.json('backup', '--to', 's3://bucket/prod');
+  await old.broker.transaction((tx) =>
+    tx.send(
+      'orders',
+      [0, 1].map((partition) => ({ value: 'd', partition })),
+    ),
+  );
+  const offsets = [
+    { ...place, group: 'billing', offset: 2, isShareGroup: false },
+    { ...place, group: 'emails', offset: 1, isShareGroup: true },
+  ];
+  await writeGroupOffsets(old.cluster, offsets);
+  await old.run('config', 'set', 'group', 'emails', 'share.delivery.count.limit=3');
+  await old.run('acl', 'add', '--topic', 'orders', '--principal', 'alice', '-o', 'read');
+  await old.run('user', 'quota', '-u', 'alice', 'producer_byte_rate=1000');
+  await addSchemas(old.cluster, [SCHEMA]);
+  await old.broker.transaction(async (tx) => {
+    await tx.send('orders', { value: 'open', partition: 1 });
+    await old.runbook('Backup and restore', values);
+  });
+  expect((await old.run('cluster')).stdout).toMatch(/the last backup is .* old/);
+  expect(await (await fetch(`${old.broker.httpUrl}/metrics`)).text()).toMatch(/^samsa_backup_age_seconds/m);
+  await old.close();
+
+  const fresh = await startNode({ configs: SECURED });
+  await fresh.runbook('All disks are lost', values);
+  await fresh.broker.produce('orders', { value: 'new', partition: 1 });
+  expect(await fresh.read('orders')).toEqual(['0:0:a', '0:1:b', '0:2:c', '0:3:d', '1:0:d', '1:3:new']);
+  expect(
+    (await fresh.run('consume', 'orders', '-o', 'earliest', '-e', '--isolation', 'read_uncommitted')).stdout,
+  ).not.toContain('open');
+  expect(await readGroupOffsets(fresh.cluster, new Set(['orders']))).toEqual(expect.arrayContaining(offsets));
+  expect(await readAcls(fresh.cluster)).toMatchObject([{ resourceName: 'orders', principal: 'User:alice' }]);
+  expect(await readSchemas(fresh.cluster)).toEqual([SCHEMA]);
+  expect((await fresh.run('config', 'get', 'group', 'emails')).stdout).toContain('share.delivery.count.limit');
+  expect((await fresh.run('user', 'quota')).stdout).toContain('1000');
+  expect((await fresh.json('topic', 'describe', 'orders'))[0].configs).toEqual({ 'retention.ms': '999999999' });
+  expect((await fresh.run('restore', '--from', 's3://bucket/prod')).stderr).toContain('never overwrites a topic');
+});
+
+test('a restore to a point in time ends within a batch, and has the group offsets of that time', async () => {
+  const { broker, cluster, read, runbook, json } = await startNode({ topics: { orders: 1 } });
+  const values = { [BACKUPS]: pathToFileURL(temporaryDirectory()).href };
+  const commit = (group: string, offset: number) =>
+    writeGroupOffsets(cluster, [{ ...place, group, offset, isShareGroup: false }]);
+  const atMs = broker.clock.now() + 3_600_000;
+  await broker.produce(
+    'orders',
+    [-1, 0, 1, 2].map((ms) => ({ value: `v${ms}`, timestamp: atMs + ms - 1_800_000 })),
+  );
+  await commit('billing', 1);
+  await commit('ahead', 4);
+  await broker.clock.advance(3_600_000);
+  await commit('billing', 4);
+  await commit('later', 4);
+  await runbook('Bad records were written', {
+    ...values,
+    '2026-12-26T09:00Z': new Date(atMs - 1_800_000).toISOString(),
+  });
+  expect(await read('orders-restored')).toEqual(['0:0:v-1', '0:1:v0']);
+  const restored = await readGroupOffsets(cluster, new Set(['orders-restored']));
+  expect(restored.map(({ group, offset }) => `${group}=${offset}`).sort()).toEqual(['ahead=2', 'billing=1']);
+
+  await json('topic', 'delete', 'orders', '--yes');
+  await runbook('A topic was deleted by mistake', values);
+  expect(await read('orders')).toHaveLength(4);
+});
+
+test('verify, restore and prune name a damaged or missing object, and change nothing', async () => {
+  const { broker, run, json } = await startNode({ topics: { orders: 1 } });
+  const directory = temporaryDirectory();
+  for (const value of ['a', 'b']) {
+    await broker.produce('orders', { value });
+    await json('backup', '--to', directory);
+  }
+  const restoring = ['restore', '--from', directory, '--rename', 'orders=copy'];
+  const keys = [...filesIn(directory, '.log'), filesIn(directory, 'Z.json.gz')[1]!, 'index.json.gz'];
+  expect(keys).toHaveLength(4);
+  for (const key of keys) {
+    const path = join(directory, key);
+    const intact = readFileSync(path);
+    // In a segment, byte 7 is part of the base offset, which no CRC covers.
+    const flipped = intact.map((byte, at) => (at === (key.endsWith('.log') ? 7 : 20) ? byte ^ 4 : byte));
+    for (const damage of [() => writeFileSync(path, flipped), () => rmSync(path)]) {
+      damage();
+      for (const args of [['backup', 'verify', directory], restoring, ['backup', 'prune', directory, '--keep', '1']]) {
+        expect(await run(...args)).toMatchObject({ code: 1, stderr: expect.stringContaining(key) });
+      }
+      expect(await broker.topics()).toEqual(['orders']);
+    }
+    writeFileSync(path, intact);
+  }
+  await json('backup', '--to', directory, '--full');
+  expect(await json('backup', 'prune', directory, '--keep', '1')).toMatchObject({ deletedSegments: 2 });
+  expect(filesIn(directory, '.log')).toHaveLength(1);
+  expect((await json(...restoring)).topics[0].partitions).toEqual([{ partition: 0, start: 0, end: 2 }]);
+  expect((await run('backup', '--to', join(directory, 'segments'))).stderr).toContain('is not a backup archive');
+});
+
+test('an interrupted backup and an interrupted restore resume where they stopped', async () => {
+  const { broker, cluster, read } = await startNode({ topics: { orders: 8 } });
+  await broker.produce(
+    'orders',
+    Array.from({ length: 8 }, (_, partition) => ({ value: 'a', partition })),
+  );
+  const store = new DirectoryStore(new NodeFileSystem(), temporaryDirectory(), 'store');
+  /** Aborts when the fifth partition reports progress, so at least one is complete. */
+  const interrupted = (wanted: string) => {
+    const stop = new AbortController();
+    let calls = 0;
+    return {
+      signal: stop.signal,
+      onProgress: ({ label }: { label: string }) => label === wanted && ++calls === 6 && stop.abort(),
+    };
+  };
+  const { signal } = new AbortController();
+  await expect(takeBackup(cluster, store, interrupted('copying'))).rejects.toThrow('aborted');
+  await expect(restore(cluster, store, { signal })).rejects.toThrow('no complete backup');
+  const { copiedBytes, totalBytes } = await takeBackup(cluster, store, { signal });
+  expect(copiedBytes).toBeLessThan(totalBytes!);
+
+  const renames = new Map([['orders', 'copy']]);
+  await expect(restore(cluster, store, { ...interrupted('restoring'), renames })).rejects.toThrow('aborted');
+  await expect(broker.produce('copy', { value: 'early' })).rejects.toThrow();
+  await expect(restore(cluster, store, { signal, renames, atMs: 1 })).rejects.toThrow('is an unfinished restore');
+  await restore(cluster, store, { signal, renames });
+  expect(await read('copy')).toEqual(await read('orders'));
+});
+
+test('a tiered storage bucket alone brings back a deleted topic', async () => {
+  const bucket = temporaryDirectory();
+  const url = pathToFileURL(bucket).href;
+  const configs = { 'samsa.remote.storage': url, 'rlmm.config.remote.log.metadata.topic.num.partitions': 1 };
+  const { broker, json, run, read, runbook } = await startNode({
+    storage: { directory: temporaryDirectory() },
+    configs,
+  });
+  await broker.createTopic('orders', { numPartitions: 1, configs: { 'internal.segment.bytes': 1024 } });
+  const values = [...'abcd'].map((letter) => letter.repeat(600));
+  for (const value of values) await broker.produce('orders', { value });
+  await eventually(() => expect(filesIn(bucket, '.rsm-manifest')).toHaveLength(3));
+  await json('topic', 'delete', 'orders', '--yes');
+  const [log, manifest] = [filesIn(bucket, '.log')[1]!, filesIn(bucket, '.rsm-manifest')[1]!];
+  for (const key of [log, manifest]) {
+    const intact = readFileSync(join(bucket, key));
+    rmSync(join(bucket, key));
+    expect((await run('restore', '--from', url)).stderr).toContain(key);
+    writeFileSync(
+      join(bucket, key),
+      intact.map((byte, at) => (at === 0 ? byte ^ 1 : byte)),
+    );
+    expect((await run('backup', 'verify', url)).stderr).toContain(key);
+    writeFileSync(join(bucket, key), intact);
+  }
+  await runbook('Only tiered storage is left', { 's3://my-bucket/cluster-1': url });
+  expect(await read('orders')).toEqual(values.slice(0, 3).map((value, offset) => `0:${offset}:${value}`));
+});
