@@ -269,7 +269,8 @@ export class LogState {
     await created.activate(this.#preallocateBytes);
     if (!old.isActive) await old.activate();
     // Trim before any later append is acknowledged: recovery treats trailing zeros in a sealed segment as corruption.
-    await old.trim();
+    // If its records are already flushed, no later flush would cover the new size.
+    await old.trim(this.#recoveryPoint >= this.#logEndOffset);
     old.seal();
     this.#sealing.add(old);
     this.#segments.set(baseOffset, created);
@@ -394,7 +395,7 @@ export class LogState {
     if (!active.isActive) return;
     active.seal();
     await active.writeIndexes(sync);
-    await active.trim();
+    await active.trim(sync);
   }
 
   /** Whether a clean shutdown has anything to write. */
@@ -441,7 +442,8 @@ export class LogState {
    * @param writing their write to the active segment, unless it has completed
    */
   persistStaged(buffers: readonly Buffer[], writing?: Promise<void>): Promise<void> {
-    return this.#journaled?.append(buffers, writing) ?? this.#flushStaged(writing);
+    const journaled = this.#config.flushMessages === 1 ? this.#journaled : undefined;
+    return journaled?.append(buffers, writing) ?? this.#flushStaged(writing);
   }
 
   /**
@@ -470,9 +472,12 @@ export class LogState {
 
   /** A checkpoint of the journal may run during shutdown, after this log was closed without a flush. */
   async #syncForJournal(segment: Segment): Promise<void> {
+    const end = this.#logEndOffset;
     await segment.sync().catch((error: unknown) => {
       throw this.fail(error, 'flush');
     });
+    // Above the recovery point, recovery would take a corrupt batch for a lost write and truncate the log there.
+    this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
     if (this.#isReleased) await segment.close();
   }
 

@@ -138,6 +138,30 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
+  it('keeps the segments that follow a preallocated one', async () => {
+    const machine = new Machine({ preallocate: true, segmentBytes: 250 });
+    await write(await machine.start(), ...values('v', 8));
+    expect(await machine.reboot()).toEqual(values('v', 8));
+  });
+
+  it('keeps the segments that follow a preallocated one, which a graceful shutdown has trimmed', async () => {
+    const machine = new Machine({ preallocate: true, segmentBytes: 250, segmentMs: 1000 });
+    await write(await machine.start(), 'a');
+    await machine.logs.close();
+    await machine.fs.remove('/data/recovery-point-offset-checkpoint');
+    await append(await machine.start(), batch(['b'], { timestamp: NOW + 1001 }));
+    expect(await machine.reboot()).toEqual(['a', 'b']);
+  });
+
+  it('keeps the records after a corrupt batch whose entry a checkpoint has freed', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'rotten', ...values('v', 100));
+    await machine.logs.checkpointOffsets();
+    const position = (await machine.fs.readFile(SEGMENT)).indexOf('rotten');
+    const found = await machine.reboot(() => machine.overwrite(SEGMENT, position, Buffer.from('R')));
+    expect(found).toEqual(['a', ...values('v', 100)]);
+  });
+
   it('does not undo a truncation', async () => {
     const machine = new Machine();
     const log = await machine.start();
@@ -177,7 +201,7 @@ describe('with flush.messages=1, a power failure', () => {
     await write(future, 'c', 'd');
     machine.fs.crash();
     expect(await valuesIn(await machine.start({ dirs }))).toEqual(['a', 'b', 'c', 'd']);
-    expect(machine.lines.join()).not.toMatch(/ignored the journal/);
+    expect(machine.lines.join()).not.toMatch(/not restored/);
   });
 
   it('does not undo compaction, and keeps the records of rolled segments', async () => {
@@ -187,7 +211,7 @@ describe('with flush.messages=1, a power failure', () => {
     log.updateHighWatermark(log.logEndOffset);
     expect(await machine.logs.compact()).toBe(true);
     expect(await machine.reboot()).toEqual(['b', 'a', 'c', 'd']);
-    expect(machine.lines.join()).not.toMatch(/not restored|ignored the journal/);
+    expect(machine.lines.join()).not.toMatch(/not restored/);
   });
 });
 
@@ -208,6 +232,15 @@ describe('an append with flush.messages=1', () => {
     machine.fs.release();
     await appended;
     expect(await valuesIn(log)).toEqual([...earlier, 'b']);
+  });
+
+  it('stops using the journal once flush.messages is raised', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    await write(log, ...values('v', 10));
+    log.updateConfig({ ...log.config, flushMessages: 5 });
+    await write(log, 'raised0', 'raised1');
+    expect(await machine.find('raised')).toBe(-1);
   });
 
   it.each(['write', 'sync'] as const)('fails the directory if the %s of the journal fails', async (operation) => {
@@ -233,16 +266,35 @@ describe('an append with flush.messages=1', () => {
     await machine.logs.close();
     expect((await machine.reboot()).length).toBeGreaterThanOrEqual(acknowledged);
   });
+});
 
-  it('flushes its segment instead of creating a journal on a nearly full disk', async () => {
-    const machine = new Machine();
+describe('on a nearly full disk, a log with flush.messages=1', () => {
+  async function start(machine: Machine): Promise<Log> {
     const { fs, clock } = machine;
     fs.capacityBytes = 1024 ** 2;
     await fs.makeDirectory('/data');
     const space = await DiskSpace.open('/data', { reserveBytes: 1024, fs, clock, logger: silentLogger });
-    await write(await machine.start({ diskSpaces: new Map([['/data', space]]) }), 'a', 'b');
-    expect(await fs.exists(JOURNAL)).toBe(false);
+    return machine.start({ diskSpaces: new Map([['/data', space]]) });
+  }
+
+  it('flushes its segment instead of creating a journal', async () => {
+    const machine = new Machine();
+    await write(await start(machine), 'a', 'b');
+    expect(await machine.fs.exists(JOURNAL)).toBe(false);
     expect(await machine.reboot()).toEqual(['a', 'b']);
+  });
+
+  it.each<[string, (log: Log, machine: Machine) => Promise<unknown>, string[]]>([
+    ['rolled', (log) => append(log, batch(['c'], { timestamp: NOW + 1001 })), ['a', 'b', 'c']],
+    ['truncated', (log) => log.truncateTo(1), ['a']],
+    ['deleted', (_, { logs }) => logs.delete([TP]), []],
+  ])('can be %s without a journal', async (_, change, expected) => {
+    const machine = new Machine({ segmentMs: 1000 });
+    const log = await start(machine);
+    await write(log, 'a', 'b');
+    await change(log, machine);
+    expect(machine.failures).toEqual([]);
+    expect(await machine.reboot()).toEqual(expected);
   });
 });
 
@@ -326,6 +378,16 @@ describe('replay', () => {
     await machine.fs.writeFile(JOURNAL, 'notes');
     await expect(machine.start()).rejects.toThrow(/\.samsa-journal is corrupt, or is not a journal/);
     expect(String(await machine.fs.readFile(JOURNAL))).toBe('notes');
+  });
+
+  it('saves the records of a log that was moved away after the crash', async () => {
+    const machine = new Machine();
+    const { fs } = machine;
+    await write(await machine.start(), 'a', 'b', 'c');
+    await machine.reboot(() => fs.rename('/data/orders-0', '/moved'));
+    const kept = '/data/00000000000000000001.log.lost';
+    expect([...batches(await fs.readFile(kept))].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
+    expect(machine.lines.join()).toContain(`samsa dump-log --print-data-log ${kept}`);
   });
 
   const changes: [string, (log: Log, machine: Machine) => Promise<unknown>, string[]][] = [

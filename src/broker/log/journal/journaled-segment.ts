@@ -14,6 +14,7 @@ export class JournaledSegment implements JournalClient {
   readonly #sync: () => Promise<void>;
   /** The segment is flushed or in the journal up to this position. */
   #durableBytes = 0;
+  #hasEntries = false;
   /** The segment write that runs concurrently with the latest journal entry. */
   #writing: Promise<void> | undefined;
 
@@ -40,6 +41,7 @@ export class JournaledSegment implements JournalClient {
     if (sizeInBytes !== this.#durableBytes) return undefined;
     const flushed = this.#journal.append(this, sizeInBytes, buffers);
     if (flushed === undefined) return undefined;
+    this.#hasEntries = true;
     this.#durableBytes = stagedBytes;
     this.#writing = writing;
     if (writing === undefined) return flushed;
@@ -53,7 +55,8 @@ export class JournaledSegment implements JournalClient {
   }
 
   /** The segment must be flushed. */
-  release(): Promise<void> {
-    return this.#journal.release(this);
+  async release(): Promise<void> {
+    // Without entries, the journal may have no file, because the disk is nearly full.
+    if (this.#hasEntries) await this.#journal.release(this);
   }
 }

@@ -82,11 +82,12 @@ function readRuns(file: Buffer, path: string, logger: Logger): Map<string, Run[]
 }
 
 async function replaySegment(key: SegmentKey, runs: readonly Run[], options: ReplayOptions): Promise<void> {
-  const { fs, logger } = options;
+  const { fs } = options;
   const directory = `${options.directory}/${key.directory}`;
   const path = `${directory}/${segmentFileName(key.baseOffset, '.log')}`;
   if (!(await fs.exists(path))) {
-    logger.warn({ segment: path }, 'ignored the journal entries of a segment that was deleted after the crash');
+    const all = runs.flatMap(({ parts }) => parts);
+    await saveUnapplied(key, all, options);
     return;
   }
   const { topicId = key.topicId } = topicIdIn(fs, directory);
@@ -109,14 +110,21 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   } finally {
     await file.close();
   }
-  if (unapplied.length === 0) return;
+  if (unapplied.length > 0) await saveUnapplied(key, unapplied, options);
+}
+
+/** Writes a `.lost` file to the partition directory, or to the log directory if the former is gone. */
+async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], options: ReplayOptions): Promise<void> {
+  const { fs, logger } = options;
+  const original = `${options.directory}/${key.directory}`;
+  const directory = (await fs.exists(original)) ? original : options.directory;
   const kept = await unusedKeptPath(fs, directory, new BatchView(unapplied[0]!).baseOffset, '.lost');
   await fs.writeFile(kept, Buffer.concat(unapplied), { sync: true });
   await fs.syncDirectory(directory);
   logger.warn(
-    { segment: path, kept },
-    `records in the journal were not restored, because ${key.directory} was changed after the crash, for example by ` +
-      `Apache Kafka; read them with: samsa dump-log --print-data-log ${kept}`,
+    { segment: `${original}/${segmentFileName(key.baseOffset, '.log')}`, kept },
+    `records in the journal were not restored, because ${key.directory} was changed or moved after the crash, for ` +
+      `example by Apache Kafka; read them with: samsa dump-log --print-data-log ${kept}`,
   );
 }
 

@@ -400,9 +400,10 @@ export class Segment {
   }
 
   /** Removes preallocated space that was not used. */
-  async trim(): Promise<void> {
+  async trim(sync: boolean): Promise<void> {
     if (!this.#isPreallocated) return;
     await this.use((file) => file.truncate(this.#sizeInBytes));
+    if (sync) await this.sync();
     this.#isPreallocated = false;
   }
 
