@@ -1,6 +1,6 @@
 /** Replication across three complete brokers, in virtual time. */
 import { expect, it } from 'vitest';
-import { ErrorCode } from '../../protocol/errors.ts';
+import { ErrorCode, errorName } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
 import type { PartitionRegistration } from '../../src/broker/metadata/image/image.ts';
 import { throwIfFailed } from '../../src/client/errors.ts';
@@ -114,6 +114,39 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   expect(registration(index).leader).toBe(id);
   world.network.heal();
   await world.until('the follower is in sync again', () => registration(index).isr.length === 3, 2 * SOON_MS);
+});
+
+it('batches that follow a rejected batch get a retriable error, because librdkafka duplicates records after a sequence error', async () => {
+  const { world, client, registration, leader, fill } = await withSmallDisks(5);
+  const index = [0, 1, 2].find((each) => leader(each) === world.controller)!;
+  const { id, machine } = leader(index);
+  const send = async (baseSequence: number) => {
+    const records = batch([`${baseSequence}`], { producerId: 7, producerEpoch: 0, baseSequence });
+    const topicData = [{ name: 'orders', partitionData: [{ index, records }] }];
+    const request = { acks: -1, timeoutMs: 60_000, topicData };
+    const places = [{ topic: 'orders', partition: index }];
+    const sent = client.toLeader(id, places, api.produce, request, { maxVersion: 12 });
+    const { errorCode, baseOffset } = (await world.finish(sent)).responses[0]!.partitionResponses[0]!;
+    return errorCode === ErrorCode.NONE ? baseOffset : errorName(errorCode);
+  };
+  await world.finish(client.leadersOf([{ topic: 'orders', partition: index }]));
+  expect(await send(0)).toBe(0);
+
+  // Both followers leave the ISR, but the metadata quorum keeps its majority.
+  const [stopped, full] = world.nodes.filter((node) => node.machine !== machine);
+  await fill(full!);
+  stopped!.machine.kill();
+  await world.until('only the leader is in sync', () => registration(index).isr.length === 1, 120_000);
+  // The first batch is a retry of one that is in the log.
+  expect([await send(0), await send(1)]).toEqual(['NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS']);
+  world.start(stopped!.machine);
+  await world.until('a follower is in sync again', () => registration(index).isr.length === 2, 120_000);
+  await world.run(100);
+
+  expect([await send(2), await send(3)]).toEqual(['NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS']);
+  // A producer that does not retry the rejected batches has a real gap.
+  expect(await send(3)).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER');
+  expect([await send(0), await send(1), await send(2), await send(3)]).toEqual([0, 1, 2, 3]);
 });
 
 /** Three brokers with small disks. `fill` lets another program use up almost all of a disk. */

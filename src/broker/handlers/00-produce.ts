@@ -22,6 +22,7 @@ import type { BrokerContext } from './context.ts';
 import { CloseConnection, handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 import { leaderHint, nodeEndpointsOf } from './shared/leader-hint.ts';
+import { rejectBatch, type SequenceRange, sequenceRangeOf } from './shared/rejected-batches.ts';
 import { isSchedulerRequest, serveBroker, serveClient, storeScheduled } from './shared/scheduled-produce.ts';
 import {
   checkTransaction,
@@ -226,6 +227,8 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   readonly #index: number;
   #partition: Partition | undefined;
   #reachedLog = false;
+  /** Set for idempotent batches outside transactions. */
+  #sequences: SequenceRange | undefined;
   /** The leader that reports when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
@@ -269,8 +272,12 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       if (isSchedulerRequest(records)) {
         const served = serveClient(this.#partition, records, this.#produce.request, broker);
         this.#respondWith(served.then((result) => ({ result, refusal: null })));
-      } else if (isTransactional(records)) this.#appendInTransaction(this.#partition, records);
-      else this.#append(this.#partition, records);
+      } else if (isTransactional(records)) {
+        this.#appendInTransaction(this.#partition, records);
+      } else {
+        this.#sequences = sequenceRangeOf(records);
+        this.#append(this.#partition, records);
+      }
     } catch (thrown) {
       this.refused(thrown);
     }
@@ -361,7 +368,10 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
 
   refused(thrown: unknown): void {
     const { context, broker } = this.#produce;
-    const error = toKafkaError(thrown);
+    let error = toKafkaError(thrown);
+    if (this.#sequences !== undefined && this.#appended === undefined) {
+      error = rejectBatch(context.session, this.#partition!, this.#sequences, error);
+    }
     if (this.#scheduled !== undefined && isRetriable(error.error)) this.#produce.disconnect(error);
     if (this.#reachedLog) this.#partition!.traffic.failedProduces++;
     if (error.error === 'UNKNOWN_SERVER_ERROR') {

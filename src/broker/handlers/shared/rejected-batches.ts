@@ -1,0 +1,57 @@
+/**
+ * An idempotent producer has up to five batches in flight. If one is rejected with a retriable error, and the cause
+ * ends before the next one arrives, that one is out of sequence. Apache Kafka responds with
+ * OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its epoch and renumbers all its unacknowledged batches, which
+ * duplicates those that are already in a log (https://github.com/confluentinc/librdkafka/issues/4953).
+ */
+
+import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';
+import { BatchView } from '../../../../protocol/records/batch.ts';
+import type { Partition } from '../../replication/partition.ts';
+import type { ClientSession } from '../request-context.ts';
+
+const SEQUENCE_COUNT = 2 ** 31;
+
+export type SequenceRange = Pick<BatchView, 'producerId' | 'producerEpoch' | 'baseSequence' | 'lastSequence'>;
+
+/** The last batch that was rejected with a retriable error, for each connection and partition. */
+const lastRejected = new WeakMap<ClientSession, WeakMap<Partition, SequenceRange>>();
+
+/** Returns `undefined` unless the batch is from an idempotent producer. */
+export function sequenceRangeOf(records: Buffer): SequenceRange | undefined {
+  const { producerId, producerEpoch, baseSequence, lastSequence } = new BatchView(records);
+  return producerId < 0 ? undefined : { producerId, producerEpoch, baseSequence, lastSequence };
+}
+
+/**
+ * Records that a batch was not appended, and returns the error for its response. A sequence error becomes retriable if
+ * the batch directly follows one that the producer was told to retry. If the producer skips that retry and resends
+ * this batch, it gets the sequence error.
+ */
+export function rejectBatch(
+  session: ClientSession,
+  partition: Partition,
+  batch: SequenceRange,
+  error: KafkaError,
+): KafkaError {
+  const rejected = lastRejected.get(session) ?? new WeakMap<Partition, SequenceRange>();
+  lastRejected.set(session, rejected);
+  const previous = rejected.get(partition);
+  if (error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && previous !== undefined && follows(batch, previous)) {
+    rejected.set(partition, batch);
+    // Producers retry this error without refreshing metadata.
+    const message = `the preceding batch (sequence number ${previous.baseSequence}) was rejected, and must be retried first`;
+    return new KafkaError('NOT_ENOUGH_REPLICAS', message, { cause: error });
+  }
+  if (isRetriable(error.error)) rejected.set(partition, batch);
+  else rejected.delete(partition);
+  return error;
+}
+
+function follows(batch: SequenceRange, previous: SequenceRange): boolean {
+  return (
+    batch.producerId === previous.producerId &&
+    batch.producerEpoch === previous.producerEpoch &&
+    batch.baseSequence === (previous.lastSequence + 1) % SEQUENCE_COUNT
+  );
+}
