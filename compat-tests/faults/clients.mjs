@@ -8,7 +8,7 @@
  *   a delayed retry may legitimately overwrite a later commit.
  *
  * Both accept `start INPUT OUTPUT GROUP_PROTOCOL SEED EVENT_FILE`, `stop WORKER` and `progress`. The Java process also
- * accepts `create TOPIC REPLICAS CONFIG…`, `offsets GROUP` and `dump TOPIC`.
+ * accepts `create TOPIC REPLICAS CONFIG…`, `offsets GROUP` and `dump TOPIC`, and the librdkafka process `stacks`.
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -60,6 +60,11 @@ export class Clients {
       }
     }
     return counts;
+  }
+
+  /** The call that each thread of the librdkafka process is in. */
+  blockedCalls() {
+    return this.#services.librdkafka.ask('stacks');
   }
 
   async committedOffsets(group) {

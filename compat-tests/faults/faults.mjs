@@ -147,6 +147,7 @@ try {
   process.exitCode = 1;
   console.log(`not ok seed ${options.seed}, step ${totals.steps}: ${error.message.replaceAll('\n', ' | ')}`);
   console.log(error.stack);
+  if (clients) log(`librdkafka is in ${await clients.blockedCalls().catch(({ message }) => message)}`);
   await Promise.all(cluster.nodes.map((node) => node.end()));
   const kept = mkdtempSync(join(tmpdir(), 'samsa-faults-'));
   cpSync(cluster.folder, kept, { recursive: true });

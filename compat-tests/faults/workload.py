@@ -1,5 +1,6 @@
 """The librdkafka clients of the fault suite. clients.mjs describes the workers and commands, and history.mjs the events."""
 
+import concurrent.futures
 import contextlib
 import itertools
 import pathlib
@@ -7,6 +8,8 @@ import random
 import sys
 import threading
 import time
+import traceback
+import types
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent.parent / "support" / "python"))
 
@@ -43,7 +46,9 @@ class Worker:
         del running[self.role]
 
     def produce(self, name):
-        producer = Producer({**COMMON, "enable.idempotence": True, "message.timeout.ms": 0})
+        # An epoch bump can duplicate records, and only the debug log gives its reason.
+        logger = types.SimpleNamespace(log=lambda _level, _format, *words: self.log("error", name, *words))
+        producer = Producer({**COMMON, "enable.idempotence": True, "message.timeout.ms": 0, "debug": "eos"}, logger=logger)
 
         def delivered(error, message):
             self.delivered(error, message)
@@ -102,7 +107,7 @@ class Worker:
                     first.setdefault(partition, offset)
                     last[partition] = offset
                 offsets = [TopicPartition(self.input, partition, offset + 1) for partition, offset in last.items()]
-                producer.send_offsets_to_transaction(offsets, membership, TIMEOUT_S)
+                send_offsets(producer, offsets, membership)
                 if not self.end(producer, transaction):
                     for partition, offset in first.items():
                         consumer.seek(TopicPartition(self.input, partition, offset))
@@ -176,6 +181,14 @@ class Worker:
         self.events.write(f"{time.monotonic_ns() // 1000} {' '.join(map(str, words))}\n".encode())
 
 
+def send_offsets(producer, offsets, membership):
+    """After a broker restart, librdkafka can block in this call forever, despite its timeout. The next session fences it."""
+    call = concurrent.futures.ThreadPoolExecutor(1).submit(producer.send_offsets_to_transaction, offsets, membership, TIMEOUT_S)
+    if not concurrent.futures.wait([call], 2 * TIMEOUT_S).done:
+        raise TimeoutError("send_offsets_to_transaction ignored its timeout")
+    call.result()
+
+
 def start(source, sink, group_protocol, seed, event_file):
     events = open(event_file, "ab", buffering=0)
     for role in ("produce", "transact", "copy", "read"):
@@ -192,4 +205,9 @@ def progress():
     return " ".join(f"{role}={worker.progress}" for role, worker in list(running.items()))
 
 
-compat.serve({"start": start, "stop": stop, "progress": progress})
+def stacks():
+    frames = (traceback.extract_stack(frame)[-1] for frame in sys._current_frames().values())
+    return " | ".join(f"{frame.name}: {frame.line}" for frame in frames)
+
+
+compat.serve({"start": start, "stop": stop, "progress": progress, "stacks": stacks})
