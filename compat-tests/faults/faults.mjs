@@ -13,6 +13,7 @@
  *   --expect-loss    passes only if the checker finds a lost write
  */
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -127,6 +128,7 @@ try {
   checkPowerCutGuard();
   checkClock();
   await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
+  if (size > 1) checkPartition();
   clients = new Clients(cluster.address, cluster.folder);
   endMs = options.short || options.steps ? Infinity : performance.now() + Number(options.minutes) * 60_000;
   let anomalies = [];
@@ -180,6 +182,20 @@ function checkClock() {
   clock.setOffset(86_400);
   assert.ok(Number(run(program, args)) > Date.now() + 43_200_000, 'the preloaded library did not shift the clock');
   clock.setOffset(0);
+}
+
+/** Nothing else would notice a partition that drops no packets. */
+function checkPartition() {
+  const [from, to] = cluster.nodes;
+  const connect = (...limit) => {
+    const command = [...limit, 'bash', '-c', `: < /dev/tcp/${to.address.replace(':', '/')}`];
+    const [program, ...args] = network.command(from.id, command);
+    return spawnSync(program, args).status;
+  };
+  assert.equal(connect(), 0, 'the nodes cannot reach each other');
+  const unblock = network.block(from, to, '9092');
+  assert.equal(connect('timeout', '0.3'), 124, 'a connection across a partition did not time out');
+  unblock();
 }
 
 /** Runs the workload on new topics while faults are injected, and returns the anomalies in its history. */
