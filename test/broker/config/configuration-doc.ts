@@ -88,6 +88,7 @@ const intro = `# Configuration
 \`\`\`sh
 samsa start                                             # localhost:9092, data in ./samsa-data
 samsa start server.properties                           # Kafka's own file, unchanged
+samsa start --durable                                   # --set log.flush.interval.messages=1
 samsa start --set listeners=PLAINTEXT://:0 --set num.partitions=3
 KAFKA_NUM_PARTITIONS=3 samsa start                      # as Kafka's Docker image reads it
 \`\`\`
