@@ -8,7 +8,7 @@ import type { Message } from './messages.ts';
 import { listOffsets } from './offsets.ts';
 
 /** The parts of a `scheduleId`. Throws a `TypeError` for anything else. */
-export function parseScheduleId(id: unknown): { topic: string; partition: number; number: string } {
+function parseScheduleId(id: unknown): { topic: string; partition: number; number: string } {
   const [, topic, partition, number] =
     (typeof id === 'string' && /^([\w.-]{1,249}):(\d{1,9}):(\d{1,15})$/.exec(id)) || [];
   if (topic !== undefined && number !== undefined) return { topic, partition: Number(partition), number };

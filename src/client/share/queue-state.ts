@@ -13,7 +13,7 @@ import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
 import { groupByLeader } from '../offsets.ts';
 import { countDeadLetters } from './dead-letters.ts';
-import { CONFIG_OF } from './queue-settings.ts';
+import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
 import { shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
@@ -115,11 +115,11 @@ function unknown(failure: unknown): null {
 }
 
 async function settingsOf(cluster: Cluster, name: string) {
-  const keys = [CONFIG_OF.attempts, CONFIG_OF.lockMs, CONFIG_OF.deadLetterTopic];
+  const keys = [CONFIG_OF.lockMs, CONFIG_OF.deadLetterTopic, ...RETRY_POLICY_KEYS];
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name }, { keys }).catch(unknown);
-  const [attempts, lockMs, topic] = keys.map((key) => configs?.find((config) => config.name === key)?.value);
+  const [lockMs, topic] = keys.map((key) => configs?.find((config) => config.name === key)?.value);
   return {
-    attempts: attempts ? Number(attempts) : null,
+    attempts: configs && retryPolicyOf(configs).attempts,
     lockMs: lockMs ? Number(lockMs) : null,
     deadLetterTopic: topic || null,
     deadLetters: topic ? await countDeadLetters(cluster, name).catch(unknown) : null,
