@@ -332,9 +332,9 @@ export function recordBytes(
 
 /**
  * Like `records`, for a magic 2 batch. `open` must return the batch's `recordBytes`; it is called when the first record
- * is read.
+ * is read. To skip records, return only the bytes of the last `count`.
  */
-export function recordsIn(batch: BatchView, open: () => Buffer): Generator<Record> {
+export function recordsIn(batch: BatchView, open: () => Buffer, count = batch.count): Generator<Record> {
   const { buffer, start } = batch;
   const fixedTimestamp = batch.timestampType === 'LogAppendTime';
   const timestamp = fixedTimestamp ? batch.maxTimestamp : batch.baseTimestamp;
@@ -345,7 +345,7 @@ export function recordsIn(batch: BatchView, open: () => Buffer): Generator<Recor
     sequence: batch.baseSequence,
     fixedTimestamp,
   };
-  return readRecords(open, batch.count, base);
+  return readRecords(open, count, base);
 }
 
 function* legacyRecords(batch: BatchView, maxBytes: number): Generator<Record> {

@@ -184,18 +184,28 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
 
   async #serve(): Promise<void> {
     this.#slotCount++;
+    let handled: Promise<void> | undefined;
     try {
       while (!this.#isPaused) {
-        for (const delivery of await this.#consumer.receive({ max: 1 })) await this.#handle(delivery);
+        for (const delivery of await this.#consumer.receive({ max: 1 })) {
+          const previous = handled;
+          await new Promise<void>((proceed, reject) => {
+            handled = this.#handle(delivery, proceed).then(proceed, reject);
+          });
+          // Normally confirmed along with this delivery. If the broker cannot persist outcomes, take no more messages.
+          await previous;
+        }
       }
     } catch (failure) {
       this.#fail(explained(failure, this.#cluster.config));
     } finally {
       this.#slotCount--;
     }
+    await handled;
   }
 
-  async #handle(delivery: Delivery): Promise<void> {
+  /** @param receiveNext called early if the next fetch can carry the acknowledgement */
+  async #handle(delivery: Delivery, receiveNext: () => void): Promise<void> {
     if (this.#isForced) return;
     const { lock } = delivery;
     const stop = new AbortController();
@@ -205,6 +215,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     const ending = await this.#attempt(message, stop);
     stopRenewing();
     const outcome: Outcome = 'result' in ending ? 'accept' : isReject(ending.failure) ? 'reject' : 'release';
+    if (outcome === 'accept' && this.#consumer.piggybacks) receiveNext();
     try {
       await lock.settle(
         outcome,

@@ -2,7 +2,15 @@
  * Extracts the acquired records from ShareFetch batches, which may also contain records acquired by other consumers.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { batches, type Record, records } from '../../../protocol/records/batch.ts';
+import {
+  type BatchView,
+  batches,
+  type Record,
+  recordBytes,
+  records,
+  recordsIn,
+} from '../../../protocol/records/batch.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import type { Unpacker } from '../unpacker.ts';
 
 /** The maximum number of bytes decompressed in one step. */
@@ -50,7 +58,7 @@ export async function recordsAt(
         next++;
         continue;
       }
-      for (const record of records(part)) {
+      for (const record of recordsFrom(part, fromOffset)) {
         skipTo(record.offset);
         if (next === offsets.length) break;
         if (offsets[next] === record.offset) found.set(record.offset, record);
@@ -60,4 +68,14 @@ export async function recordsAt(
   }
   skipTo(Number.POSITIVE_INFINITY);
   return { found, count: offsets.length };
+}
+
+/** Skips earlier records without decoding them, because a broker sends the whole batch for each acquired record. */
+function recordsFrom(batch: BatchView, fromOffset: number): Iterable<Record> {
+  if (batch.magic < 2 || batch.count === 0 || batch.baseOffset >= fromOffset) return records(batch);
+  const body = recordBytes(batch);
+  const cursor = new RecordCursor(batch, body);
+  const fromDelta = fromOffset - batch.baseOffset;
+  while (cursor.next()) if (cursor.offsetDelta >= fromDelta) break;
+  return recordsIn(batch, () => body.subarray(cursor.start), batch.count - cursor.index);
 }

@@ -22,6 +22,8 @@ const LOOK_UP_MS = 2000;
 const GRACE_MS = 10_000;
 /** How long `close` waits for brokers. They release the locks anyway when the connections close. */
 const CLOSE_MS = 2000;
+/** A leader is assumed to have a backlog after this many consecutive fetches that acquired records. */
+const BACKLOG_FETCHES = 2;
 /** Partition errors that stop the consumer, since fetching again would only use up delivery attempts. */
 const FINAL_FOR_PARTITION = ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESSION_TYPE'];
 
@@ -42,7 +44,10 @@ class Leader implements Source {
   readonly session: ShareSession;
   partitions: readonly TopicIdPartition[] = [];
   request: Promise<void> | undefined;
+  /** Whether the request is a fetch without acknowledgements, which can be cancelled. */
   isFetching = false;
+  /** The number of consecutive fetches that acquired records. */
+  streak = 0;
   /** Whether the last request was a long-poll fetch. */
   hasWaited = false;
   hasMessages = false;
@@ -137,6 +142,15 @@ export class ShareConsumer {
 
   get hasEnded(): boolean {
     return this.#ended !== undefined;
+  }
+
+  /**
+   * Whether accepting a message and calling `receive` in the same event loop turn takes one round trip instead of two.
+   * True while a single leader has a backlog. With several leaders, a receiver must be free to move to another.
+   */
+  get piggybacks(): boolean {
+    const [leader] = this.#leaders.values();
+    return this.#leaders.size === 1 && leader!.streak >= BACKLOG_FETCHES;
   }
 
   /**
@@ -239,7 +253,7 @@ export class ShareConsumer {
     this.#planTimer?.cancel();
     for (const leader of this.#leaders.values()) {
       if (leader.isBusy) continue;
-      if (leader.session.hasAcknowledgements) this.#request(leader, () => leader.session.acknowledge());
+      if (leader.session.hasAcknowledgements) this.#request(leader, () => this.#acknowledge(leader));
       else if (leader.partitions.length === 0) leader.hasMessages = false;
     }
     const nowMs = this.#clock.monotonic();
@@ -275,11 +289,18 @@ export class ShareConsumer {
       });
   }
 
-  async #fetch({ source: leader, receivers, waitMs }: PlannedFetch<Leader>): Promise<void> {
+  /** Sends the acknowledgements with a fetch if possible. That fetch does not wait, so they are confirmed promptly. */
+  #acknowledge(leader: Leader): Promise<void> {
+    const receivers = this.piggybacks ? this.#receivers.free.filter(({ isEnding }) => !isEnding) : [];
+    if (receivers.length === 0 || !leader.session.canPiggyback(leader.partitions)) return leader.session.acknowledge();
+    return this.#fetch({ source: leader, receivers, waitMs: 0 }, true);
+  }
+
+  async #fetch({ source: leader, receivers, waitMs }: PlannedFetch<Leader>, piggybacks = false): Promise<void> {
     const { nodeId, session } = leader;
     const startedMs = this.#clock.monotonic();
     leader.askedMs = startedMs;
-    leader.isFetching = true;
+    leader.isFetching = !piggybacks;
     leader.hasWaited = waitMs > 0;
     for (const receiver of receivers) receiver.askingAt = nodeId;
     const releaseReceivers = (): void => {
@@ -293,8 +314,9 @@ export class ShareConsumer {
     });
     try {
       const maxRecords = receivers.reduce((sum, { max }) => sum + max, 0);
-      const { deliveries, isEmpty, errors } = await session.fetch(leader.partitions, maxRecords, waitMs);
+      const { deliveries, isEmpty, errors } = await session.fetch(leader.partitions, maxRecords, waitMs, piggybacks);
       leader.hasMessages = !isEmpty;
+      leader.streak = isEmpty ? 0 : leader.streak + 1;
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
       else if (errors.length === 0) for (const { asked } of receivers) asked.add(nodeId);
       this.#receivers.deliver(

@@ -47,6 +47,14 @@ interface Acknowledgement {
   reject(reason: KafkaError): void;
 }
 
+/** The acknowledgements of one request, keyed by `partitionKey`. */
+type ByPartition = ReadonlyMap<string, Acknowledgement[]>;
+
+interface AcknowledgeResult {
+  readonly errorCode: number;
+  readonly errorMessage: string | null;
+}
+
 /** A partition's records that are locked but not yet extracted from their batches. */
 interface Packed {
   readonly partition: TopicIdPartition;
@@ -108,16 +116,35 @@ export class ShareSession {
     return this.#waiting.length > 0;
   }
 
-  /** Delivers at most `maxRecords`. A failure closes the session; the next call opens a new one. */
-  async fetch(partitions: readonly TopicIdPartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
+  /**
+   * Whether a fetch of these partitions can carry the queued acknowledgements. Only ShareAcknowledge has a field for
+   * errors, and a ShareFetch with renewals cannot fetch.
+   */
+  canPiggyback(partitions: readonly TopicIdPartition[]): boolean {
+    if (this.#packed.length > 0) return false;
+    const fetched = new Set(partitions.map(partitionKey));
+    return this.#waiting.every(({ type, lock }) => type === 'accept' && fetched.has(partitionKey(lock.partition)));
+  }
+
+  /**
+   * Delivers at most `maxRecords`. A failure closes the session; the next call opens a new one.
+   * @param piggybacks whether to send the queued acknowledgements too; see `canPiggyback`
+   */
+  async fetch(
+    partitions: readonly TopicIdPartition[],
+    maxRecords: number,
+    maxWaitMs: number,
+    piggybacks = false,
+  ): Promise<ShareFetched> {
+    const carried: ByPartition = piggybacks ? this.#takeWaiting() : new Map();
     try {
       const limit = Math.min(maxRecords, this.#fittingRecords);
       for (const each of this.#packed) each.records = each.records.filter(({ lock }) => lock.refusal === undefined);
       this.#packed = this.#packed.filter(({ records }) => records.length > 0);
       if (this.#packed.length > 0) return await this.#unpack(limit, []);
-      return await this.#fetch(partitions, limit, maxWaitMs);
+      return await this.#fetch(partitions, limit, maxWaitMs, carried);
     } catch (failure) {
-      this.#end(failure);
+      this.#requestFailed(carried, failure);
       throw failure;
     }
   }
@@ -129,11 +156,15 @@ export class ShareSession {
     try {
       await this.#acknowledge(byPartition);
     } catch (failure) {
-      this.#end(failure);
-      const error = failure instanceof ConnectionError ? requestError(failure) : toKafkaError(failure);
-      for (const each of [...byPartition.values()].flat()) each.reject(error);
+      this.#requestFailed(byPartition, failure);
       throw failure;
     }
+  }
+
+  #requestFailed(sent: ByPartition, failure: unknown): void {
+    this.#end(failure);
+    const error = failure instanceof ConnectionError ? requestError(failure) : toKafkaError(failure);
+    for (const each of [...sent.values()].flat()) each.reject(error);
   }
 
   /** Closes the session with a final request, which makes the broker release its locks. */
@@ -149,11 +180,16 @@ export class ShareSession {
     this.#cluster.close();
   }
 
-  async #fetch(partitions: readonly TopicIdPartition[], maxRecords: number, maxWaitMs: number): Promise<ShareFetched> {
+  async #fetch(
+    partitions: readonly TopicIdPartition[],
+    maxRecords: number,
+    maxWaitMs: number,
+    carried: ByPartition,
+  ): Promise<ShareFetched> {
     const { groupId, memberId } = this.#options;
     const link = await this.#connect();
     const wanted = new Map(partitions.map((each) => [partitionKey(each), each]));
-    const added = partitions.filter((each) => !this.#partitions.has(partitionKey(each)));
+    const listed = [...wanted].filter(([key]) => !this.#partitions.has(key) || carried.has(key));
     const removed = [...this.#partitions.values()].filter((each) => !wanted.has(partitionKey(each)));
     const body = {
       groupId,
@@ -165,7 +201,12 @@ export class ShareSession {
       maxRecords,
       batchSize: maxRecords,
       shareAcquireMode: ShareAcquireMode.RECORD_LIMIT,
-      topics: byTopicId(added.map(({ topicId, partition }) => [topicId, { partitionIndex: partition }])),
+      topics: byTopicId(
+        listed.map(([key, { topicId, partition }]) => [
+          topicId,
+          { partitionIndex: partition, acknowledgementBatches: rangesOf(carried.get(key) ?? []) },
+        ]),
+      ),
       forgottenTopicsData: byTopicId(removed.map(({ topicId, partition }) => [topicId, partition])),
     };
     // On disconnect the broker immediately redelivers the records to other members, so running handlers must be
@@ -177,6 +218,11 @@ export class ShareSession {
     const response = await link.send(SHARE_FETCH, body, options);
     throwIfFailed(response, `group ${groupId}`);
     this.#partitions = wanted;
+    const results = resultsOf(response.responses, (each) => ({
+      errorCode: each.acknowledgeErrorCode,
+      errorMessage: each.acknowledgeErrorMessage,
+    }));
+    const mustPause = this.#settle(carried, results, response.acquisitionLockTimeoutMs);
     const errors: [TopicIdPartition, KafkaError][] = [];
     for (const { topicId, partitions: responses } of response.responses) {
       for (const each of responses) {
@@ -193,6 +239,7 @@ export class ShareSession {
         }
       }
     }
+    if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
     return this.#unpack(Number.POSITIVE_INFINITY, errors);
   }
 
@@ -307,11 +354,8 @@ export class ShareSession {
       this.#options.onAcknowledgement(type);
     });
 
-  /**
-   * Dequeues the acknowledgements for one request, keyed by `partitionKey`. Each offset may appear only once per
-   * request.
-   */
-  #takeWaiting(): Map<string, Acknowledgement[]> {
+  /** Dequeues the acknowledgements for one request. Each offset may appear only once per request. */
+  #takeWaiting(): ByPartition {
     if (this.#link?.isClosed === true) this.#end(new Error('the connection to the leader was closed'));
     const byPartition = new Map<string, Acknowledgement[]>();
     const taken = new Set<Lock>();
@@ -327,7 +371,7 @@ export class ShareSession {
     return byPartition;
   }
 
-  async #acknowledge(byPartition: ReadonlyMap<string, Acknowledgement[]>): Promise<void> {
+  async #acknowledge(byPartition: ByPartition): Promise<void> {
     const { groupId, memberId } = this.#options;
     const lists = [...byPartition.values()];
     const response = await this.#link!.send(SHARE_ACKNOWLEDGE, {
@@ -343,29 +387,31 @@ export class ShareSession {
       ),
     });
     throwIfFailed(response, `group ${groupId}`);
-    const results = new Map(
-      response.responses.flatMap(({ topicId, partitions }) =>
-        partitions.map((each) => [partitionKey({ topicId, partition: each.partitionIndex }), each] as const),
-      ),
-    );
+    const results = resultsOf(response.responses, (each) => each);
+    if (this.#settle(byPartition, results, response.acquisitionLockTimeoutMs))
+      await sleep(this.#cluster.ports.clock, RETRY_MS);
+  }
+
+  /** Settles each acknowledgement with its partition's result. Returns whether some are retried after a backoff. */
+  #settle(byPartition: ByPartition, results: ReadonlyMap<string, AcknowledgeResult>, lockMs: number): boolean {
     let mustPause = false;
     for (const [key, list] of byPartition) {
       const result = results.get(key);
       if (result === undefined)
-        throw new KafkaError('NETWORK_EXCEPTION', 'the ShareAcknowledge response is missing a partition');
+        throw new KafkaError('NETWORK_EXCEPTION', 'the response is missing an acknowledged partition');
       const error = errorOf(result, `ShareAcknowledge for ${partitionName(list[0]!.lock.partition)}`);
       if (error !== null) {
         mustPause = this.#refused(list, error) || mustPause;
         continue;
       }
       for (const { lock, type, resolve, reject } of list) {
-        if (type === 'renew') lock.extend(response.acquisitionLockTimeoutMs || lock.durationMs);
+        if (type === 'renew') lock.extend(lockMs || lock.durationMs);
         else lock.confirm();
         if (type === 'renew' && lock.refusal !== undefined) reject(lock.refusal);
         else resolve();
       }
     }
-    if (mustPause) await sleep(this.#cluster.ports.clock, RETRY_MS);
+    return mustPause;
   }
 
   /**
@@ -414,6 +460,19 @@ export class ShareSession {
     for (const lock of [...this.#locks.values()]) lock.lose(why, cause);
     for (const { lock, reject } of this.#waiting.splice(0)) reject(lock.refusal!);
   }
+}
+
+/** The result of each partition in a response, keyed by `partitionKey`. */
+function resultsOf<P extends { readonly partitionIndex: number }>(
+  responses: readonly { readonly topicId: string; readonly partitions: readonly P[] }[],
+  resultOf: (partition: P) => AcknowledgeResult,
+): Map<string, AcknowledgeResult> {
+  const results = new Map<string, AcknowledgeResult>();
+  for (const { topicId, partitions } of responses) {
+    for (const each of partitions)
+      results.set(partitionKey({ topicId, partition: each.partitionIndex }), resultOf(each));
+  }
+  return results;
 }
 
 /** Ascending offset ranges, each with a single acknowledge type and error. */

@@ -114,6 +114,50 @@ test('a disconnect during an acknowledgement emits a lost event, and the message
   ]);
 });
 
+/** Adds one batch with the values 0 to `count` - 1. */
+async function backlogOf(count: number) {
+  const jobs = broker.queue<number>('jobs');
+  const values = Array.from({ length: count }, (_, value) => value);
+  await jobs.send(values.map((value) => ({ value: `${value}` })));
+  return { jobs, values };
+}
+
+test('a backlog is acknowledged with the fetches, and each message completes before the next starts', async () => {
+  const { jobs, values } = await backlogOf(20);
+  const separate = broker.faults.inject({ api: 'ShareAcknowledge', delayMs: 0 });
+  const events: string[] = [];
+  jobs
+    .process((message) => events.push(`start ${message.json()}`))
+    .on('completed', (message) => events.push(`completed ${message.json()}`));
+  await expect.poll(() => events).toEqual(values.flatMap((value) => [`start ${value}`, `completed ${value}`]));
+  expect(separate.fired).toBeLessThan(5);
+  expect(await jobs.counts()).toMatchObject({ waiting: 0, active: 0 });
+});
+
+test('a message is not reported as completed if the fetch that carries its acknowledgement fails', async () => {
+  const { jobs } = await backlogOf(5);
+  const events: string[] = [];
+  const worker = jobs.process((message) => {
+    if (message.json() === 3 && message.deliveryCount === 1)
+      broker.faults.inject({ api: 'ShareFetch', disconnect: true, count: 1 });
+  });
+  for (const event of ['completed', 'lost'] as const)
+    worker.on(event, (message: QueueMessage<number>) => events.push(`${event} ${message.json()}`));
+  await expect.poll(() => events).toHaveLength(6);
+  expect(events.sort()).toEqual([...[0, 1, 2, 3, 4].map((value) => `completed ${value}`), 'lost 3']);
+});
+
+test('close() during a backlog waits for the last acknowledgement and locks no further message', async () => {
+  const { jobs } = await backlogOf(6);
+  const completed: number[] = [];
+  const worker: Worker<number> = jobs.process((message) => void (message.json() === 3 && worker.close()));
+  worker.on('completed', (message) => completed.push(message.json()));
+  await once(worker, 'closed');
+  expect(completed).toEqual([0, 1, 2, 3]);
+  const { message } = await next(jobs.process(() => {}) as Worker, 'completed');
+  expect([message.json(), message.deliveryCount]).toEqual([4, 1]);
+});
+
 test.each([
   { api: 'ShareFetch', error: 'SHARE_SESSION_NOT_FOUND' },
   { api: 'ShareFetch', error: 'NOT_LEADER_OR_FOLLOWER' },
