@@ -39,6 +39,7 @@ const MODES = {
   written: { appendfsync: 'no', settings: [], share: 1 },
   synced: { appendfsync: 'always', settings: ['log.flush.interval.messages=1'], share: 1 / 5 },
 };
+const TITLES = { samsa: 'Samsa', bullmq: 'BullMQ' };
 const CONCURRENCIES = [1, 10, 100];
 const BULK = 1000;
 const PICKUP_INTERVAL_MS = 5;
@@ -102,8 +103,11 @@ const SYSTEMS = {
   },
 };
 
-/** The rate at which `count()` grows, and the CPU time of the server and of this process for each job. */
-async function rateOf(label, pid, count) {
+/**
+ * The rate at which `count()` grows, and the CPU time of the server and of this process for each job. The measurement
+ * ends early if most of the `available` jobs are used up.
+ */
+async function rateOf(label, pid, count, available = Number.POSITIVE_INFINITY) {
   const sample = () => ({
     jobs: count(),
     ms: performance.now(),
@@ -111,9 +115,13 @@ async function rateOf(label, pid, count) {
     client: cpuSeconds(process.pid),
   });
   await until('the first job', () => count() > 0);
-  await sleep(measuredMs / 3);
+  const runFor = async (durationMs, maxJobs) => {
+    for (const endMs = performance.now() + durationMs; performance.now() < endMs && count() < maxJobs; )
+      await sleep(20);
+  };
+  await runFor(measuredMs / 3, available / 4);
   const before = sample();
-  await sleep(measuredMs);
+  await runFor(measuredMs, available * 0.9);
   const after = sample();
   const [jobs, ms, server, client] = Object.keys(before).map((key) => after[key] - before[key]);
   const micros = (seconds) => Math.round((1e6 * seconds) / jobs);
@@ -140,13 +148,15 @@ async function adding({ pid, open }, concurrency) {
 async function backlog({ pid, open }, size) {
   const jobs = open('backlog');
   const figures = { 'server memory when idle, MB': Math.round(residentMb(pid)) };
+  const startedMs = performance.now();
   for (let added = 0; added < size; added += BULK) await jobs.addBulk(Array.from({ length: BULK }, job));
-  figures[`server memory with a backlog of ${size}, MB`] = Math.round(residentMb(pid));
+  figures[`add, ${BULK} in bulk: jobs/s`] = Math.round((1000 * size) / (performance.now() - startedMs));
+  figures[`server memory with a backlog of ${size.toLocaleString('en-US')}, MB`] = Math.round(residentMb(pid));
   let left = size;
   for (const concurrency of CONCURRENCIES) {
     let completed = 0;
     const worker = jobs.process(() => {}, concurrency).on('completed', () => completed++);
-    Object.assign(figures, await rateOf(`process, concurrency ${concurrency}`, pid, () => completed));
+    Object.assign(figures, await rateOf(`process, concurrency ${concurrency}`, pid, () => completed, left));
     await worker.close();
     left -= completed;
     if (left <= 0) throw new Error('the backlog ran out during a measurement: raise --backlog');
@@ -196,6 +206,12 @@ for (const name of options.modes.split(',')) {
       await server.stop();
     }
   }
-  console.log(`\nmode ${name}`);
-  console.table(table);
+  const row = (cells) => console.log(`| ${cells.join(' | ')} |`);
+  const systems = options.systems.split(',');
+  console.log();
+  row([`mode \`${name}\``, ...systems.map((system) => TITLES[system])]);
+  row(['---', ...systems.map(() => '--:')]);
+  for (const [figure, values] of Object.entries(table)) {
+    row([figure, ...systems.map((system) => values[system].toLocaleString('en-US'))]);
+  }
 }
