@@ -30,7 +30,7 @@ import { ensureRetryTopic, fromRetry, retryTopicOf, toRetry } from './retry-topi
 import { shareOffsets } from './share-offsets.ts';
 
 const DEFAULT_PAGE_SIZE = 100;
-/** A count or a page stops reading after this many offsets or bytes. */
+/** A count, a page or a transaction stops reading after this many offsets or bytes. */
 const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
 /** Small segments keep the compacted topic short, since every count reads all of it. */
@@ -202,11 +202,11 @@ class Resolution {
     while (left.some((ranges) => ranges.length > 0)) {
       this.#signal?.throwIfAborted();
       const chunk: Chunk = (await cluster.retrying(() => chunksOf(cluster, log, left).next())).value;
-      const { partition, covered, letters } = chunk;
+      const { partition, letters } = chunk;
+      const covered = await this.#resolve(chunk);
       for (const [start, end] of places === undefined ? [] : without(covered, rangesOf(letters))) {
         for (let offset = start; offset < end; offset++) unknown({ partition, offset });
       }
-      await this.#resolve(chunk);
       left = left.with(partition, without(left[partition]!, covered));
     }
   }
@@ -215,10 +215,16 @@ class Resolution {
     if (this.failureCount++ === 0) this.firstFailure = `dead letter ${idOf(place)} ${why}`;
   }
 
-  async #resolve({ partition, covered, letters }: Chunk): Promise<void> {
+  /** Returns the offsets that it dealt with: only the first of the chunk if their originals are large. */
+  async #resolve({ partition, covered, letters }: Chunk): Promise<readonly Range[]> {
+    const maxBytes = this.#originals.bytes + MAX_SCANNED_BYTES;
     const retries = new Map<number, Message>();
     const kept: ConsumedMessage[] = [];
     for (const letter of this.#action === 'retry' ? letters : []) {
+      if (this.#originals.bytes >= maxBytes) {
+        covered = without(covered, [[letter.offset, Number.POSITIVE_INFINITY]]);
+        break;
+      }
       const original = await this.#cluster.retrying(() => this.#originals.toRetry(letter));
       if (typeof original === 'string') {
         kept.push(letter);
@@ -227,7 +233,7 @@ class Resolution {
     }
     // This includes the offsets of other queues' letters, which keeps the ranges few and the count exact.
     const done = without(covered, rangesOf(kept));
-    if (done.length === 0) return;
+    if (done.length === 0) return covered;
     const producer = await this.#prepare();
     const commit = () =>
       producer.run(this.#cluster, async (transaction) => {
@@ -247,6 +253,7 @@ class Resolution {
         return fresh.length;
       });
     this.count += await retry(this.#cluster.ports.clock, commit, (...args) => this.#backoffMs(...args), this.#signal);
+    return covered;
   }
 
   async #prepare(): Promise<TransactionalProducer> {

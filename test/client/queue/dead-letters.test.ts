@@ -107,6 +107,21 @@ test('a client that crashes before it commits a retry neither loses nor duplicat
   expect(await drain()).toEqual(['1 a 1']);
 });
 
+test('a retry of dead letters without a copy holds only a few megabytes of originals at a time', async () => {
+  const jobs = await withDeadLetters([0]);
+  await jobs.discardDeadLetters('all');
+  for (let offset = 1; offset <= 7; offset++) {
+    await jobs.send({ value: Buffer.alloc(900_000) });
+    const origin = { group: 'jobs', topic: 'jobs', partition: '0', offset: `${offset}` };
+    const headers = Object.entries(origin).map(([key, value]) => ({ key: `__dlq.errors.${key}`, value }));
+    await broker.produce('dlq.jobs', { headers });
+  }
+  expect(await jobs.retryDeadLetters('all')).toBe(7);
+  expect(await broker.records('samsa.retry.jobs')).toHaveLength(7);
+  // Each transaction writes one state record: the discard, and then 5 and 2 retries.
+  expect(await broker.records('dlq.jobs.resolved')).toHaveLength(3);
+});
+
 test('counts() works before the first worker, and tells active from delayed messages', async () => {
   const jobs = broker.queue<number>('jobs', { retryDelayMs: 60_000 });
   for (const value of [1, 2, 3]) await jobs.add(value);

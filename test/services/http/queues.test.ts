@@ -1,12 +1,13 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import {
   shareGroupDescribeRequest,
   shareGroupDescribeResponse,
 } from '../../../protocol/schema/77-share-group-describe.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import { Admission } from '../../../src/services/http/server/admission.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { eventually } from '../../support/eventually.ts';
 import { HTTP_NEVER_MS, POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
@@ -196,6 +197,21 @@ describe('queue state', () => {
     expect(await samsa('discard', 'jobs', '--all')).toBe('1 dead letter discarded\n');
     expect(await samsa('list')).toMatch(/\njobs +0 +1 +0 +0\n$/);
   });
+});
+
+test.each([
+  ['GET', 'dead-letters', undefined],
+  ['POST', 'dead-letters/retry', { all: true }],
+  ['POST', 'dead-letters/discard', { all: true }],
+])('%s %s counts towards http.max.in.flight.bytes while it runs', async (method, path, body) => {
+  const grow = vi.fn(() => false);
+  const { admit } = Admission.prototype;
+  const spy = vi.spyOn(Admission.prototype, 'admit').mockImplementation(function (this: Admission, ...args) {
+    return { ...admit.apply(this, args), grow };
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect((await callOn(broker.httpUrl, method, `/queues/jobs/${path}`, body)).status).toBe(503);
+  expect(grow).toHaveBeenCalledWith(16 * 1024 * 1024);
 });
 
 describe('a WebSocket worker', () => {

@@ -1,5 +1,5 @@
 /** Queue administration: state, settings and dead letters. */
-import type { FastifyInstance } from 'fastify';
+import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { deadLetterPage, resolveDeadLetters } from '../../../client/share/dead-letters.ts';
 import { prepareQueue } from '../../../client/share/queue-settings.ts';
@@ -21,12 +21,24 @@ import { abortSignalOf } from '../server/lifecycle.ts';
 import { listAsJson } from '../sliced-json.ts';
 import { workerRoutes } from './worker-routes.ts';
 
+/** The estimated peak of a dead letter request: one bounded read of letters and of their originals, and a copy. */
+const DEAD_LETTER_BYTES = 16 * 1024 * 1024;
+
 interface QueueRoute {
   Params: FromSchema<typeof queueParams>;
 }
 
 export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
   workerRoutes(app, context);
+
+  /** Reserves at most a quarter of the limit, so that a low limit does not refuse every request. */
+  const reserveMemory = (request: FastifyRequest): void => {
+    if (
+      context.admitted(request).grow(Math.min(DEAD_LETTER_BYTES, Math.floor(context.config.httpMaxInFlightBytes / 4)))
+    )
+      return;
+    throw new KafkaError('BROKER_NOT_AVAILABLE', 'http.max.in.flight.bytes has been reached');
+  };
 
   app.get<QueueRoute>(
     '/queues/:queue',
@@ -69,6 +81,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
     }),
     async (request, reply) => {
+      reserveMemory(request);
       const { format, ...options } = request.query;
       const { letters, next } = await deadLetterPage(context.clientOf(request).cluster, request.params.queue, options);
       const body = await listAsJson(
@@ -95,6 +108,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       async (request, reply): Promise<FromSchema<typeof resolvedCount>> => {
         const { ids, all = false } = request.body;
         if (all === (ids !== undefined)) throw new KafkaError('INVALID_REQUEST', 'send either ids or "all": true');
+        reserveMemory(request);
         const { cluster } = context.clientOf(request);
         const signal = abortSignalOf(reply.raw, context.stopping);
         return { count: await resolveDeadLetters(cluster, request.params.queue, action, ids ?? 'all', signal) };
