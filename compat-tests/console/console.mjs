@@ -106,7 +106,7 @@ await runScenarios({
           );
         await page.getByRole('link', { name: 'Queues' }).click();
         await page.getByRole('link', { name: 'emails', exact: true }).click();
-        await figuresAre('1,270 16 2 3');
+        await figuresAre('1,270 16 2 0 3');
         const letter = page.getByRole('row').filter({ hasText: 'edsger@' });
         await letter.getByText('Error: the mail server is busy').waitFor();
         await seriousOn(page, 'a queue');

@@ -95,7 +95,7 @@ function factsOf({ workers, attempts, lockMs }: Queue): string {
 }
 
 function Figures({ queue }: { readonly queue: Queue }) {
-  const { waiting, inFlight, retrying, deadLetters, deadLetterTopic, workers } = queue;
+  const { waiting, inFlight, retrying, delayed, deadLetters, deadLetterTopic, workers } = queue;
   const isStalled = workers.length === 0 && (waiting ?? 0) > 0;
   const figures = [
     {
@@ -106,6 +106,7 @@ function Figures({ queue }: { readonly queue: Queue }) {
     },
     { title: 'In flight', value: inFlight, caption: 'being processed' },
     { title: 'Retrying', value: retrying, caption: 'after a failed attempt', tone: 'warning' },
+    { title: 'Delayed', value: delayed, caption: 'scheduled for later' },
     {
       title: 'Dead letters',
       value: deadLetters,

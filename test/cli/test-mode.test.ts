@@ -137,6 +137,15 @@ describe('a single broker', () => {
     expect(valuesOf(all)).toEqual(['aborted', 'committed']);
   });
 
+  test('waiting for a queue fails while it holds a message, and then returns its counts', async () => {
+    await produce({ value: 'tea' });
+    const { body } = await samsa.http('POST /queues/orders/receive?wait=30000');
+    expect((await samsa.call('POST /queues/orders/wait', { timeoutMs: 1 })).body.error).toBe('REQUEST_TIMED_OUT');
+    await samsa.http('POST /queues/orders/acknowledge', { receipts: [body.messages[0].receipt] });
+    const drained = await samsa.call('POST /queues/orders/wait', LONG);
+    expect(drained.body).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
+  });
+
   test('any Kafka request can be sent', async () => {
     await produce({ value: 'tea' }, { value: 'milk' });
     const body = { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: '1' }] }], timeoutMs: 30_000 };

@@ -12,8 +12,10 @@ import { requestError } from '../errors.ts';
 import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
 import { groupByLeader } from '../offsets.ts';
+import { scheduledCount } from '../scheduling.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
+import { retryTopicOf } from './retry-topic.ts';
 import { shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
@@ -46,6 +48,8 @@ export interface RetryingMessage extends TopicPartition {
 export interface QueueState extends QueueCounts {
   readonly queue: string;
   readonly state: string;
+  /** Messages that are scheduled for later or for a retry. They are not part of the other counts. */
+  readonly delayed: number | null;
   /** This and the other settings are null if the user is not authorized to read them. */
   readonly attempts: number | null;
   readonly lockMs: number | null;
@@ -68,7 +72,11 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
   const [offsets, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
-  const known = await deliveriesOf(cluster, groupId, offsets);
+  const topics = new Set([...offsets.map(({ topic }) => topic), retryTopicOf(groupId)]);
+  const [known, delayed] = await Promise.all([
+    deliveriesOf(cluster, groupId, offsets),
+    scheduledCount(cluster, [...topics]).catch(unknown),
+  ]);
   const partitions = offsets.map(({ topic, partition, offset, lag }) => {
     const deliveries = known.get(partitionName({ topic, partition }));
     const inFlight = deliveries === undefined ? null : (totalOf(deliveries.holders.map(({ count }) => count)) ?? 0);
@@ -94,6 +102,7 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     waiting: totalOf(partitions.map(({ waiting }) => waiting)),
     inFlight: totalOf(partitions.map(({ inFlight }) => inFlight)),
     retrying: totalOf(partitions.map(({ retrying }) => retrying)),
+    delayed,
     ...settings,
     workers: members
       .toSorted((a, b) => a.clientId.localeCompare(b.clientId))

@@ -2,9 +2,8 @@
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { isScheduleHeader, RETRY_HEADERS, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
 import type { Cluster } from '../cluster.ts';
-import { throwIfFailed } from '../errors.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
-import { createTopics, deleteTopics } from '../topics.ts';
+import { deleteTopics, ensureTopic } from '../topics.ts';
 
 export { retryTopicOf };
 
@@ -13,21 +12,10 @@ const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
 
 /** Creates the retry topic if it is missing. Resolves when the brokers report it. */
-export async function ensureRetryTopic(cluster: Cluster, queue: string): Promise<void> {
-  const name = retryTopicOf(queue);
-  await cluster.retrying(async () => {
-    const { topics } = await cluster.metadata([name]);
-    if (topics[0]!.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
-      return throwIfFailed(topics[0]!, `topic ${name}`);
-    const link = await cluster.any();
-    const [created] = await createTopics(
-      (api, maxVersion, body) => link.send(api, body, { maxVersion }),
-      // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
-      [{ name, numPartitions: 1, configs: { 'cleanup.policy': 'delete', 'max.message.bytes': MAX_MESSAGE_BYTES } }],
-    );
-    if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `topic ${name}`);
-    throwIfFailed((await cluster.metadata([name])).topics[0]!, `topic ${name}`);
-  });
+export function ensureRetryTopic(cluster: Cluster, queue: string): Promise<void> {
+  // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
+  const configs = { 'cleanup.policy': 'delete', 'max.message.bytes': MAX_MESSAGE_BYTES };
+  return ensureTopic(cluster, { name: retryTopicOf(queue), numPartitions: 1, configs });
 }
 
 /** Deletes the retry topic, and with it the scheduled retries. Does nothing if it is missing or the user may not. */

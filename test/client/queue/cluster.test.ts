@@ -25,6 +25,21 @@ test('a worker with concurrency 1 fetches from three leaders in turn and does no
   expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
 });
 
+test('waitForQueue waits for the messages of every leader', async () => {
+  const cluster = await start();
+  const jobs = cluster.queue('jobs');
+  await jobs.send([0, 1, 2].map((partition) => ({ partition, value: `${partition}` })));
+  const held: (() => void)[] = [];
+  jobs.process(() => new Promise<void>((end) => held.push(end)), { concurrency: 3 });
+  await expect.poll(() => held).toHaveLength(3);
+  expect(await jobs.counts()).toEqual({ waiting: 0, active: 3, delayed: 0, dead: 0 });
+  for (const end of held.slice(1)) end();
+  await expect.poll(async () => (await jobs.counts()).active).toBe(1);
+  await expect(cluster.waitForQueue('jobs', 1)).rejects.toThrow();
+  held[0]!();
+  expect(await cluster.waitForQueue('jobs', POLL_TIMEOUT_MS)).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
+});
+
 test('killing each broker in turn loses no messages and never redelivers an acknowledged one', {
   tags: 'long',
 }, async () => {

@@ -122,6 +122,19 @@ test('a retry of dead letters without a copy holds only a few megabytes of origi
   expect(await broker.records('dlq.jobs.resolved')).toHaveLength(3);
 });
 
+test('a scheduled message counts as delayed until it is cancelled or delivered', async () => {
+  const jobs = broker.queue<number>('jobs');
+  await jobs.process(() => {}).ready();
+  const { id } = await jobs.add(1, { delayMs: 600_000 });
+  await jobs.add(2, { delayMs: 600_000 });
+  expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 2, dead: 0 });
+  await jobs.cancel(id!);
+  expect((await jobs.counts()).delayed).toBe(1);
+  await broker.clock.advance(600_000);
+  expect(await broker.waitForQueue('jobs', POLL_TIMEOUT_MS)).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
+  expect(await broker.records('jobs')).toHaveLength(1);
+});
+
 test('counts() works before the first worker, and tells active from delayed messages', async () => {
   const jobs = broker.queue<number>('jobs', { retryDelayMs: 60_000 });
   for (const value of [1, 2, 3]) await jobs.add(value);

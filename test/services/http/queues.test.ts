@@ -174,6 +174,13 @@ describe('queue state', () => {
       });
   });
 
+  test('reports scheduled messages as delayed', async () => {
+    await add('now');
+    await awaitMessages();
+    await broker.produce('jobs', { value: 'later', delayMs: 600_000 });
+    expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, delayed: 1 });
+  });
+
   test('a dead letter is republished with its headers, but a forged one is not', async () => {
     await post('settings', { deadLetterTopic: 'dlq.jobs' });
     await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });

@@ -143,6 +143,7 @@ export const queueDetails = objectOf({
   queue: { type: 'string' },
   state: { type: 'string', examples: ['Stable', 'Empty'] },
   ...counts,
+  delayed: { ...knownCount, description: 'Messages scheduled for later or for a retry. Not part of the other counts' },
   attempts: { ...knownCount, description: 'Null if the user may not read the configs of the group' },
   lockMs: knownCount,
   deadLetterTopic: { type: ['string', 'null'] },
