@@ -22,12 +22,38 @@ const FIRST_BACKOFF_MS = 50;
 /** `onTrouble` is called once retries have failed for this long. Leader elections usually finish sooner. */
 export const TROUBLE_AFTER_MS = 3_000;
 
-export type ClusterMetadata = Decoded<typeof metadataResponse>;
+/** A Metadata response. It is spelled out, so that the published types do not contain the message schema. */
+export interface ClusterMetadata {
+  throttleTimeMs: number;
+  brokers: { nodeId: number; host: string; port: number; rack: string | null }[];
+  clusterId: string | null;
+  controllerId: number;
+  topics: TopicMetadata[];
+  clusterAuthorizedOperations: number;
+  errorCode: number;
+}
+
 /**
  * A topic with its partitions, as in a Metadata response.
  * @example const { partitions }: TopicMetadata = await broker.getTopicMetadata('orders');
  */
-export type TopicMetadata = ClusterMetadata['topics'][number];
+export interface TopicMetadata {
+  errorCode: number;
+  name: string | null;
+  topicId: string;
+  isInternal: boolean;
+  partitions: {
+    errorCode: number;
+    partitionIndex: number;
+    /** −1 if there is no leader. */
+    leaderId: number;
+    leaderEpoch: number;
+    replicaNodes: number[];
+    isrNodes: number[];
+    offlineReplicas: number[];
+  }[];
+  topicAuthorizedOperations: number;
+}
 
 export type CoordinatorKind = 'group' | 'transaction';
 

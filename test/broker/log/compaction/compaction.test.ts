@@ -421,6 +421,11 @@ describe('compaction', () => {
       await written.appendAsFollower(buildBatch([record], { baseOffset }));
     }
     await written.close();
+    // Put the gap between two segments, as an Apache Kafka follower does.
+    for (const suffix of ['log', 'index', 'timeindex']) {
+      const [from, to] = [1, 5].map((offset) => `${DIRECTORY}/${String(offset).padStart(20, '0')}.${suffix}`);
+      await (suffix === 'log' ? fs.rename(from!, to!) : fs.remove(from!));
+    }
     const log = await reopen({ config: { ...written.config, segmentBytes: 10_000 } });
     log.updateHighWatermark(8);
     const held = fs.hold('read', /0\.log$/);
