@@ -6,6 +6,7 @@ import type { Cluster } from '../../client/cluster.ts';
 import type { DescribedConfig } from '../../client/configs.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
+import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { globMatcher } from '../topic-patterns.ts';
 
 export interface TopicDefinition {
@@ -22,6 +23,7 @@ const INHERITED_KEYS: ReadonlySet<string> = new Set([
   'delete.retention.ms',
   'max.message.bytes',
   'message.timestamp.type',
+  'min.compaction.lag.ms',
   'retention.bytes',
   'retention.ms',
 ]);
@@ -70,9 +72,11 @@ export function readTopics(
   });
 }
 
-function isCopied({ name, configSource }: DescribedConfig): boolean {
+function isCopied({ name, value, configSource }: DescribedConfig): boolean {
   if (configSource === ConfigSource.TOPIC_CONFIG) return true;
-  return INHERITED_KEYS.has(name) && configSource !== ConfigSource.DEFAULT_CONFIG;
+  if (!INHERITED_KEYS.has(name)) return false;
+  // Brokers report a value from `log.retention.hours` or `log.retention.minutes` as a default.
+  return configSource !== ConfigSource.DEFAULT_CONFIG || value !== findTopicKey(name)?.default;
 }
 
 /** Omits sensitive configs, whose values brokers never return. */

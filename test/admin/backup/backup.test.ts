@@ -197,3 +197,16 @@ test('a tiered storage bucket alone brings back a deleted topic', async () => {
   await runbook('Only tiered storage is left', { 's3://my-bucket/cluster-1': url });
   expect(await read('orders')).toEqual(values.slice(0, 3).map((value, offset) => `0:${offset}:${value}`));
 });
+
+test('a restored topic keeps the retention and compaction lag that it inherited from its brokers', async () => {
+  const directory = temporaryDirectory();
+  const configs = { 'log.retention.hours': 8760, 'log.cleaner.min.compaction.lag.ms': 5000 };
+  const old = await startNode({ topics: { orders: 1 }, configs });
+  await old.json('backup', '--to', directory);
+  const fresh = await startNode();
+  await fresh.json('restore', '--from', directory);
+  expect((await fresh.json('topic', 'describe', 'orders'))[0].configs).toEqual({
+    'min.compaction.lag.ms': '5000',
+    'retention.ms': '31536000000',
+  });
+});
