@@ -80,6 +80,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   const { ids, previous } = await openArchive(archive, clusterId, warn);
   const previousId = ids.at(-1) ?? null;
   const topics = await selectTopics(cluster, options, warn);
+  if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
   const data = topics.filter(({ role }) => role === 'data');
   // Group offsets are read before the end offsets, so they never point past the archived records.
   const state = await readClusterState(cluster, new Set(data.map(({ name }) => name)), warn);
@@ -170,6 +171,20 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
       topics.push({ ...topic, role: 'history' });
   }
   return topics;
+}
+
+/** A restore uses the latest backup and pruning deletes the others, so a topic must not be left out by accident. */
+async function checkSelection(cluster: Cluster, previous: Backup, patterns: readonly string[]): Promise<void> {
+  const matches = topicMatcher(patterns);
+  const omitted = previous.topics.filter(({ name, role }) => role === 'data' && !matches(name));
+  if (omitted.length === 0) return;
+  const topicIds = await currentTopicIds(cluster);
+  const existing = omitted.find(({ topicId }) => topicIds.has(topicId));
+  if (existing === undefined) return;
+  throw new BackupError(
+    `--topics leaves out ${existing.name}, which backup ${previous.id} has. ` +
+      'Use another location for these topics, or add --full to stop backing up the others',
+  );
 }
 
 function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdPartition[] {

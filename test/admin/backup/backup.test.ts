@@ -210,3 +210,16 @@ test('a restored topic keeps the retention and compaction lag that it inherited 
     'retention.ms': '31536000000',
   });
 });
+
+test('a backup leaves out a topic of the previous one only with --full, or if the topic was deleted', async () => {
+  const { run, json } = await startNode({ topics: { audit: 1, orders: 1, payments: 1 } });
+  const backup = ['backup', '--to', temporaryDirectory()];
+  await json(...backup);
+  await json('topic', 'delete', 'audit', '--yes');
+  await json(...backup, '--topics', 'orders,payments');
+  expect(await run(...backup, '--topics', 'orders')).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('leaves out payments'),
+  });
+  expect((await json(...backup, '--topics', 'orders', '--full')).topics).toMatchObject([{ topic: 'orders' }]);
+});
