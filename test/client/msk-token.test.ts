@@ -1,5 +1,6 @@
 /** The token format is documented in the README of aws/aws-msk-iam-auth: a presigned URL, in base64url. */
 import { afterEach, expect, it, vi } from 'vitest';
+import { sourceConfig } from '../../src/admin/mirror/definition.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
 
 const CALLBACK = 'software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler';
@@ -25,4 +26,20 @@ it.each([
 
 it('asks for the region if the address does not name one', () => {
   expect(() => saslOf({ 'sasl.mechanism': 'AWS_MSK_IAM', 'bootstrap.servers': 'proxy:9098' })).toThrow('aws.region');
+});
+
+it("a mirror sends the brokers' IAM tokens only to Amazon MSK, over verified TLS", () => {
+  const msk = 'b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com';
+  const iam = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'AWS_MSK_IAM', 'aws.region': 'eu-west-1' };
+  const rest = { topics: [], excludedTopics: [], copiesAcls: false, schemasTopic: null, bytesPerSecond: null };
+  const configOf = (changes: Record<string, string>) =>
+    sourceConfig({ ...rest, properties: { ...iam, 'bootstrap.servers': msk, ...changes } });
+  expect(configOf({}).sasl?.mechanism).toBe('OAUTHBEARER');
+  const refused: Record<string, string>[] = [
+    { 'bootstrap.servers': `${msk}.example.com` },
+    { 'bootstrap.servers': `${msk},example.com` },
+    { 'security.protocol': 'SASL_PLAINTEXT' },
+    { 'ssl.endpoint.identification.algorithm': '' },
+  ];
+  for (const changes of refused) expect(() => configOf(changes)).toThrow('only to Amazon MSK');
 });

@@ -19,6 +19,8 @@ export interface MirrorDefinition {
   readonly bytesPerSecond: number | null;
 }
 
+const MSK_HOST = /^[\w.-]+\.kafka(?:-serverless)?\.[a-z0-9-]+\.amazonaws\.com(?:\.cn)?$/;
+
 export const CLUSTER_DEFAULTS = { type: ConfigResourceType.BROKER, name: '' };
 
 /** Throws `ClientConfigError`, whose message never quotes the text, since that contains credentials. */
@@ -45,7 +47,8 @@ export function selectsTopic({ topics, excludedTopics }: MirrorDefinition): (nam
 
 /**
  * The client configuration for the source. Throws `ClientConfigError` if it refers to a file: brokers would read it from
- * their own disks, and send it to a server that the mirror's creator has chosen.
+ * their own disks, and send it to a server that the mirror's creator has chosen. For the same reason, tokens for the
+ * brokers' own AWS identity go only to Amazon MSK.
  */
 export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
   const refuseFile = (setting: string): never => {
@@ -55,6 +58,13 @@ export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
   const token = config.sasl?.mechanism === 'OAUTHBEARER' ? config.sasl.token : undefined;
   for (const [key, value] of typeof token === 'object' ? token : []) {
     if (/\.(?:file|location)$/.test(key) || (key.endsWith('.url') && !/^https?:/.test(value))) refuseFile(key);
+  }
+  const isMsk =
+    config.tls?.verifiesHostName === true && config.bootstrapServers.every(({ host }) => MSK_HOST.test(host));
+  if (typeof token === 'function' && !isMsk) {
+    throw new ClientConfigError(
+      "a mirror sends IAM tokens only to Amazon MSK: use the cluster's amazonaws.com addresses, with SASL_SSL and hostname verification",
+    );
   }
   return config;
 }
