@@ -7,7 +7,7 @@
 export const DELAY_HEADER = 'samsa-delay-ms';
 /** Delivers the record at this time: milliseconds since the epoch, or ISO 8601 with a time zone. */
 export const DELIVER_AT_HEADER = 'samsa-deliver-at';
-/** Cancels the scheduled message with this number. Valid only in a scheduler request. */
+/** Cancels the scheduled message with this number. Valid only as the sole header in a scheduler request. */
 export const CANCEL_HEADER = 'samsa-cancel';
 
 /** The largest number in a schedule header: 15 digits. */

@@ -174,7 +174,8 @@ type RecordKind = 'ordinary' | 'scheduled' | 'cancellation';
 
 function kindOf({ headers = [], key, value }: NewRecord): RecordKind {
   if (headers.some(isScheduleHeader)) return 'scheduled';
-  return key === null && value === null && headers[0]?.key === CANCEL_HEADER ? 'cancellation' : 'ordinary';
+  const hasOnlyCancelHeader = headers.length === 1 && headers[0]!.key === CANCEL_HEADER;
+  return key === null && value === null && hasOnlyCancelHeader ? 'cancellation' : 'ordinary';
 }
 
 /** A batch has records of only one kind, and a cancellation is alone in its batch. */

@@ -101,8 +101,9 @@ function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }
 function cancelledIdOf(batch: BatchView): number | undefined {
   if (batch.count !== 1 || batch.sizeInBytes > MAX_CANCEL_BYTES) return undefined;
   const [record] = records(batch);
-  const header = record!.headers.find(({ key }) => key === CANCEL_HEADER);
-  if (header === undefined) return undefined;
+  // A scheduled record may carry this header too, for example the retry of another user's message.
+  const [header, second] = record!.headers;
+  if (header?.key !== CANCEL_HEADER || second !== undefined) return undefined;
   if (/^\d{1,15}$/.test(String(header.value)) && !batch.isTransactional) return Number(String(header.value));
   throw new KafkaError('INVALID_RECORD', 'a cancellation needs the number of a message, and cannot be transactional');
 }
