@@ -16,6 +16,7 @@ import {
   records,
 } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { isScheduleHeader } from '../../../protocol/scheduling.ts';
 import { retry } from '../../common/async/retry.ts';
 import type { Settings } from '../../common/config/settings.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -142,7 +143,8 @@ function lettersFor(
   const withError = { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
   if (original === undefined) return [withError];
   const headers = [
-    ...original.headers.filter((header) => !isDeadLetterHeader(header)),
+    // A record from a mirror or from Apache Kafka can have a schedule header, which would delay or fail this batch.
+    ...original.headers.filter((header) => !isDeadLetterHeader(header) && !isScheduleHeader(header)),
     ...withError.headers,
     { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) },
   ];
