@@ -47,6 +47,8 @@ const ATTRIBUTES_LOW_BYTE = 22;
 
 /** The only client that may write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
+/** The client ID of `BrokerClient`. */
+const BROKER_CLIENT_ID = /^broker-\d+$/;
 /** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -107,7 +109,7 @@ export const produce = handler({
  */
 function isBroker(context: RequestContext, broker: BrokerContext): boolean {
   return (
-    context.clientId.startsWith('broker-') &&
+    BROKER_CLIENT_ID.test(context.clientId) &&
     context.listenerName === broker.config.interBrokerListenerName &&
     mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION)
   );

@@ -49,3 +49,12 @@ test('a schedule header of the original does not delay its dead letter', async (
   expect(await broker.waitForQueue('jobs', POLL_TIMEOUT_MS)).toMatchObject({ dead: 1 });
   expect(await jobs.deadLetters()).toHaveLength(1);
 });
+
+test('a client whose ID merely starts like that of a broker is throttled', async () => {
+  const broker = await start({ 'quota.window.num': '2', 'quota.window.size.seconds': '3600' });
+  const entity = [{ entityType: 'client-id', entityName: 'broker-gateway' }];
+  const entries = [{ entity, ops: [{ key: 'producer_byte_rate', value: 1, remove: false }] }];
+  await broker.client.request(api.alterClientQuotas, 1, { entries });
+  const batch = buildBatch(Array(100).fill(recordWith({})));
+  expect((await produce(broker, batch, 'broker-gateway')).throttleTimeMs).toBeGreaterThan(0);
+});
