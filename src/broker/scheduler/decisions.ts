@@ -30,9 +30,7 @@ export function schedule(situation: Situation, request: SchedulerRequest): Decis
   const batch = new BatchView(request.batch!);
   const { count } = batch;
   const earlier = findReceipt(state, request, count);
-  if (earlier === undefined && refusal !== null && !request.isAppended) {
-    throw new KafkaError('POLICY_VIOLATION', refusal);
-  }
+  if (earlier === undefined && refusal !== null) throw new KafkaError('POLICY_VIOLATION', refusal);
   const { result: firstId = state.nextId, storedCount: skipped = 0 } = earlier ?? {};
   const decided: SchedulerRecord[] = [];
   let storedCount = 0;

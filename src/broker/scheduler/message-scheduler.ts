@@ -32,6 +32,11 @@ const UPKEEP_INTERVAL_MS = 1_000;
 const EXPIRY_INTERVAL_MS = 60_000;
 const MAX_EXPIRED_RECEIPTS = 20_000;
 const MAX_CONCURRENT_DELIVERIES = 64;
+/**
+ * How far batches that are already in their target's log may exceed the limit. Refusing them fails only part of a
+ * batch, but they need a bound too: a producer can add scheduled records to a duplicate.
+ */
+const APPENDED_LIMIT_FACTOR = 1.5;
 
 export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'jump'>;
@@ -126,7 +131,8 @@ export class MessageScheduler implements Coordinator {
       shard.checkCurrent();
       const { state } = shard;
       const heldMs = expiryClock.jump?.aheadMs ?? 0;
-      const situation = { state, nowMs: clock.now(), heldMs, refusal: this.#refusal(topicId) };
+      const refusal = this.#refusal(topicId, request.isAppended ? APPENDED_LIMIT_FACTOR : 1);
+      const situation = { state, nowMs: clock.now(), heldMs, refusal };
       if (request.batch !== null) return schedule(situation, request);
       if (request.cancelledId >= 0) return cancel(situation, request);
       return { records: [], response: state.find(request)?.count ?? 0 };
@@ -169,11 +175,11 @@ export class MessageScheduler implements Coordinator {
   }
 
   /** One topic may use only half of the limit, so that it cannot lock out the others. */
-  #refusal(topicId: string): string | null {
+  #refusal(topicId: string, factor = 1): string | null {
     const { maxMessages } = this.#options;
     const usage = (of?: string): number =>
       [...this.#loaded.values()].reduce((sum, { state }) => sum + state.usage(of), 0);
-    if (usage() < maxMessages && usage(topicId) < maxMessages / 2) return null;
+    if (usage() < factor * maxMessages && usage(topicId) < (factor * maxMessages) / 2) return null;
     return (
       `too many scheduled messages: a broker holds at most ${maxMessages}, and half as many for one topic. ` +
       'Cancel some, or raise samsa.scheduler.max.messages'

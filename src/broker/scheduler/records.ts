@@ -173,7 +173,7 @@ const requestSchema = schema('SchedulerRequest', {
   transactionalId: string('0', { nullable: '0', default: null }),
   /** The records to schedule, as one uncompressed batch with their schedule headers. */
   batch: bytes('0', { nullable: '0', default: null }),
-  /** Whether the rest of the batch is already in the target's log, so that a full scheduler must not refuse it. */
+  /** Whether the rest of the batch is already in the target's log, so that it may exceed the scheduler's limit. */
   isAppended: bool('0'),
   /** The message to cancel, or −1. */
   cancelledId: int64('0', { default: -1 }),

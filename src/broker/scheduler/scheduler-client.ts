@@ -130,6 +130,7 @@ export class SchedulerClient {
     const error = errorName(errorCode);
     // The scheduler's broker does not know its own topic yet.
     if (error === 'UNKNOWN_TOPIC_ID') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} is being created`);
+    if (error === 'POLICY_VIOLATION') throw refuse(new KafkaError(error, errorMessage ?? `${where} is full`));
     // The records were validated by this broker, so only a broker without a scheduler rejects them.
     if (error !== 'INVALID_RECORD') throw new KafkaError(error, errorMessage ?? `${where} responded with ${error}`);
     const fix = `Reassign ${SCHEDULED_MESSAGES_TOPIC} to Samsa brokers`;

@@ -1,6 +1,7 @@
 /** Delayed messages, retries and dead letters under quotas, limits, ACLs and unexpected headers. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
+import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
@@ -57,4 +58,16 @@ test('a client whose ID merely starts like that of a broker is throttled', async
   await broker.client.request(api.alterClientQuotas, 1, { entries });
   const batch = buildBatch(Array(100).fill(recordWith({})));
   expect((await produce(broker, batch, 'broker-gateway')).throttleTimeMs).toBeGreaterThan(0);
+});
+
+test('batches that pose as duplicates cannot schedule messages without limit', async () => {
+  const broker = await start({ 'samsa.scheduler.max.messages': '40' });
+  const send = async (baseSequence: number, headers: Record<string, string>) => {
+    const batch = buildBatch(Array(30).fill(recordWith(headers)), { producerId: 7, producerEpoch: 0, baseSequence });
+    return (await produce(broker, batch)).errorCode;
+  };
+  const later = { 'samsa-delay-ms': String(HOUR_MS) };
+  expect([await send(0, {}), await send(30, {})]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
+  expect([await send(0, later), await send(30, later)]).toEqual([ErrorCode.NONE, ErrorCode.POLICY_VIOLATION]);
+  expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
 });
