@@ -1,5 +1,6 @@
 /** Counts the messages of a queue by state. */
 import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
@@ -96,7 +97,12 @@ export async function checkDrained(cluster: Cluster, queue: string): Promise<Job
 async function partitionsOf(cluster: Cluster, queue: string, topics: readonly string[]): Promise<TopicPartition[]> {
   const partitions: TopicPartition[] = [];
   for (const topic of new Set([...topics, retryTopicOf(queue)])) {
-    const found = await existingTopic(cluster, topic);
+    const found = await existingTopic(cluster, topic).catch((failure: unknown) => {
+      // A queue that uses no retry topic needs no permission for it.
+      const isDenied = failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED';
+      if (isDenied && !topics.includes(topic)) return undefined;
+      throw failure;
+    });
     partitions.push(...(found?.partitions ?? []).map((_, partition) => ({ topic, partition })));
   }
   return partitions;

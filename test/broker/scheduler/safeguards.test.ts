@@ -1,8 +1,10 @@
 /** Delayed messages, retries and dead letters under quotas, limits, ACLs and unexpected headers. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
+import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { RawClient } from '../../support/raw-client.ts';
@@ -70,4 +72,33 @@ test('batches that pose as duplicates cannot schedule messages without limit', a
   expect([await send(0, {}), await send(30, {})]).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
   expect([await send(0, later), await send(30, later)]).toEqual([ErrorCode.NONE, ErrorCode.POLICY_VIOLATION]);
   expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
+});
+
+/** The queue `jobs`, for a user whose ACLs cover only its group and its topic. */
+async function restrictedQueue() {
+  const broker = await start({
+    listeners: 'SASL_PLAINTEXT://localhost:0',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config':
+      'org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  });
+  const allow = (resourceType: number, resourceName: string) => {
+    const rule = { resourceType, resourceName, resourcePatternType: PatternType.LITERAL, operation: AclOperation.ALL };
+    const creations = [{ ...rule, permissionType: AclPermission.ALLOW, principal: 'User:alice', host: '*' }];
+    return broker.client.request(api.createAcls, 3, { creations });
+  };
+  await allow(ResourceType.GROUP, 'jobs');
+  await allow(ResourceType.TOPIC, 'jobs');
+  const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const;
+  const jobs = queue('jobs', { brokers: broker.bootstrapServers, sasl });
+  onTestFinished(() => jobs.close({ force: true }));
+  return { jobs, allow };
+}
+
+test('counts() needs no permission for the retry topic', async () => {
+  const { jobs } = await restrictedQueue();
+  await jobs.add(1);
+  expect(await jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });
 });
