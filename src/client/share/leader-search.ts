@@ -18,8 +18,9 @@ export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
-  /** Undefined once the user is known to lack permission for it. */
-  #retryTopic: string | undefined;
+  /** Undefined if it is one of `#topics`. */
+  readonly #retryTopic: string | undefined;
+  #ignoresRetryTopic = false;
   #hasRetryTopic = false;
   /** The most recent known leader of each partition, keyed by `partitionKey`. */
   #newest = new Map<string, { readonly leaderId: number; readonly leaderEpoch: number }>();
@@ -40,12 +41,19 @@ export class LeaderSearch {
   }
 
   get #withRetryTopic(): readonly string[] {
-    return this.#retryTopic === undefined ? this.#topics : [...this.#topics, this.#retryTopic];
+    if (this.#retryTopic === undefined || this.#ignoresRetryTopic) return this.#topics;
+    return [...this.#topics, this.#retryTopic];
   }
 
   /** Stops looking up the retry topic, because brokers log every denied request. */
   ignoreRetryTopic(): void {
-    this.#retryTopic = undefined;
+    this.#ignoresRetryTopic = true;
+  }
+
+  /** Looks up the retry topic again, because the user may have been granted access. */
+  resumeRetryTopic(): void {
+    if (this.#ignoresRetryTopic) this.#hasRetryTopic = false;
+    this.#ignoresRetryTopic = false;
   }
 
   /**
@@ -64,7 +72,7 @@ export class LeaderSearch {
       const error = errorOf({ errorCode }, `topic ${topic}`);
       if (!this.#topics.includes(topic)) {
         if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) this.ignoreRetryTopic();
-        this.#hasRetryTopic = error === null && this.#retryTopic !== undefined;
+        this.#hasRetryTopic = error === null && !this.#ignoresRetryTopic;
         if (!this.#hasRetryTopic) continue;
       }
       if (error !== null && isFinal(error)) throw error;

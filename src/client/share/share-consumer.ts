@@ -116,7 +116,10 @@ export class ShareConsumer {
     this.#search = new LeaderSearch(this.#cluster, topics, retryTopicOf(groupId), createsTopics);
     this.#retries = new Retries(this.#cluster, {
       groupId,
-      onTopic: () => void this.#lookUp(),
+      onTopic: () => {
+        this.#search.resumeRetryTopic();
+        void this.#lookUp();
+      },
       onTrouble: (failure) => this.#trouble(failure),
     });
     this.#started = new Promise((resolve) => {

@@ -102,3 +102,15 @@ test('counts() needs no permission for the retry topic', async () => {
   await jobs.add(1);
   expect(await jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });
 });
+
+test('a worker that is granted the retry topic while it runs reads the retries that it writes', async () => {
+  const { jobs, allow } = await restrictedQueue();
+  const seen: number[] = [];
+  const worker = jobs.process(({ deliveryCount }) => {
+    if (seen.push(deliveryCount) === 1) throw new Retry('again', { delayMs: 0 });
+  });
+  await worker.on('failed', () => {}).ready();
+  await allow(ResourceType.TOPIC, 'samsa.retry.jobs');
+  await jobs.add(1);
+  await expect.poll(() => seen).toEqual([1, 2]);
+});
