@@ -1,7 +1,7 @@
 import { CoordinatorType } from '../../protocol/constants.ts';
 import { ErrorCode, isRetriable, KafkaError } from '../../protocol/errors.ts';
 import { CorruptBatchError } from '../../protocol/records/verified-batches.ts';
-import { METADATA, type metadataResponse } from '../../protocol/schema/03-metadata.ts';
+import { METADATA } from '../../protocol/schema/03-metadata.ts';
 import { FIND_COORDINATOR } from '../../protocol/schema/10-find-coordinator.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
