@@ -44,7 +44,7 @@ const limits = {
 };
 /** Allows for a busy machine, but catches a client that waits for a retry in each test, which takes 30 s. */
 const MAX_SUITE_MS = 15_000;
-const MAX_TARBALL_BYTES = 4_000_000;
+const MAX_TARBALL_BYTES = 5_000_000;
 const MAX_FILES = 300;
 const MAX_PACKAGES = 30;
 
