@@ -35,7 +35,10 @@ export async function runStraddlingAppend(seed: number): Promise<void> {
   const { log } = broker.replicas.find(TOPIC, partition)!;
   machine.diskSlowness = 1000;
   const flushed = producer.deliver(first!, { acks: 1 });
-  await world.until('the first record is written', () => log.logEndOffset === 1, SOON_MS);
+  // The log end offset advances only after the flush, so look at the file.
+  const segment = `${log.directory}/${'0'.repeat(20)}.log`;
+  const isWritten = () => (machine.disk.startup.readFile(segment)?.length ?? 0) > 0;
+  await world.until('the first record is written', isWritten, SOON_MS);
   machine.diskSlowness = 1;
   const queued = producer.deliver(second!, { acks: 1 });
 
