@@ -32,8 +32,9 @@ export async function fail(): Promise<string[]> {
   await using cluster = await startCluster({ topics: { orders: 3 }, logger: console });
   await cluster.kill(1);
   cluster.isolate(await cluster.leaderOf('orders', 2), { fromClients: true });
-  // @ts-expect-error a cluster has no clock of its own
   await cluster.clock.advance(1);
+  // @ts-expect-error a broker is named by its ID
+  await cluster.kill('1');
   return cluster.addresses;
 }
 
