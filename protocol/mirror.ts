@@ -50,7 +50,7 @@ export interface MirrorAppend {
 
 /**
  * Groups ascending batches into appends that continue a log without a gap. Missing offsets are covered by empty batches,
- * like those that compaction leaves.
+ * as left by compaction.
  * @param endOffset the log end offset; no batch may start below it
  * @param skipTo extends the log to this offset, if the batches end earlier
  */

@@ -79,7 +79,7 @@ export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn
 }
 
 /**
- * The ACLs to create. Those that name a restored topic follow it to its new name, unless the cluster already has ACLs for
+ * The ACLs to create. ACLs on a restored topic follow it to its new name, unless the cluster already has ACLs for
  * that name. All others are restored only with the whole backup.
  * @param names the new name of each restored topic
  */

@@ -29,7 +29,7 @@ export interface Verification {
   readonly backups: readonly string[];
   readonly segments: number;
   readonly bytes: number;
-  /** `backups` lists those that cannot be restored in full. */
+  /** `backups` lists the backups that cannot be fully restored. */
   readonly damaged: readonly { readonly key: string; readonly fault: string; readonly backups: readonly string[] }[];
   readonly warnings: readonly string[];
 }

@@ -21,7 +21,7 @@ const CLUSTER_SPECIFIC =
 export interface NewMirrorTopic {
   readonly name: string;
   readonly partitions: number;
-  /** The source's configs. Those that are not portable are left out. */
+  /** The source's configs. Non-portable configs are omitted. */
   readonly configs: ReadonlyMap<string, string>;
   readonly mirror: string;
   /** Identifies what is being copied, such as the source's topic ID. */

@@ -2,7 +2,7 @@
  * An idempotent producer has up to five batches in flight. If one is rejected with a retriable error, and the cause
  * ends before the next one arrives, that one is out of sequence. Apache Kafka responds with
  * OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its epoch and renumbers all its unacknowledged batches, which
- * duplicates those that are already in a log (https://github.com/confluentinc/librdkafka/issues/4953).
+ * duplicates batches already in a log (https://github.com/confluentinc/librdkafka/issues/4953).
  */
 
 import { isRetriable, KafkaError } from '../../../../protocol/errors.ts';

@@ -43,7 +43,7 @@ export async function serveBroker(
 }
 
 /**
- * Handles a client's scheduler request, which has the same checks as any batch but is not appended. Resolves with the
+ * Handles a client's scheduler request, which is validated like a batch but is not appended. Resolves with the
  * ID of the first message, or with the number of cancelled messages.
  */
 export async function serveClient(

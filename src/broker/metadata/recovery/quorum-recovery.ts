@@ -181,7 +181,7 @@ function checkSurvivors(
   }
   if (image.topicsById.size > 0 && !survivors.some((id) => image.brokers.has(id))) {
     throw new DirectoryError(
-      `no broker would be left. Name those that survived with --keep; the brokers are ${[...image.brokers.keys()].join(', ')}`,
+      `no broker would be left. Name the surviving brokers with --keep; the brokers are ${[...image.brokers.keys()].join(', ')}`,
     );
   }
 }
