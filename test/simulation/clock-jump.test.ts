@@ -110,3 +110,13 @@ it('remote segments and their local copies are retained during the grace period'
   await world.run(4 * MINUTE_MS);
   expect([world.stored(), world.log().logStartOffset]).toEqual([[], 9]);
 });
+
+it('a follower that stops fetching leaves the ISR after the clock of its leader jumps back', async () => {
+  const world = await ObservedCluster.start([2, 3], { 'replica.lag.time.max.ms': '2000' });
+  await world.produce('a');
+  world.machines[1]!.clockSkewMs = -30 * MINUTE_MS;
+  world.network.cut('node2', 'node3');
+  await world.produceWith(1, 'b');
+  await world.run(4000);
+  expect(world.registration.isr).toEqual([2]);
+});

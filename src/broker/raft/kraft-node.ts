@@ -415,8 +415,7 @@ export class KRaftNode {
     this.#timer?.cancel();
     this.#timerMs = nextMs;
     if (nextMs === Number.POSITIVE_INFINITY) return;
-    const { clock } = this.#options;
-    this.#timer = clock.after(nextMs - clock.now(), () => {
+    this.#timer = this.#options.clock.after(nextMs - this.#core.nowMs, () => {
       this.#timerMs = Number.POSITIVE_INFINITY;
       this.#enqueue(nothing);
     });

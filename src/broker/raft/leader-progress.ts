@@ -26,7 +26,8 @@ export class LeaderProgress {
   readonly epochStartOffset: number;
   readonly granting: readonly number[];
   readonly #local: ReplicaKey;
-  readonly #checkQuorumMs: number;
+  readonly #timeoutMs: number;
+  readonly #backoff: number;
   /** One entry per directory: a node that lost its disk is a different replica with a different log. */
   #replicas: Replica[] = [];
   /** When each voter last fetched or responded to BeginQuorumEpoch. */
@@ -40,13 +41,20 @@ export class LeaderProgress {
     readonly epochStartOffset: number;
     readonly granting: readonly number[];
     readonly fetchTimeoutMs: number;
+    /** Multiplies the check-quorum timeout until the first commit. */
+    readonly backoff?: number;
     readonly nowMs: number;
   }) {
     this.#local = options.local;
     this.epochStartOffset = options.epochStartOffset;
     this.granting = options.granting;
-    this.#checkQuorumMs = options.fetchTimeoutMs * CHECK_QUORUM_FACTOR;
+    this.#timeoutMs = options.fetchTimeoutMs * CHECK_QUORUM_FACTOR;
+    this.#backoff = options.backoff ?? 1;
     this.#quorumDeadlineMs = options.nowMs + this.#checkQuorumMs;
+  }
+
+  get #checkQuorumMs(): number {
+    return this.#timeoutMs * (this.#highWatermark === undefined ? this.#backoff : 1);
   }
 
   /** Undefined until a majority of voters has replicated a record from this epoch. */
@@ -130,7 +138,7 @@ export class LeaderProgress {
   isCaughtUp(key: ReplicaKey, nowMs: number): boolean {
     const replica = this.#replicas.find((each) => isSameReplica(each, key));
     if (replica === undefined) return false;
-    return replica.lastCaughtUpMs > 0 && replica.lastFetchMs > 0 && nowMs - replica.lastFetchMs < HOUR_MS;
+    return replica.lastCaughtUpMs >= 0 && nowMs - replica.lastFetchMs < HOUR_MS;
   }
 
   /** The other voters, by descending log end offset. A resigning leader proposes them as successors. */
@@ -141,15 +149,17 @@ export class LeaderProgress {
       .sort((a, b) => this.#endOffset(b) - this.#endOffset(a));
   }
 
-  describe(voters: Voters, leaderEnd: number, nowMs: number) {
+  /** @param originMs the wall-clock time at which the monotonic time was 0 */
+  describe(voters: Voters, leaderEnd: number, nowMs: number, originMs = 0) {
+    const timestamp = (ms = -1): number => (ms < 0 ? -1 : originMs + ms);
     const description = (key: ReplicaKey): ReplicaDescription => {
       if (key.id === this.#local.id) {
         return {
           id: key.id,
           directoryId: key.directoryId,
           logEndOffset: leaderEnd,
-          lastFetchTimestamp: nowMs,
-          lastCaughtUpTimestamp: nowMs,
+          lastFetchTimestamp: timestamp(nowMs),
+          lastCaughtUpTimestamp: timestamp(nowMs),
         };
       }
       const replica = this.#find(key);
@@ -157,8 +167,8 @@ export class LeaderProgress {
         id: key.id,
         directoryId: key.directoryId,
         logEndOffset: replica?.endOffset ?? -1,
-        lastFetchTimestamp: replica?.lastFetchMs ?? -1,
-        lastCaughtUpTimestamp: replica?.lastCaughtUpMs ?? -1,
+        lastFetchTimestamp: timestamp(replica?.lastFetchMs),
+        lastCaughtUpTimestamp: timestamp(replica?.lastCaughtUpMs),
       };
     };
     this.#replicas = this.#replicas.filter(

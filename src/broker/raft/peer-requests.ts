@@ -2,7 +2,7 @@
  * Allows one in-flight request per replica, with a backoff after a failure or an error response. Corresponds to Kafka's
  * `RequestManager`.
  */
-import type { Clock } from '../../common/platform/clock.ts';
+import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { RaftApi } from './messages.ts';
 import type { RaftConfig } from './raft-config.ts';
 
@@ -30,7 +30,7 @@ export class PeerRequests {
   waitMs(id: number, api?: RaftApi): number {
     const connection = this.#connections.get(id);
     if (connection === undefined) return 0;
-    const nowMs = this.#clock.now();
+    const nowMs = steadyMs(this.#clock);
     if (connection.token !== 0) {
       const leftMs = connection.sentMs + this.#config.requestTimeoutMs - nowMs;
       if (leftMs > 0) return leftMs;
@@ -43,7 +43,7 @@ export class PeerRequests {
 
   sent(id: number): number {
     this.#lastToken++;
-    this.#connections.set(id, { token: this.#lastToken, sentMs: this.#clock.now(), notBeforeMs: 0 });
+    this.#connections.set(id, { token: this.#lastToken, sentMs: steadyMs(this.#clock), notBeforeMs: 0 });
     return this.#lastToken;
   }
 
@@ -58,7 +58,7 @@ export class PeerRequests {
   /** Like `responded`, but backs off before the next request to the replica. */
   failed(id: number, token: number): boolean {
     if (!this.responded(id, token)) return false;
-    this.#connections.get(id)!.notBeforeMs = this.#clock.now() + this.#config.retryBackoffMs;
+    this.#connections.get(id)!.notBeforeMs = steadyMs(this.#clock) + this.#config.retryBackoffMs;
     return true;
   }
 

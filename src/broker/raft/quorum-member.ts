@@ -3,7 +3,7 @@
  * From the log it needs only the end offset and last epoch.
  */
 
-import type { Clock } from '../../common/platform/clock.ts';
+import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { CatchUp } from './catch-up.ts';
@@ -16,6 +16,10 @@ import type { ReplicaKey } from './replica-key.ts';
 import type { VoterHistory } from './voter-history.ts';
 import { electionTurnMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
 import { Votes } from './votes.ts';
+
+/** A resignation and an election take one epoch each, so the backoff starts with the third. */
+const EPOCHS_WITHOUT_BACKOFF = 2;
+const MAX_BACKOFF = 16;
 
 export interface QuorumMemberOptions {
   readonly local: ReplicaKey;
@@ -35,6 +39,8 @@ export class QuorumMember {
   /** Called with the previous state after each transition. */
   readonly #onLeft: (before: EpochState) => void;
   #written: QuorumState | undefined;
+  /** The number of epochs that this replica has entered since its high watermark last advanced. */
+  #epochsWithoutCommit = 0;
 
   /**
    * Resumes from the stored state if it is consistent with the log. `lastEpoch` returns the epoch of the log's last
@@ -59,11 +65,41 @@ export class QuorumMember {
   }
 
   get #nowMs(): number {
-    return this.#options.clock.now();
+    return steadyMs(this.#options.clock);
+  }
+
+  /**
+   * The factor by which the election and fetch timeouts are extended. An election takes several consecutive disk
+   * writes, so with fixed timeouts, slow voters would never complete one (ADR 0101).
+   */
+  get #backoff(): number {
+    return Math.min(2 ** Math.max(this.#epochsWithoutCommit - EPOCHS_WITHOUT_BACKOFF, 0), MAX_BACKOFF);
+  }
+
+  /** Called when the high watermark advances, which shows that the quorum works. */
+  resetBackoff(): void {
+    this.#epochsWithoutCommit = 0;
+  }
+
+  /** Called before the deadlines of the new state are computed. */
+  #enter(epoch: number): void {
+    if (epoch === this.state.epoch) return;
+    const before = this.#backoff;
+    this.#epochsWithoutCommit++;
+    if (this.#backoff === before) return;
+    const { logger, config } = this.#options;
+    const electionTimeoutMs = config.electionTimeoutMs * this.#backoff;
+    // A single split vote is normal.
+    logger[before === 1 ? 'debug' : 'warn'](
+      { nodeId: this.#local.id, epoch, electionTimeoutMs },
+      `the metadata quorum has committed nothing in ${this.#epochsWithoutCommit} epochs; raising the election ` +
+        `timeout to ${electionTimeoutMs} ms. Check the disk latency, CPU load and network of the controllers`,
+    );
   }
 
   /** Called on discovering a higher epoch whose leader is unknown or unreachable, and after losing an election. */
   becomeUnattached(epoch: number, leaderId = -1): void {
+    this.#enter(epoch);
     const { state } = this;
     const isSameEpoch = epoch === state.epoch;
     const votedKey = isSameEpoch && 'votedKey' in state ? state.votedKey : null;
@@ -89,6 +125,7 @@ export class QuorumMember {
   }
 
   becomeFollower(epoch: number, leader: Peer): void {
+    this.#enter(epoch);
     const { state } = this;
     const votedKey = epoch === state.epoch && 'votedKey' in state ? state.votedKey : null;
     this.#become({ name: 'follower', epoch, leader, votedKey, ...this.#newFollower() });
@@ -110,6 +147,7 @@ export class QuorumMember {
   }
 
   becomeCandidate(): void {
+    this.#enter(this.state.epoch + 1);
     const votes = this.#newVotes();
     this.#become({ name: 'candidate', epoch: this.state.epoch + 1, votes, deadlineMs: this.#electionDeadline() });
   }
@@ -134,6 +172,7 @@ export class QuorumMember {
       epochStartOffset,
       granting: state.votes.granting,
       fetchTimeoutMs: this.#options.config.fetchTimeoutMs,
+      backoff: this.#backoff,
       nowMs: this.#nowMs,
     });
     const { epoch } = state;
@@ -211,13 +250,18 @@ export class QuorumMember {
   }
 
   #newFollower() {
-    const deadlineMs = this.#nowMs + this.#options.config.fetchTimeoutMs;
+    const deadlineMs = this.fetchDeadline();
     return { deadlineMs, hasFetched: false, membershipCheckMs: deadlineMs, hasUpdated: false, snapshot: null };
+  }
+
+  fetchDeadline(): number {
+    return this.#nowMs + this.#options.config.fetchTimeoutMs * this.#backoff;
   }
 
   #electionDeadline(): number {
     const { random, config } = this.#options;
-    return this.#nowMs + config.electionTimeoutMs + Math.floor(random.float() * config.electionTimeoutMs);
+    const timeoutMs = config.electionTimeoutMs * this.#backoff;
+    return this.#nowMs + timeoutMs + Math.floor(random.float() * timeoutMs);
   }
 
   /** Writes the state to disk if it has changed. */

@@ -7,7 +7,7 @@ import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { buildKRaftControlBatch, type KRaftControl } from '../../../protocol/records/control.ts';
-import type { Clock } from '../../common/platform/clock.ts';
+import { type Clock, steadyMs } from '../../common/platform/clock.ts';
 import type { Logger } from '../../common/platform/logging/logger.ts';
 import type { Random } from '../../common/platform/random.ts';
 import type { CatchUp } from './catch-up.ts';
@@ -139,8 +139,9 @@ export class RaftCore {
     return this.state.epoch;
   }
 
+  /** Monotonic, like all deadlines of the quorum. */
   get nowMs(): number {
-    return this.options.clock.now();
+    return steadyMs(this.options.clock);
   }
 
   get voters(): Voters {
@@ -275,7 +276,7 @@ export class RaftCore {
 
   /** Appends one batch of control records. Leader only. */
   appendControls(controls: readonly KRaftControl[]): Appended {
-    const timestamp = this.nowMs;
+    const timestamp = this.options.clock.now();
     const at = { baseOffset: this.nextOffset, timestamp, leaderEpoch: this.epoch };
     const logged = controls.map(loggedControl);
     const content = { timestamp, controls: logged, frames: [] };
@@ -286,7 +287,7 @@ export class RaftCore {
 
   /** Appends one batch of metadata records. Leader only. */
   appendFrames(frames: readonly Buffer[]): Appended {
-    const timestamp = this.nowMs;
+    const timestamp = this.options.clock.now();
     const buffer = buildBatch(
       frames.map((value) => ({ timestamp, key: null, value })),
       { baseOffset: this.nextOffset, partitionLeaderEpoch: this.epoch },
@@ -332,6 +333,7 @@ export class RaftCore {
     const reached = Math.min(offset, this.nextOffset);
     if (reached <= (this.highWatermark ?? -1)) return;
     this.highWatermark = reached;
+    this.member.resetBackoff();
     this.log.updateHighWatermark(reached);
   }
 
@@ -460,6 +462,6 @@ export class RaftCore {
   keepFollowing(state: Follower): void {
     state.hasFetched = true;
     this.#leaderContactMs = this.options.clock.monotonic();
-    state.deadlineMs = this.nowMs + this.options.config.fetchTimeoutMs;
+    state.deadlineMs = this.member.fetchDeadline();
   }
 }

@@ -34,10 +34,12 @@ import { isVoter, voterKey } from './voter-set.ts';
  * later elections.
  */
 const MAX_EPOCHS_AHEAD = 1_000_000;
+const CLOCK_JITTER_MS = 50;
 
 export class RaftRequests {
   readonly #core: RaftCore;
   readonly #warnings: RepeatedWarnings;
+  #originMs = 0;
 
   constructor(core: RaftCore) {
     this.#core = core;
@@ -188,9 +190,16 @@ export class RaftRequests {
     return {
       ...core.view(),
       highWatermark: state.progress.highWatermark ?? -1,
-      ...state.progress.describe(core.voters, core.nextOffset, core.nowMs),
+      ...state.progress.describe(core.voters, core.nextOffset, core.nowMs, this.#wallClockOrigin()),
       nodes: core.voters,
     };
+  }
+
+  /** Ignores jitter between the two clocks, so that a fetch has the same timestamp in consecutive responses. */
+  #wallClockOrigin(): number {
+    const originMs = this.#core.options.clock.now() - this.#core.nowMs;
+    if (Math.abs(originMs - this.#originMs) > CLOCK_JITTER_MS) this.#originMs = originMs;
+    return this.#originMs;
   }
 
   /** Learns the leader of a new epoch, or of the current one if it was unknown. */

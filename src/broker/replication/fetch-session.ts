@@ -157,7 +157,7 @@ export class FetchSessionCache {
       session.bytes += addedBytes;
     }
     session.epoch = nextSessionEpoch(session.epoch);
-    session.lastUsedMs = this.#clock.now();
+    session.lastUsedMs = this.#clock.monotonic();
     session.endWait = () => {};
     const expectedEpoch = session.epoch;
     const cached = [...session.partitions.values()];
@@ -189,7 +189,7 @@ export class FetchSessionCache {
     const bytes = owner === FOLLOWERS ? 0 : partitions.reduce((sum, partition) => sum + bytesOf(partition), 0);
     if (!this.#ensureCapacity(owner, partitions.length, bytes) || !this.#memory.tryTake(owner, bytes)) return undefined;
     this.#slots.take(owner);
-    const now = this.#clock.now();
+    const now = this.#clock.monotonic();
     const session: FetchSession = {
       id: this.#newId(),
       usesTopicIds: request.usesTopicIds,
@@ -227,7 +227,7 @@ export class FetchSessionCache {
     const hasSlot = this.#slots.used < this.#slots.capacity;
     if (hasSlot && (isFollower || (this.#slots.available(owner) > 0 && this.#memory.available(owner) >= bytes)))
       return true;
-    const now = this.#clock.now();
+    const now = this.#clock.monotonic();
     let oldest: FetchSession | undefined;
     let cheapest: FetchSession | undefined;
     for (const session of this.#sessions.values()) {

@@ -10,16 +10,19 @@ export interface FollowerFetch {
 
 const UNKNOWN_OFFSET = -1;
 
+/** Times are monotonic. */
+const NEVER = Number.NEGATIVE_INFINITY;
+
 export class FollowerProgress {
   readonly brokerId: number;
   logStartOffset = UNKNOWN_OFFSET;
   logEndOffset = UNKNOWN_OFFSET;
   /** Undefined until the first fetch. */
   brokerEpoch: number | undefined;
-  #lastFetchMs = 0;
+  #lastFetchMs = NEVER;
   /** The leader's log end offset at the last fetch. */
   #lastLeaderEndOffset = 0;
-  #lastCaughtUpMs = 0;
+  #lastCaughtUpMs = NEVER;
 
   constructor(brokerId: number) {
     this.brokerId = brokerId;
@@ -57,7 +60,7 @@ export class FollowerProgress {
    */
   beginEpoch(isInSync: boolean, nowMs: number, epochStartOffset: number): void {
     this.#lastLeaderEndOffset = epochStartOffset;
-    this.#lastFetchMs = isInSync ? nowMs : 0;
+    this.#lastFetchMs = isInSync ? nowMs : NEVER;
     this.#lastCaughtUpMs = this.#lastFetchMs;
   }
 

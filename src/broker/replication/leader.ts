@@ -116,7 +116,7 @@ export class Leader {
     // The epoch has already begun if only the log was replaced, as in a move to another log directory.
     if (this.#begun?.epoch === epoch) return;
     const { isr } = this.#registration;
-    const nowMs = this.#ports.clock.now();
+    const nowMs = this.#ports.clock.monotonic();
     for (const follower of this.#followers) follower.beginEpoch(isr.includes(follower.brokerId), nowMs, startOffset);
     this.#begun = { epoch, startOffset };
   }
@@ -166,7 +166,7 @@ export class Leader {
     const follower = this.#find(brokerId);
     if (follower === undefined) return false;
     const hasNewStart = follower.logStartOffset !== fetch.logStartOffset;
-    follower.fetched(fetch, clock.now());
+    follower.fetched(fetch, clock.monotonic());
     this.#expandIsr(follower);
     return hasNewStart;
   }
@@ -175,7 +175,7 @@ export class Leader {
   stillCaughtUp(brokerId: number): void {
     const follower = this.#find(brokerId);
     if (follower === undefined) return;
-    follower.stillCaughtUp(this.#ports.clock.now());
+    follower.stillCaughtUp(this.#ports.clock.monotonic());
     this.#expandIsr(follower);
   }
 
@@ -237,7 +237,7 @@ export class Leader {
   shrinkIsr(): void {
     if (this.#proposed !== undefined || this.#followers.length === 0 || !this.hasBegun) return;
     const { isr } = this.#registration;
-    const nowMs = this.#ports.clock.now();
+    const nowMs = this.#ports.clock.monotonic();
     const { logEndOffset } = this.#replica.log;
     const lagging = this.#followers.filter((each) => !each.isCaughtUp(logEndOffset, nowMs, this.#ports.maxLagMs));
     const left = isr.filter((id) => !lagging.some(({ brokerId }) => brokerId === id));
@@ -285,7 +285,7 @@ export class Leader {
     if (this.#followers.length > 0) {
       if (this.#registration.isr.length < this.#minIsr) return false;
       const isr = this.#maximalIsr;
-      const nowMs = this.#ports.clock.now();
+      const nowMs = this.#ports.clock.monotonic();
       for (const follower of this.#followers) {
         if (follower.logEndOffset >= committed) continue;
         const isAwaited =

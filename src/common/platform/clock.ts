@@ -29,6 +29,11 @@ export interface Clock {
   nextTurn(callback: () => void): void;
 }
 
+/** The monotonic time in whole milliseconds, for deadlines that are compared with the time at which a timer fires. */
+export function steadyMs(clock: Clock): number {
+  return Math.floor(clock.monotonic());
+}
+
 /** The maximum delay of a Node timer. */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 

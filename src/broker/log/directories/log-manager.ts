@@ -427,7 +427,7 @@ export class LogManager {
     const nowMs = this.#clock.now();
     await this.#forEachOpen(async (log) => {
       if (log.recoveryPoint >= log.logEndOffset) return;
-      if (nowMs - log.lastFlushMs >= log.config.flushMs) await log.flush();
+      if (Math.abs(nowMs - log.lastFlushMs) >= log.config.flushMs) await log.flush();
     });
   }
 

@@ -89,6 +89,15 @@ it('an assignment that changes without an epoch bump is resent until the member 
   expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
 });
 
+it('the assignment interval is not extended when the clock jumps back', async () => {
+  const { fixture, beat } = await start(2, withGroupConfigs({ 'share.assignment.interval.ms': 5000 }));
+  await fixture.clock.advance(1);
+  await beat();
+  await fixture.clock.advance(5000);
+  fixture.clock.now = () => 1 - 86_400_000;
+  expect(assignmentOf(await beat())).toBe('jobs 0 1');
+});
+
 it('a partially failed topic initialization is retried from scratch, after a backoff and in a later epoch', async () => {
   const { fixture, beat, calls } = await start();
   fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);

@@ -49,6 +49,8 @@ export class SimulatedDisk {
   snapshots: readonly Snapshot[] = [];
   /** The incarnation number. Operations started by an earlier incarnation have no effect. */
   life = 0;
+  /** Added to every operation. */
+  extraLatencyMs = 0;
   readonly #lies: DiskLies;
 
   constructor(scheduler: Scheduler, lies: DiskLies = {}) {
@@ -76,7 +78,7 @@ export class SimulatedDisk {
   async wait(maxMs: number): Promise<void> {
     const { life } = this;
     await new Promise<void>((resolve) => {
-      this.scheduler.after(this.scheduler.between(0, maxMs), () => {
+      this.scheduler.after(this.scheduler.between(0, maxMs) + this.extraLatencyMs, () => {
         if (this.life === life) resolve();
       });
     });

@@ -10,6 +10,7 @@ import { type NetworkShape, World } from './world.ts';
 const SEEDS = seeds(3, 30);
 const DURATION_MS = 6000;
 const WITHIN_MS = 2000;
+const DAY_MS = 86_400_000;
 /** The maximum number of epochs with a leader. Allows for a second leader after a slow election. */
 const MOST_EPOCHS = 3;
 
@@ -27,6 +28,10 @@ const line: NetworkShape = { delayMs: [1, 4], reaches: (from, to) => from + to !
 
 function world(seed: number, voters: number, network: NetworkShape): World {
   return new World({ seed, voters, changesVoters: false, troubleMs: 0, network });
+}
+
+function leaderOf({ nodes }: World): KRaftNode | undefined {
+  return nodes.find(({ raft }) => raft?.isLeader)?.raft;
 }
 
 async function mostEpochs(voters: number, network: NetworkShape): Promise<number> {
@@ -54,6 +59,59 @@ describe(`a record is committed at least every ${WITHIN_MS} ms for each of ${SEE
 
   it('and the leader is stable when one voter cannot reach it', async () => {
     expect(await mostEpochs(3, line)).toBeLessThanOrEqual(MOST_EPOCHS);
+  });
+});
+
+describe('a leader is elected when a write takes longer than the election timeout', () => {
+  it.each([
+    { slow: [1, 2, 3], writeMs: 120 },
+    { slow: [1, 2, 3], writeMs: 250 },
+    { slow: [2, 3], writeMs: 250 },
+  ])('$writeMs ms on voters $slow', async ({ slow, writeMs }) => {
+    for (const seed of SEEDS) {
+      const quorum = world(seed, 3, { delayMs: [1, 4] });
+      for (const { key, disk } of quorum.nodes) if (slow.includes(key.id)) disk.extraLatencyMs = writeMs;
+      await quorum.progresses(20_000, 10_000);
+    }
+  });
+
+  it('and the next failover takes the usual time', async () => {
+    const quorum = world(1, 3, { delayMs: [1, 4] });
+    for (const { disk } of quorum.nodes) disk.extraLatencyMs = 250;
+    await quorum.progresses(10_000, 10_000);
+    for (const { disk } of quorum.nodes) disk.extraLatencyMs = 0;
+    await quorum.scheduler.run(14_000, () => {});
+    const leader = leaderOf(quorum)!;
+    leader.kill();
+    await quorum.scheduler.run(14_600, () => {});
+    expect(leaderOf(quorum)?.epoch).toBeGreaterThan(leader.epoch);
+  });
+});
+
+describe.each([DAY_MS, -DAY_MS])('after the wall clock jumps by %i ms', (skewMs) => {
+  async function jumped(): Promise<{ quorum: World; leader: KRaftNode; epoch: number }> {
+    const quorum = world(1, 3, { delayMs: [1, 4] });
+    await quorum.progresses(WITHIN_MS, WITHIN_MS);
+    const leader = leaderOf(quorum)!;
+    quorum.scheduler.clockSkewMs = skewMs;
+    return { quorum, leader, epoch: leader.epoch };
+  }
+
+  it('the leader stays, and describes the quorum in the new time', async () => {
+    const { quorum, leader, epoch } = await jumped();
+    await quorum.scheduler.run(2 * WITHIN_MS, () => {});
+    expect([leader.state, leader.epoch]).toEqual(['leader', epoch]);
+    for (const { lastFetchTimestamp } of leader.describeQuorum().voters) {
+      expect(Math.abs(quorum.scheduler.now() - lastFetchTimestamp)).toBeLessThan(200);
+    }
+  });
+
+  it('a leader that stops responding is replaced', async () => {
+    const { quorum, leader, epoch } = await jumped();
+    leader.fetch = () => new Promise(() => {});
+    leader.kill();
+    await quorum.scheduler.run(2 * WITHIN_MS, () => {});
+    expect(leaderOf(quorum)?.epoch).toBeGreaterThan(epoch);
   });
 });
 

@@ -20,13 +20,15 @@ export class Scheduler implements Clock {
   #order = 0;
   readonly #heap: Event[] = [];
   events = 0;
+  /** Shifts the wall clock, but not the monotonic clock. */
+  clockSkewMs = 0;
 
   constructor(random: Random) {
     this.random = random;
   }
 
   now(): number {
-    return this.#nowMs;
+    return this.#nowMs + this.clockSkewMs;
   }
 
   monotonic(): number {

@@ -102,7 +102,8 @@ function isRefreshDue(
   { clock, config, newTopicsOffset }: GroupState,
   { timestamp, version }: ResolvedPattern,
 ): boolean {
-  const ageMs = clock.now() - timestamp;
+  // The timestamp is in the future if the clock has jumped back.
+  const ageMs = Math.abs(clock.now() - timestamp);
   return ageMs > config.regexRefreshIntervalMs || (ageMs > MIN_REFRESH_INTERVAL_MS && version < newTopicsOffset);
 }
 

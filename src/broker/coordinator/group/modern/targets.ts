@@ -60,7 +60,8 @@ export function updatedTarget<M extends ModernMember, Spec>(
   const key = `assignment-${group.groupId}`;
   if (assignmentEpoch >= epoch || state.background.isRunning(key)) return last;
   const intervalMs = assignedAtMs === 0 ? 0 : assigning.intervalMs();
-  if (intervalMs > 0 && state.clock.now() < assignedAtMs + intervalMs) return { ...last, isDelayed: true };
+  // The stored time is in the future if the clock has jumped back, or if another coordinator's clock was ahead.
+  if (Math.abs(state.clock.now() - assignedAtMs) < intervalMs) return { ...last, isDelayed: true };
   const members = nextMembers(next);
   const { assignor, spec, size } = assigning.plan(members);
   // A member needs an epoch above 0, so the first assignment cannot be deferred.
