@@ -7,7 +7,7 @@
  * Packages in `dependencies` are loaded from node_modules. Those in `devDependencies` are copied to `dist/libraries/`
  * if the code imports them (ADR 0049).
  */
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ensureBuilt, ensureInstalled, root } from './bootstrap.mjs';
@@ -125,6 +125,7 @@ export async function build() {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, inAscii(text), { mode: text.startsWith('#!') ? 0o755 : 0o644 });
   }
+  copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
   const inlined = packagesOf(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   writeNotices([...ofConsole, ...packages, ...inlined]);
   // Otherwise esbuild's process would live as long as the broker that `npm start` runs next.

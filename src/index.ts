@@ -37,3 +37,4 @@ export { type StartBrokerOptions, startBroker } from './embedded/start-broker.ts
 export { startCluster } from './embedded/start-cluster.ts';
 export type { MessageStream, StartOffset, StreamOptions } from './embedded/stream.ts';
 export type { Transaction } from './embedded/transaction.ts';
+export type { InitState } from './services/init/init-state.ts';

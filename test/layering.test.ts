@@ -21,7 +21,7 @@ const runtime = ['common/platform', 'common/collections', 'common/async'];
 const base = ['protocol', ...runtime];
 const configured = [...base, 'common/config', 'common/patterns'];
 const withMetadata = [...configured, 'broker/config', 'broker/log', 'broker/metadata'];
-const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services/http'];
+const belowEntryPoints = [...shared, 'client', 'admin', 'broker', 'services'];
 
 /** Import rules between top-level folders. */
 const topLevelRules: ImportRules = {
@@ -34,7 +34,7 @@ const topLevelRules: ImportRules = {
   services: [...shared, 'client', 'admin', 'broker/node/facade.ts'],
   embedded: belowEntryPoints,
   'index.ts': [...belowEntryPoints, 'embedded'],
-  cli: [...belowEntryPoints, 'services', 'embedded', 'index.ts'],
+  cli: [...belowEntryPoints, 'embedded', 'index.ts'],
   'worker.ts': [...configured, 'broker/config', 'broker/log', 'services/http'],
   'sandbox-worker.ts': [...configured, 'services'],
 };
@@ -80,6 +80,7 @@ const folderRules: ImportRules = {
   'broker/node': [...shared, 'client', 'admin', 'broker'],
 
   'services/schema-registry': [...configured, 'client'],
+  'services/init': [...shared, 'client', 'admin', 'broker', 'services'],
   'services/http': [...shared, 'client', 'admin', 'broker', 'services/schema-registry'],
 };
 

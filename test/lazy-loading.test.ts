@@ -8,8 +8,8 @@ import { parseSync } from 'oxc-parser';
 import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
-/** The libraries for HTTP, metrics, tracing, regular expressions and S3. */
-const LATER = /^(re2js$|@aws-sdk\/|hpagent$|protobufjs|fastify|@fastify\/|ajv|ws$|@opentelemetry\/|node:https?$)/;
+/** The libraries for HTTP, metrics, tracing, regular expressions, S3 and init files. */
+const LATER = /^(re2js$|@aws-sdk\/|hpagent$|protobufjs|fastify|@fastify\/|ajv|yaml$|ws$|@opentelemetry\/|node:https?$)/;
 
 interface Loaded {
   readonly files: ReadonlySet<string>;

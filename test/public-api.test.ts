@@ -14,7 +14,7 @@ const BUILD_TIMEOUT_MS = 300_000;
 const EXPORTS = {
   samsa: `Broker BrokerConfig BrokerFailedError BrokerOptions ClusterBroker CommittedOffset ConfigError ConfigSources
     ConsumeOptions ConsumedMessage EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Fault FaultEffect FaultTarget
-    HttpServer InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageStream ProduceOptions
+    HttpServer InitState InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageStream ProduceOptions
     ProducedMessage Queue QueueMessage Reject Retry ServeHttpOptions StartBrokerOptions StartClusterOptions StartOffset
     StreamOptions TestClock TopicMetadata Transaction WaitOptions Worker loadBrokerConfig serveHttp silentLogger
     startBroker startCluster`,

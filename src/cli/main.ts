@@ -35,6 +35,7 @@ interface StartArguments {
   readonly set: string[];
   readonly default: string[];
   readonly clusterId?: string;
+  readonly init?: string;
   readonly durable?: boolean;
   readonly test?: boolean;
   readonly control?: string;
@@ -69,6 +70,7 @@ program
   .argument('[server.properties]', FILE_HELP)
   .option('-s, --set <key=value>', SET_HELP, collect, [])
   .option('--default <key=value>', DEFAULT_HELP, collect, [])
+  .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, if missing')
   .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
   .option('--durable', `acknowledge records only once they would survive a power failure (${DURABLE})`)
   .addOption(new Option('--brokers <n>', 'run a cluster of n brokers on this machine').argParser(brokerCount))
@@ -94,8 +96,8 @@ program
     if (options.durable === true) options.set.push(DURABLE);
     const env = options.clusterId === undefined ? process.env : { ...process.env, CLUSTER_ID: options.clusterId };
     const { stdout, stderr } = process;
-    const { set, default: defaults, brokers, supervised: isSupervised = false } = options;
-    const common = { file, set, defaults, env, startedMs, stdout, stderr, signals: process };
+    const { set, default: defaults, init, brokers, supervised: isSupervised = false } = options;
+    const common = { file, set, defaults, init, env, startedMs, stdout, stderr, signals: process };
     const { control, parentPid, storage, losesWrites, fromEnv } = options;
     if (options.test === true) {
       const { runTestMode } = await import('./test-mode/test-mode.ts');

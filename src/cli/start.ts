@@ -5,13 +5,15 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts';
 import { loadBrokerConfig } from '../broker/config/load-broker-config.ts';
 import { rootLogLevel } from '../broker/config/log-level.ts';
 import type { Broker } from '../broker/node/broker.ts';
-import { ConfigError } from '../common/config/config-error.ts';
+import { ConfigError, InitError } from '../common/config/config-error.ts';
 import { hostAndPort, urlOf } from '../common/net/address.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
 import { LoggerLevels } from '../common/platform/logging/logger-levels.ts';
 import { createPinoLogger } from '../common/platform/logging/pino-logger.ts';
 import { openTelemetry } from '../common/platform/open-telemetry.ts';
+import { loadInit } from '../embedded/load-init.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
+import type { Init } from '../services/init/init.ts';
 import { consoleHint } from './console-hint.ts';
 import { ExitCode } from './exit-code.ts';
 import { directoryOf, EVERY_ADDRESS, MACHINE_FILE } from './nodes/node-settings.ts';
@@ -28,6 +30,8 @@ export interface StartOptions {
   readonly set?: readonly string[];
   /** `key=value` pairs that apply only if no other source sets the key. */
   readonly defaults?: readonly string[];
+  /** The path of an init file. */
+  readonly init?: string | undefined;
   /** Whether this node was spawned by `startNodes`. */
   readonly isSupervised?: boolean;
   readonly env: NodeJS.ProcessEnv;
@@ -45,6 +49,7 @@ export interface StartOptions {
     logger: Logger,
     onFatal: (failure: Error) => void,
     signal: AbortSignal,
+    init: Init | undefined,
   ) => Promise<RunningBroker>;
   readonly createLogger?: typeof createPinoLogger;
 }
@@ -65,8 +70,10 @@ export async function start(options: StartOptions): Promise<number> {
     createLogger = createPinoLogger,
   } = options;
   let loaded: ReturnType<typeof loadBrokerConfig>;
+  let init: Init | undefined;
   try {
     loaded = loadBrokerConfig({ defaults, files: file === undefined ? [] : [file], set, env });
+    init = await loadInit(options.init, env);
   } catch (failure) {
     if (!(failure instanceof ConfigError)) throw failure;
     stderr.write(`samsa: ${failure.message}\n`);
@@ -84,7 +91,7 @@ export async function start(options: StartOptions): Promise<number> {
 
   const end = endOf(options.signals, logger);
   try {
-    const broker = await run(config, base, end.fail, end.signal);
+    const broker = await run(config, base, end.fail, end.signal, init);
     const readyMs = Math.round(performance.now() - options.startedMs);
     const listeners = listenerNames(broker);
     logger.info({ readyMs, listeners }, `ready after ${(readyMs / 1000).toFixed(2)} s on ${listeners.join(', ')}`);
@@ -110,7 +117,7 @@ export async function start(options: StartOptions): Promise<number> {
     const { text, isOurBug } = sentence(failure);
     if (isOurBug) logger.error({ err: failure }, text);
     else logger.error({}, text);
-    return ExitCode.FAILED;
+    return failure instanceof InitError ? ExitCode.USAGE : ExitCode.FAILED;
   } finally {
     end.dispose();
   }
@@ -148,6 +155,7 @@ async function runNode(
   logger: Logger,
   onFatal: (failure: Error) => void,
   signal: AbortSignal,
+  init: Init | undefined,
 ): Promise<RunningBroker> {
   if ([directoryOf(1), MACHINE_FILE].some((name) => existsSync(join(config.logDirs[0]!, name)))) {
     const [{ checkForNodes }, { NodeFileSystem }] = await Promise.all([
@@ -161,6 +169,22 @@ async function runNode(
   const broker = config.roles.broker
     ? await (await import('../broker/node/broker.ts')).Broker.start({ ...options, tracing })
     : await (await import('../broker/node/controller-node.ts')).ControllerNode.start(options);
+  // A controller-only node leaves the declared state to the brokers.
+  if (init !== undefined && 'localClient' in broker) {
+    // Without a controller listener, no other broker can join.
+    const expectsBrokers = config.settings.originals.has('controller.listener.names');
+    try {
+      await init.apply(broker, {
+        clientId: 'samsa-init',
+        listenerName: config.interBrokerListenerName,
+        expectsBrokers,
+        signal,
+      });
+    } catch (failure) {
+      await broker.stop();
+      throw failure;
+    }
+  }
   const running = { boundListeners: broker.boundListeners, stop: () => broker.stop() };
   if (config.httpListeners.length + config.schemaRegistryListeners.length === 0) return running;
   return {

@@ -1,13 +1,11 @@
 /** Writes to the schema registry's topic, which is one compacted partition. Used by the registry and by mirrors. */
 import { ErrorCode } from '../../protocol/errors.ts';
-import { PRODUCE_BY_NAME_VERSION, produce } from '../../protocol/produce.ts';
-import { buildBatch } from '../../protocol/records/builder.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
+import { appendOnce } from './conditional-append.ts';
 import { throwIfFailed } from './errors.ts';
 import { type FetchedPartition, Fetcher } from './fetch.ts';
 import { toRecord } from './messages.ts';
-import { groupByLeader } from './offsets.ts';
 import { createTopics } from './topics.ts';
 
 /** A null value is a tombstone. */
@@ -28,15 +26,10 @@ export async function createSchemasTopic(cluster: Cluster, name: string): Promis
   if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `CreateTopics for ${name}`);
 }
 
-const TIMEOUT_MS = 10_000;
-/** The first producer ID that `appendAt` uses. Controllers allocate IDs from 0 and never reach this range. */
-const FIRST_PRODUCER_ID = 2 ** 52;
 const FETCH_BYTES = 128 * 1024;
 
 /**
- * Appends records only if no other writer has appended since the caller read the log (ADR 0055). A batch's producer ID
- * is derived from its expected offset. Writers that have read the same log therefore use the same ID and sequence, and
- * the leader writes only the first batch, just as it deduplicates an idempotent producer's retries.
+ * Appends records only if no other writer has appended since the caller read the log (ADR 0055).
  * Resolves with false if another writer won the race. Retry with the same arguments after a retriable error.
  */
 export async function appendAt(
@@ -45,28 +38,14 @@ export async function appendAt(
   offset: number,
   records: readonly SchemaRecord[],
 ): Promise<boolean> {
-  const { byLeader, leaderless } = await groupByLeader(cluster, [place]);
-  const [leader] = byLeader.keys();
-  if (leader === undefined) throw leaderless.get(place);
   const nowMs = cluster.ports.clock.now();
-  const batch = buildBatch(
-    records.map((record) => toRecord(record, nowMs)),
-    { producerId: FIRST_PRODUCER_ID + offset, producerEpoch: 0, baseSequence: 0 },
-  );
-  const responses = await produce(
-    (api, body) => cluster.toLeader(leader, [place], api, body, { maxVersion: PRODUCE_BY_NAME_VERSION }),
-    { name: place.topic, partitionData: [{ index: place.partition, records: batch }] },
-    { timeoutMs: TIMEOUT_MS },
-  );
-  const response = responses[0]!;
-  // Another writer won the race, with a batch that has a different record count.
-  if (response.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) return false;
-  if (response.errorCode !== ErrorCode.NONE) cluster.forgetLeader(place.topic, place.partition);
-  throwIfFailed(response, `Produce to ${place.topic}`);
+  const batch = records.map((record) => toRecord(record, nowMs));
+  const baseOffset = await appendOnce(cluster, place, offset, batch);
+  if (baseOffset === undefined) return false;
   // The leader acknowledges a duplicate batch with the original batch's offset, so read the log to see whose batch was
   // written.
   for (let at = 0; at < records.length; ) {
-    const { messages } = await readFrom(cluster, place, response.baseOffset + at);
+    const { messages } = await readFrom(cluster, place, baseOffset + at);
     if (messages.length === 0) return false;
     for (const found of messages.slice(0, records.length - at)) {
       const { key, value } = records[at++]!;

@@ -4,6 +4,7 @@ import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { hostAndPort } from '../common/net/address.ts';
 import type { Clock } from '../common/platform/clock.ts';
+import type { Init } from '../services/init/init.ts';
 import type { FaultInjector } from './active-fault.ts';
 import type { ClusterBroker } from './cluster/cluster-node.ts';
 import type { EarlierTopics } from './earlier-topics.ts';
@@ -30,6 +31,7 @@ export interface EmbeddedParts {
   readonly relaunch: ((addresses: Settings) => Promise<LaunchedBroker>) | null;
   /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
+  readonly init: Init | undefined;
   readonly clock: Clock & TestClock;
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
@@ -55,6 +57,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly #relaunch: EmbeddedParts['relaunch'];
   #launched: LaunchedBroker;
   readonly #topics: readonly NewTopic[];
+  readonly #init: Init | undefined;
   readonly #faults: Faults;
   readonly #earlierTopics: EarlierTopics;
   readonly #cleanUp: () => Promise<void>;
@@ -63,7 +66,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   readonly #lifetime = new Lifetime('broker');
 
   /** @internal */
-  constructor({ launched, relaunch, topics, clock, faults, earlierTopics, wallClock, cleanUp }: EmbeddedParts) {
+  constructor({ launched, relaunch, topics, init, clock, faults, earlierTopics, wallClock, cleanUp }: EmbeddedParts) {
     // Include the node ID in the transactional ID, since other brokers in the cluster may also be embedded.
     super(`samsa-embedded-${launched.broker.settings.text('node.id')}`, launched.broker.settings);
     this.#launched = launched;
@@ -76,6 +79,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     this.#faults = faults;
     this.#earlierTopics = earlierTopics;
     this.#topics = topics;
+    this.#init = init;
   }
 
   get #broker(): Broker {
@@ -201,8 +205,14 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     await this.#launched.http?.reset();
     // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
     // different partition count.
-    const [gone] = await Promise.all([this.#broker.reset(), createMissingTopics(this.#launched.client, this.#topics)]);
+    const { broker, client, initOptions } = this.#launched;
+    const [gone] = await Promise.all([
+      broker.reset(),
+      this.#init?.createTopics(broker, initOptions),
+      createMissingTopics(client, this.#topics),
+    ]);
     this.#earlierTopics.add(gone);
+    await this.#init?.apply(broker, initOptions);
   }
 
   /** Waits for any reset in progress, stops the broker, and removes its temporary directory, if any. Idempotent. */

@@ -7,12 +7,14 @@ import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts
 import { temporaryDirectory } from '../common/platform/files/temporary-directory.ts';
 import { type Logger, silentLogger } from '../common/platform/logging/logger.ts';
 import { type Executor, InlineExecutor } from '../common/platform/workers/executor.ts';
+import type { InitState } from '../services/init/init-state.ts';
 import { type ConsoleLike, loggerOf } from './console-logger.ts';
 import { EarlierTopics } from './earlier-topics.ts';
 import { EmbeddedBroker } from './embedded-broker.ts';
 import { Faults } from './faults.ts';
 import { type InternalOptions, type LaunchedBroker, launch, type Settings, schemaRegistrySettings } from './launch.ts';
 import { provideAsyncDispose } from './lifetime.ts';
+import { loadInit } from './load-init.ts';
 import { newTopics, type StartTopics } from './start-topics.ts';
 
 /**
@@ -29,6 +31,8 @@ export interface StartBrokerOptions {
   readonly port?: number;
   /** Topics to create at startup and after each `reset()`. `{ orders: 3 }` creates `orders` with three partitions. */
   readonly topics?: StartTopics;
+  /** State to create at startup and after each `reset()`: the path of a YAML or JSON file, or its content. */
+  readonly init?: string | InitState | undefined;
   /**
    * Kafka configuration, as in server.properties. To enable HTTP, set `http.listeners` to `http://127.0.0.1:0`, which
    * picks a free port.
@@ -60,6 +64,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   provideAsyncDispose();
   const { storage = 'memory', port = 0, configs = {}, logger = silentLogger, defersHttp = false } = options;
   const topics = newTopics(options.topics ?? {});
+  const init = await loadInit(options.init, options.env);
   const setup = await setUpStorage(storage);
   const wallClock = new SystemClock();
   const clock = new AdjustableClock(wallClock);
@@ -79,6 +84,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
         ...addresses,
       },
       topics,
+      init,
       defersHttp,
       ownClientId: OWN_CLIENT_ID,
       advice: setup.isInMemory
@@ -103,6 +109,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
       launched,
       relaunch,
       topics,
+      init,
       clock,
       faults,
       earlierTopics,

@@ -13,6 +13,7 @@ import { openTelemetry } from '../common/platform/open-telemetry.ts';
 import type { Random } from '../common/platform/random.ts';
 import type { Executor } from '../common/platform/workers/executor.ts';
 import type { Sandbox } from '../common/platform/workers/sandbox.ts';
+import type { ApplyOptions, Init } from '../services/init/init.ts';
 import type { ServedHttp } from './deferred-http.ts';
 import { serveHttpLazily } from './serve-http.ts';
 import { createMissingTopics } from './start-topics.ts';
@@ -23,9 +24,11 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 export interface InternalOptions {
   /** Whether to bind the port of `http.listeners`, but load the HTTP server only when a client connects. */
   readonly defersHttp?: boolean;
+  /** The source of `KAFKA_CREATE_TOPICS`. */
+  readonly env?: NodeJS.ProcessEnv;
 }
 
-export interface LaunchOptions extends InternalOptions {
+export interface LaunchOptions extends Pick<InternalOptions, 'defersHttp'> {
   readonly settings: Settings;
   /** Used to format an empty directory. Default: a random ID. */
   readonly clusterId?: string;
@@ -41,6 +44,8 @@ export interface LaunchOptions extends InternalOptions {
   readonly intercept: Interceptor;
   /** Topics to create before the broker is returned. */
   readonly topics: readonly NewTopic[];
+  /** State to apply before the broker is returned. */
+  readonly init?: Init | undefined;
   /** The built-in client's ID. After a broker failure, its requests are rejected with the cause. */
   readonly ownClientId: string;
   /** Recovery advice to append to the error message after a failure. */
@@ -53,6 +58,7 @@ export interface LaunchedBroker {
   /** The broker's built-in client. */
   readonly client: LocalClient;
   readonly http: ServedHttp | null;
+  readonly initOptions: ApplyOptions;
   /** Throws if HTTP is not enabled. */
   httpUrl(): string;
   /** Throws if there is no schema registry. */
@@ -78,6 +84,7 @@ export async function launch({
   settings,
   clusterId,
   topics,
+  init,
   intercept,
   ownClientId,
   advice,
@@ -111,12 +118,15 @@ export async function launch({
   });
   try {
     const client = broker.localClient({ clientId: ownClientId });
+    const initOptions = { clientId: ownClientId, listenerName: config.interBrokerListenerName };
+    await init?.apply(broker, initOptions);
     await createMissingTopics(client, topics);
     const http = await serveHttpLazily({ config, broker, clock: ports.clock }, defersHttp);
     return {
       broker,
       client,
       http,
+      initOptions,
       httpUrl() {
         const [first] = http?.listeners ?? [];
         if (first !== undefined) return urlOf(first);

@@ -102,6 +102,11 @@ export class Broker {
     return topics;
   }
 
+  /** The metadata offset that this broker's replicas, coordinators and configs reflect. */
+  get appliedMetadataOffset(): number {
+    return this.#opened.parts.metadata.appliedImage().offset;
+  }
+
   /** Sends a heartbeat to the controller now. Resolves to true if this broker can reach all leaders that it follows. */
   renewSession(): Promise<boolean> {
     return this.#opened.parts.life.renewSession();

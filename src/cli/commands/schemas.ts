@@ -10,7 +10,7 @@ import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 import { silentLogger } from '../../common/platform/logging/logger.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import type { SchemaRegistry } from '../../services/schema-registry/registry.ts';
-import type { SchemaChoice } from '../../services/schema-registry/values.ts';
+import type { SchemaChoice } from '../../services/schema-registry/wire.ts';
 import { type DecodedMessage, mayHaveSchema } from '../../services/schema-registry/wire.ts';
 import { UsageError } from './session.ts';
 

@@ -26,6 +26,7 @@ import { type NodeProcess, Supervisor } from './supervisor.ts';
 export interface StartNodesOptions
   extends Required<Pick<StartOptions, 'set' | 'defaults' | 'env' | 'startedMs' | 'stdout' | 'stderr' | 'signals'>> {
   readonly file: string | undefined;
+  readonly init?: string | undefined;
   readonly brokers: number;
   /** See `MachineOptions`. */
   readonly host?: string | undefined;
@@ -64,6 +65,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
       return startNode({
         args: [
           ...['start', '--supervised', ...(file === undefined ? [] : [file])],
+          ...(options.init === undefined ? [] : ['--init', options.init]),
           ...[...settings.filter(isDefault), ...defaults].flatMap((setting) => ['--default', setting]),
           ...[...set, ...settings.filter((setting) => !isDefault(setting))].flatMap((setting) => ['--set', setting]),
         ],

@@ -13,7 +13,7 @@ import { exitCodeOf, StopSignals } from '../stop-signals.ts';
 import { controlRoutes, describe, type Target } from './control-routes.ts';
 import { ControlServer } from './control-server.ts';
 
-export interface TestModeOptions extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'env' | 'signals'> {
+export interface TestModeOptions extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'init' | 'env' | 'signals'> {
   /** Starts a cluster instead of a single broker. */
   readonly brokers?: number | undefined;
   readonly storage?: 'memory' | 'temporary' | undefined;
@@ -90,7 +90,7 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
   for (const key of ['log.dir', 'log.dirs', 'metadata.log.dir']) if (storage === 'temporary') given.delete(key);
   const logger = await createPinoLogger({ level: 'debug', pretty: false, destination: stderr });
   for (const warning of warnings) logger.warn({}, warning);
-  const common = { configs: Object.fromEntries(given), logger, defersHttp: true };
+  const common = { configs: Object.fromEntries(given), init: options.init, env, logger, defersHttp: true };
   if (brokers === undefined) return launchBroker({ ...common, storage: storage ?? 'memory' });
   const { launchCluster } = await import('../../embedded/cluster/launch-cluster.ts');
   return launchCluster({ ...common, brokers, losesWrites });

@@ -8,6 +8,12 @@ export class ConfigError extends Error {
   readonly code: string = 'CONFIG_ERROR';
 }
 
+/** Thrown for a mistake in declared state (`--init`). The message starts with its place in the file. */
+export class InitError extends ConfigError {
+  override readonly name = 'InitError';
+  override readonly code = 'CONFIG_INVALID_INIT';
+}
+
 /** Thrown for a value that violates the key's type or limits. */
 export class InvalidValueError extends ConfigError {
   override readonly name = 'InvalidValueError';

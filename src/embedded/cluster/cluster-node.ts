@@ -13,6 +13,7 @@ import { systemRandom } from '../../common/platform/random.ts';
 import { ProcessClock, SimulatedMachine } from '../../common/platform/simulation/simulated-machine.ts';
 import { DefaultSandbox } from '../../common/platform/workers/default-sandbox.ts';
 import { InlineExecutor } from '../../common/platform/workers/executor.ts';
+import type { Init } from '../../services/init/init.ts';
 import type { FaultInjector } from '../active-fault.ts';
 import type { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults.ts';
@@ -240,6 +241,11 @@ export class ClusterNode implements ClusterBroker {
       ownClientId: OWN_CLIENT_ID,
       advice: 'start it again',
     });
+  }
+
+  /** Runs a part of `init` through this broker. Rejects if the broker is killed. */
+  async runInit(init: Init | undefined, part: 'apply' | 'createTopics'): Promise<void> {
+    if (init !== undefined) await Promise.race([init[part](this.broker, this.#running.initOptions), this.#killed]);
   }
 
   /** Clears the state that HTTP requests have left, such as idempotency keys. */

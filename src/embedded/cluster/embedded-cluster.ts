@@ -8,6 +8,7 @@ import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Clock } from '../../common/platform/clock.ts';
 import { systemRandom } from '../../common/platform/random.ts';
+import type { Init } from '../../services/init/init.ts';
 import type { TestClock } from '../embedded-broker.ts';
 import { EmbeddedClient, type WaitOptions } from '../embedded-client.ts';
 import { Lifetime } from '../lifetime.ts';
@@ -40,6 +41,7 @@ export interface EmbeddedClusterParts extends ClusterParts {
   readonly nodes: readonly ClusterNode[];
   /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
+  readonly init: Init | undefined;
   /** The callbacks that `ClusterParts.changed` invokes. */
   readonly watchers: Set<() => void>;
 }
@@ -71,6 +73,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   static async of(parts: EmbeddedClusterParts): Promise<EmbeddedCluster> {
     const cluster = new EmbeddedCluster(parts);
     await cluster.#complete();
+    await cluster.#applyInit(parts.nodes[0]!);
     await createMissingTopics(cluster.#link, parts.topics);
     return cluster;
   }
@@ -212,7 +215,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   async #awaitMetadataSync(): Promise<void> {
     const { offset } = this.#image();
     await this.waitFor(
-      () => this.#parts.nodes.every((node) => !this.#isReachable(node) || imageOf(node).offset >= offset),
+      () => this.#parts.nodes.every((node) => !this.#isReachable(node) || node.broker.appliedMetadataOffset >= offset),
       START_TIMEOUT_MS,
     );
   }
@@ -229,7 +232,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * Removes everything that clients have created, and recreates the `topics` passed to `startCluster`. Starts any
+   * Removes everything that clients have created, and recreates the `topics` and `init` of `startCluster`. Starts any
    * stopped brokers, heals the network and removes faults. Concurrent resets are serialized.
    */
   reset(): Promise<void> {
@@ -237,7 +240,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   async #reset(): Promise<void> {
-    const { nodes, faults, earlierTopics, topics } = this.#parts;
+    const { nodes, faults, earlierTopics, topics, init } = this.#parts;
     this.forgetContent();
     for (const each of [faults, ...nodes.map((node) => node.faults)]) each.abandon();
     await this.heal();
@@ -248,8 +251,20 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     const active = await this.#activeNode(START_TIMEOUT_MS);
     // Create the topics in the same event loop turn as the reset, before another client can auto-create them with a
     // different partition count.
-    const [gone] = await Promise.all([active.broker.reset(), createMissingTopics(this.#link, topics)]);
+    const [gone] = await Promise.all([
+      active.broker.reset(),
+      active.runInit(init, 'createTopics'),
+      createMissingTopics(this.#link, topics),
+    ]);
     earlierTopics.add(gone);
+    // A broker with stale metadata would report the records of a deleted topic, and seeding would be skipped.
+    await this.#awaitMetadataSync();
+    await this.#applyInit(active);
+  }
+
+  async #applyInit(node: ClusterNode): Promise<void> {
+    if (this.#parts.init === undefined) return;
+    await node.runInit(this.#parts.init, 'apply');
     await this.#awaitMetadataSync();
   }
 

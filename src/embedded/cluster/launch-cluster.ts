@@ -5,10 +5,12 @@ import { type Logger, silentLogger } from '../../common/platform/logging/logger.
 import { PacedClock } from '../../common/platform/paced-clock.ts';
 import { randomUuid, systemRandom } from '../../common/platform/random.ts';
 import { SimulatedNetwork } from '../../common/platform/simulation/simulated-network.ts';
+import type { InitState } from '../../services/init/init-state.ts';
 import { type ConsoleLike, loggerOf } from '../console-logger.ts';
 import { EarlierTopics } from '../earlier-topics.ts';
 import { Faults } from '../faults.ts';
 import { type InternalOptions, type Settings, schemaRegistrySettings } from '../launch.ts';
+import { loadInit } from '../load-init.ts';
 import { newTopics, type StartTopics } from '../start-topics.ts';
 import { ClusterNetwork } from './cluster-network.ts';
 import { ClusterNode, type ClusterParts, OWN_CLIENT_ID } from './cluster-node.ts';
@@ -26,6 +28,8 @@ export interface StartClusterOptions {
    * factor 3, capped at the broker count.
    */
   readonly topics?: StartTopics;
+  /** State to create at startup and after each `reset()`: the path of a YAML or JSON file, or its content. */
+  readonly init?: string | InitState | undefined;
   /**
    * Kafka configuration for all brokers, as in server.properties. Ports must be 0. To enable HTTP, set `http.listeners`
    * to `http://127.0.0.1:0`.
@@ -47,6 +51,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
   if (!Number.isInteger(brokers) || brokers < 1)
     throw new TypeError(`brokers must be a positive integer, not ${brokers}`);
   const topics = newTopics(options.topics ?? {});
+  const init = await loadInit(options.init, options.env);
   const clock = new SystemClock();
   const nodeClock = new PacedClock(clock);
   const testClock = new AdjustableClock(nodeClock);
@@ -72,7 +77,7 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
   const nodes = ids.map((id) => new ClusterNode(id, parts));
   try {
     await Promise.all(nodes.map((node) => node.start()));
-    return await EmbeddedCluster.of({ ...parts, nodes, topics, watchers });
+    return await EmbeddedCluster.of({ ...parts, nodes, topics, init, watchers });
   } catch (failure) {
     await Promise.all(nodes.map((node) => node.kill()));
     throw failure;

@@ -4,8 +4,7 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { batches, records } from '../../../protocol/records/batch.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { ConsumedMessage, Message } from '../../client/messages.ts';
-import type { SchemaChoices } from '../schema-registry/values.ts';
-import { type DecodedMessage, mayHaveSchema } from '../schema-registry/wire.ts';
+import { type DecodedMessage, mayHaveSchema, type SchemaChoices } from '../schema-registry/wire.ts';
 import type { HttpContext } from './context.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 

@@ -14,21 +14,14 @@ import { formatGuid, type SchemaVersion } from './store/records.ts';
 import type { RegistryState } from './store/state.ts';
 import { qualified } from './subjects.ts';
 import { decodeValues, type EncodeFailure, encodeValues } from './tasks.ts';
-import { type DecodedMessage, ID_BYTES, type MessagePart, schemaMark } from './wire.ts';
-
-/** Selects a schema by ID, or by subject and version (default: the latest). */
-export interface SchemaChoice {
-  readonly id?: number | undefined;
-  readonly subject?: string | undefined;
-  readonly version?: number | undefined;
-  /** The name of a Protobuf message. Default: the first message in the file. */
-  readonly message?: string | undefined;
-}
-
-export interface SchemaChoices {
-  readonly keySchema?: SchemaChoice | undefined;
-  readonly valueSchema?: SchemaChoice | undefined;
-}
+import {
+  type DecodedMessage,
+  ID_BYTES,
+  type MessagePart,
+  type SchemaChoice,
+  type SchemaChoices,
+  schemaMark,
+} from './wire.ts';
 
 export interface EncodeOptions {
   /** The limit on the total size of the encoded keys and values. */

@@ -49,3 +49,17 @@ export function schemaMark(message: Content, part: MessagePart): SchemaMark | un
 export function mayHaveSchema(message: Content): boolean {
   return (schemaMark(message, 'value') ?? schemaMark(message, 'key')) !== undefined;
 }
+
+/** Selects a schema by ID, or by subject and version (default: the latest). */
+export interface SchemaChoice {
+  readonly id?: number | undefined;
+  readonly subject?: string | undefined;
+  readonly version?: number | undefined;
+  /** The name of a Protobuf message. Default: the first message in the file. */
+  readonly message?: string | undefined;
+}
+
+export interface SchemaChoices {
+  readonly keySchema?: SchemaChoice | undefined;
+  readonly valueSchema?: SchemaChoice | undefined;
+}

@@ -111,7 +111,7 @@ For an unknown key the broker logs a warning with the most similar key. An inval
 | \`KAFKA_ADVERTISED_HOST_NAME\`, \`KAFKA_ADVERTISED_PORT\`, \`KAFKA_HOST_NAME\`, \`KAFKA_PORT\` | \`listeners\` and \`advertised.listeners\`, as in Kafka before 3.0 and wurstmeister's image |
 
 Variables for Kafka's JVM, scripts and logging (\`KAFKA_HEAP_OPTS\`, \`KAFKA_LOG4J_LOGGERS\` …) are ignored. Variables with which other images create users or topics
-(\`KAFKA_CLIENT_USERS\`, \`KAFKA_CREATE_TOPICS\`) stop the start, with a message that names the replacement.
+(\`KAFKA_CLIENT_USERS\`, \`KAFKA_TLS_TYPE\`) stop the start, with a message that names the replacement.
 
 ## Files
 

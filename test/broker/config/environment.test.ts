@@ -149,7 +149,6 @@ describe('unsupported image variables fail startup with a suggested replacement'
     ['BROKER_ID_COMMAND', /KAFKA_NODE_ID/],
     ['HOSTNAME_COMMAND', /KAFKA_ADVERTISED_LISTENERS/],
     ['KAFKA_ADVERTISED_HOST', /KAFKA_ADVERTISED_LISTENERS/],
-    ['KAFKA_CREATE_TOPICS', /samsa topic create/],
   ])('%s', (name, instead) => {
     expect(() => loadBrokerConfig({ env: { [name]: 'x' } })).toThrow(`Samsa does not read ${name}.`);
     expect(() => loadBrokerConfig({ env: { [name]: 'x' } })).toThrow(instead);

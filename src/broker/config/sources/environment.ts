@@ -26,8 +26,14 @@ const SCRIPT_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_EXTRA_FLAGS',
   'KAFKA_SKIP_KRAFT_STORAGE_INIT',
 ]);
-/** Ignored variables that configure Samsa's client commands and the single-file executable. */
-const CLI_VARIABLES: ReadonlySet<string> = new Set(['SAMSA_BOOTSTRAP_SERVER', 'SAMSA_PASSWORD', 'SAMSA_CACHE_DIR']);
+/** Variables that are not configs: `samsa start`, the client commands and the single-file executable read them. */
+const CLI_VARIABLES: ReadonlySet<string> = new Set([
+  'SAMSA_BOOTSTRAP_SERVER',
+  'SAMSA_PASSWORD',
+  'SAMSA_CACHE_DIR',
+  'KAFKA_CREATE_TOPICS',
+  'KAFKA_CREATE_TOPICS_SEPARATOR',
+]);
 /**
  * Ignored variables that Kubernetes and Docker links inject into every container for a service named kafka or samsa.
  */
@@ -60,7 +66,6 @@ const UNSUPPORTED_VARIABLES: readonly (readonly [pattern: RegExp, instead: strin
   [/^(?:HOSTNAME|PORT)_COMMAND$/, 'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://host:port'],
   [/^RACK_COMMAND$/, 'KAFKA_BROKER_RACK'],
   [/^KAFKA_(?:ADVERTISED_)?HOST$/, 'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://host:port'],
-  [/^KAFKA_CREATE_TOPICS(?:_SEPARATOR)?$/, '`samsa topic create NAME --partitions N` once the broker runs'],
 ];
 
 /** Returns the properties sorted by variable name. Throws `ConfigError`. */

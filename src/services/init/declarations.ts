@@ -1,0 +1,176 @@
+/** Validates a source and converts it to what the requests need. All checks that need no broker happen here. */
+import { resolve } from 'node:path';
+import { Ajv } from 'ajv';
+import {
+  AclOperation,
+  AclPermission,
+  CLUSTER_NAME,
+  PatternType,
+  ResourceType,
+  WILDCARD,
+} from '../../../protocol/acls.ts';
+import { type ScramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
+import { isScheduleHeader } from '../../../protocol/scheduling.ts';
+import type { createAcls } from '../../admin/acls.ts';
+import type { Message } from '../../client/messages.ts';
+import type { NewTopic } from '../../client/topics.ts';
+import { InitError } from '../../common/config/config-error.ts';
+import { findBrokerKey } from '../../common/config/settings.ts';
+import { rejectUnknownTopicConfigs } from '../../common/config/topic-keys.ts';
+import { readTextFile } from '../../common/platform/files/read-text-file.ts';
+import { invalid } from '../http/invalid.ts';
+import { toBytes, toHeaders } from '../http/json-values.ts';
+import type { SchemaContent } from '../schema-registry/store/records.ts';
+import type { SchemaChoices } from '../schema-registry/wire.ts';
+import initSchema from './init.schema.json' with { type: 'json' };
+import type { InitAcl, InitSchema, InitState, InitTopic } from './init-state.ts';
+import { type Path, placeIn, type Source } from './source.ts';
+
+export interface Declared {
+  /** The prefix for errors about this declaration, or about a path within it. */
+  place(...path: Path): string;
+}
+
+export interface DeclaredTopic extends Declared, NewTopic, SchemaChoices {
+  readonly records: readonly Message[];
+}
+
+export interface DeclaredSchema extends Declared, SchemaContent {
+  readonly subject: string;
+  readonly compatibility: string | undefined;
+}
+
+export interface Declarations {
+  readonly topics: readonly DeclaredTopic[];
+  readonly configs: readonly (Declared & { readonly name: string; readonly value: string })[];
+  readonly schemas: readonly DeclaredSchema[];
+  readonly users: readonly (Declared & {
+    readonly name: string;
+    readonly password: string;
+    readonly mechanisms: readonly ScramMechanism[];
+  })[];
+  readonly acls: readonly (Declared & { readonly creations: Parameters<typeof createAcls>[1] })[];
+}
+
+/** Rejects with an `InitError` that names the place of the first mistake. */
+export async function declarationsOf(source: Source): Promise<Declarations> {
+  const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = validated(source);
+  const placeAt =
+    (...base: Path): Declared['place'] =>
+    (...path) =>
+      placeIn(source, [...base, ...path]);
+  for (const [kind, all] of Object.entries({ topics, users })) {
+    const seen = new Set<string>();
+    for (const [at, { name }] of all.entries()) {
+      if (seen.has(name)) throw new InitError(`${placeIn(source, [kind, at])}: ${name} is declared twice`);
+      seen.add(name);
+    }
+  }
+  return {
+    topics: topics.map((topic, at) => declaredTopic(topic, placeAt('topics', at))),
+    configs: Object.entries(configs).map(([name, value]) => {
+      const place = placeAt('configs', name);
+      // As in Kafka, the broker would store an unknown dynamic config without complaint.
+      if (findBrokerKey(name) === undefined) throw new InitError(`${place()} is not a broker config`);
+      return { place, name, value: String(value) };
+    }),
+    schemas: await Promise.all(schemas.map((each, at) => declaredSchema(each, placeAt('schemas', at), source))),
+    users: users.map(({ name, password, mechanisms }, at) => ({
+      place: placeAt('users', at),
+      name,
+      password,
+      mechanisms: scramMechanisms.filter((each) => mechanisms?.includes(each.name) ?? true),
+    })),
+    acls: acls.map((acl, at) => declaredAcl(acl, placeAt('acls', at))),
+  };
+}
+
+const validate = new Ajv({
+  verbose: true,
+  allowUnionTypes: true,
+  validateSchema: false,
+  meta: false,
+  code: { optimize: false },
+}).compile<InitState>(initSchema);
+
+function validated(source: Source): InitState {
+  const { content } = source;
+  if (validate(content)) return content;
+  const { instancePath, params } = validate.errors!.at(-1)!;
+  const path = instancePath.split('/').slice(1);
+  const indexed = path.map((name) => (/^\d+$/.test(name) ? Number(name) : name));
+  if (path[0] === 'users' && path[2] === 'password') {
+    throw new InitError(`${placeIn(source, indexed)} must be quoted text that is not empty`);
+  }
+  const location = source.locate([...indexed, ...(params.additionalProperty ? [params.additionalProperty] : [])]);
+  throw new InitError(`${location}: ${invalid(validate.errors, 'the declared state').message}`);
+}
+
+function declaredTopic(topic: InitTopic, place: Declared['place']): DeclaredTopic {
+  const { name, partitions, replicationFactor, configs = {}, keySchema, valueSchema, records = [] } = topic;
+  for (const key of Object.keys(configs)) {
+    checked(
+      () => rejectUnknownTopicConfigs({ [key]: '' }),
+      () => place('configs', key),
+    );
+  }
+  return {
+    place,
+    name,
+    ...(partitions !== undefined && { numPartitions: partitions }),
+    ...(replicationFactor !== undefined && { replicationFactor }),
+    configs,
+    keySchema,
+    valueSchema,
+    records: records.map(({ key, value, headers, partition, timestamp }, at) => {
+      const convert = (): Message => {
+        if (partition !== undefined && partitions !== undefined && partition >= partitions) {
+          throw new RangeError(`${name} has no partition ${partition}; it has ${partitions}`);
+        }
+        const list = toHeaders(headers, 'headers');
+        if (list.some(isScheduleHeader)) throw new TypeError('a seed record cannot be delayed; remove the header');
+        return { key: toBytes(key, 'key'), value: toBytes(value, 'value'), headers: list, partition, timestamp };
+      };
+      return checked(convert, () => place('records', at));
+    }),
+  };
+}
+
+async function declaredSchema(given: InitSchema, place: Declared['place'], source: Source): Promise<DeclaredSchema> {
+  const { subject, schemaType = 'AVRO', schema, file, references = [], compatibility } = given;
+  if ((schema === undefined) === (file === undefined)) throw new InitError(`${place()} needs either schema or file`);
+  const inline = typeof schema === 'string' ? schema : JSON.stringify(schema);
+  const text =
+    file === undefined
+      ? inline
+      : await readTextFile(resolve(source.directory, file)).catch((cause: Error) => {
+          throw new InitError(`${place('file')}: ${cause.message}`, { cause });
+        });
+  return { place, subject, schemaType, schema: text, references, compatibility };
+}
+
+function declaredAcl(acl: InitAcl, place: Declared['place']): Declarations['acls'][number] {
+  const { principal, operations, patternType = 'LITERAL', permission = 'ALLOW', host = WILDCARD } = acl;
+  const { resourceType, resourceName = resourceType === 'CLUSTER' ? CLUSTER_NAME : undefined } = acl;
+  if (resourceName === undefined) throw new InitError(`${place()} needs a resourceName; use "*" for all`);
+  // The JSON Schema allows only known names.
+  const codeOf = (codes: Readonly<Record<string, number>>, name: string): number => codes[name]!;
+  const creations = operations.map((operation) => ({
+    resourceType: codeOf(ResourceType, resourceType),
+    resourceName,
+    resourcePatternType: PatternType[patternType],
+    principal,
+    host,
+    operation: codeOf(AclOperation, operation),
+    permissionType: AclPermission[permission],
+  }));
+  return { place, creations };
+}
+
+function checked<T>(work: () => T, place: () => string): T {
+  try {
+    return work();
+  } catch (cause) {
+    throw new InitError(`${place()}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+}

@@ -1,0 +1,32 @@
+import type { Cluster } from '../../client/cluster.ts';
+import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import { updateConfig } from '../schema-registry/settings.ts';
+import type { DeclaredSchema } from './declarations.ts';
+
+/**
+ * Registers a schema unless its subject has ever had this version. Registering it again would revive a deleted version
+ * as the latest one. Resolves to false if that version exists with different content.
+ * @param version the position of the schema among those declared for its subject, starting at 1
+ */
+export async function registerIfMissing(
+  registry: SchemaRegistry,
+  cluster: Cluster,
+  { subject, schemaType, schema, references, compatibility }: DeclaredSchema,
+  version: number,
+): Promise<boolean> {
+  const request = { subject, schemaType, schema, references, owner: 'init', force: false, normalize: false };
+  const state = await registry.store.read(cluster);
+  if ((state.versions(subject, true).at(-1)?.version ?? 0) >= version) {
+    const isLive = state.versions(subject).some((each) => each.version === version);
+    return !isLive || (await registry.registered(state, request).catch(() => undefined)) !== undefined;
+  }
+  if (compatibility !== undefined) {
+    await registry.store.change(cluster, (current) =>
+      current.configs.get(subject)?.compatibilityLevel === undefined
+        ? updateConfig(current, subject, { compatibility })
+        : { records: [], result: {} },
+    );
+  }
+  await registry.register(cluster, request);
+  return true;
+}

@@ -1,0 +1,60 @@
+/** The content of an init file. `init.schema.json` describes the same format. */
+
+import type { SchemaChoice } from '../schema-registry/wire.ts';
+
+type Configs = Readonly<Record<string, string | number | boolean>>;
+type Bytes = string | null | { readonly base64: string } | { readonly json: unknown };
+
+/**
+ * Declared state, as in an init file (docs/init.md). Whatever is missing is created; nothing is changed or deleted.
+ * @example const init: InitState = { topics: [{ name: 'orders', partitions: 3, records: [{ value: 'tea' }] }] };
+ */
+export interface InitState {
+  readonly topics?: readonly InitTopic[];
+  /** Cluster-wide dynamic broker configs. */
+  readonly configs?: Configs;
+  readonly schemas?: readonly InitSchema[];
+  readonly users?: readonly InitUser[];
+  readonly acls?: readonly InitAcl[];
+}
+
+export interface InitTopic {
+  readonly name: string;
+  readonly partitions?: number;
+  readonly replicationFactor?: number;
+  readonly configs?: Configs;
+  readonly keySchema?: SchemaChoice;
+  readonly valueSchema?: SchemaChoice;
+  readonly records?: readonly {
+    readonly key?: Bytes;
+    readonly value?: Bytes;
+    readonly headers?: Readonly<Record<string, Bytes | readonly Bytes[]>>;
+    readonly partition?: number;
+    readonly timestamp?: number;
+  }[];
+}
+
+export interface InitSchema {
+  readonly subject: string;
+  readonly schemaType?: 'AVRO' | 'JSON' | 'PROTOBUF';
+  readonly schema?: string | object;
+  readonly file?: string;
+  readonly references?: readonly { readonly name: string; readonly subject: string; readonly version: number }[];
+  readonly compatibility?: string;
+}
+
+export interface InitUser {
+  readonly name: string;
+  readonly password: string;
+  readonly mechanisms?: readonly string[];
+}
+
+export interface InitAcl {
+  readonly principal: string;
+  readonly operations: readonly string[];
+  readonly resourceType: string;
+  readonly resourceName?: string;
+  readonly patternType?: 'LITERAL' | 'PREFIXED';
+  readonly permission?: 'ALLOW' | 'DENY';
+  readonly host?: string;
+}

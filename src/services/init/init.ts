@@ -1,0 +1,315 @@
+/** `--init FILE`: creates the declared state that is missing, and never changes what exists (ADR 0105). */
+import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { createAcls } from '../../admin/acls.ts';
+import { describeUsers, setPassword } from '../../admin/users.ts';
+import type { BrokerFacade } from '../../broker/node/facade.ts';
+import { isTransientFailure, TROUBLE_AFTER_MS } from '../../client/cluster.ts';
+import { alterConfigs, describeConfigs } from '../../client/configs.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import type { LocalClient } from '../../client/local/local-client.ts';
+import type { Message } from '../../client/messages.ts';
+import { exponentialBackoff, retry } from '../../common/async/retry.ts';
+import { InitError } from '../../common/config/config-error.ts';
+import type { Settings } from '../../common/config/settings.ts';
+import { SystemTopics } from '../../common/config/system-topics.ts';
+import type { Logger } from '../../common/platform/logging/logger.ts';
+import { ANONYMOUS, splitPrincipal } from '../../common/security/principal.ts';
+import { RegistryError } from '../schema-registry/errors.ts';
+import type { SchemaRegistry } from '../schema-registry/registry.ts';
+import { type Declarations, type Declared, type DeclaredTopic, declarationsOf } from './declarations.ts';
+import type { InitState } from './init-state.ts';
+import { seedRecords } from './seed-records.ts';
+import { environmentSource, fileSource, objectSource } from './source.ts';
+
+/** The running broker through which the state is applied. */
+export interface InitBroker extends Pick<BrokerFacade, 'localClient' | 'scheduler' | 'sandbox'> {
+  readonly settings: Settings;
+  loggerNamed(name: string): Logger;
+}
+
+export interface ApplyOptions {
+  readonly clientId: string;
+  /** The listener on which other brokers are reached. Advertised client addresses may not work between brokers. */
+  readonly listenerName: string;
+  /** Whether other brokers may still be starting, so that a replication factor that is too high is worth waiting for. */
+  readonly expectsBrokers?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+/** How long to wait for other brokers to register, and for partitions to get a leader. */
+const BROKERS_TIMEOUT_MS = 300_000;
+const LEADERS_TIMEOUT_MS = 30_000;
+const MAX_BACKOFF_MS = 500;
+const MIN_ISR = 'min.insync.replicas';
+const SUPER_USER_ADVICE = 'declared state is applied as the first of super.users, so set super.users=User:admin';
+
+export class Init {
+  readonly #declared: Declarations;
+
+  /**
+   * Reads and validates the state. Rejects with an `InitError` that names the place of the first mistake.
+   * @param given the path of an init file, or its content
+   * @param env its `KAFKA_CREATE_TOPICS` adds the topics that `given` does not declare
+   */
+  static async load(given: string | InitState = {}, env: NodeJS.ProcessEnv = {}): Promise<Init> {
+    const declared = await declarationsOf(typeof given === 'string' ? await fileSource(given) : objectSource(given));
+    const { topics } = await declarationsOf(environmentSource(env));
+    const more = topics.filter(({ name }) => !declared.topics.some((each) => each.name === name));
+    return new Init({ ...declared, topics: [...declared.topics, ...more] });
+  }
+
+  private constructor(declared: Declarations) {
+    this.#declared = declared;
+  }
+
+  /** Creates everything that is missing. Several brokers may do so concurrently, and again after a crash. */
+  apply(broker: InitBroker, options: ApplyOptions): Promise<void> {
+    return this.#run(broker, options, (run) => run.all());
+  }
+
+  /** Creates only the topics. The first request is sent synchronously. */
+  createTopics(broker: InitBroker, options: ApplyOptions): Promise<void> {
+    return this.#run(broker, options, (run) => run.createTopics());
+  }
+
+  async #run(broker: InitBroker, options: ApplyOptions, work: (run: InitRun) => Promise<void>): Promise<void> {
+    const { clientId, listenerName, signal } = options;
+    signal?.throwIfAborted();
+    checkSettings(this.#declared, broker.settings);
+    const superUser = superUserOf(broker.settings);
+    const principal = superUser === undefined ? ANONYMOUS : { ...ANONYMOUS, ...splitPrincipal(superUser) };
+    const client = broker.localClient({ clientId, listenerName, principal });
+    const close = (): void => void client.close();
+    signal?.addEventListener('abort', close);
+    try {
+      await work(new InitRun(this.#declared, broker, client, options));
+    } finally {
+      signal?.removeEventListener('abort', close);
+      await client.close();
+    }
+  }
+}
+
+function superUserOf(settings: Settings): string | undefined {
+  if (!settings.text('authorizer.class.name')) return undefined;
+  return (settings.originals.get('super.users') ?? '')
+    .split(';')
+    .map((user) => user.trim())
+    .find((user) => user !== '');
+}
+
+function schemasTopicOf(settings: Settings): string {
+  return settings.text('schema.registry.topic')!;
+}
+
+/** Rejects declarations that this broker cannot apply, before anything is created. */
+function checkSettings({ topics, schemas, acls: [acl] }: Declarations, settings: Settings): void {
+  const systemTopics = new SystemTopics(schemasTopicOf(settings));
+  const system = topics.find(({ name }) => systemTopics.has(name));
+  if (system !== undefined) {
+    throw new InitError(`${system.place()}: ${system.name} is a system topic, which the broker creates; remove it`);
+  }
+  const needsRegistry = schemas[0] ?? topics.find((topic) => topic.keySchema ?? topic.valueSchema);
+  if (needsRegistry !== undefined && settings.text('schema.registry') === 'off') {
+    throw new InitError(`${needsRegistry.place()} needs the schema registry; remove schema.registry=off`);
+  }
+  if (acl === undefined) return;
+  if (!settings.text('authorizer.class.name')) {
+    const fix = 'set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users';
+    throw new InitError(`${acl.place()} would have no effect without an authorizer; ${fix}`);
+  }
+  // Otherwise the first start could succeed, and its ACLs would then lock out the second.
+  if (superUserOf(settings) === undefined) throw new InitError(`${acl.place()}: ${SUPER_USER_ADVICE}`);
+}
+
+class InitRun {
+  readonly #declared: Declarations;
+  readonly #broker: InitBroker;
+  readonly #client: LocalClient;
+  readonly #options: ApplyOptions;
+  readonly #logger: Logger;
+  readonly #createdTopics = new Set<string>();
+  #registry: Promise<SchemaRegistry> | undefined;
+
+  constructor(declared: Declarations, broker: InitBroker, client: LocalClient, options: ApplyOptions) {
+    this.#declared = declared;
+    this.#broker = broker;
+    this.#client = client;
+    this.#options = options;
+    this.#logger = broker.loggerNamed('samsa.broker');
+  }
+
+  /** ACLs precede records, so that seed records are never readable without them. */
+  async all(): Promise<void> {
+    const { topics, acls } = this.#declared;
+    await this.createTopics();
+    await this.#setConfigs();
+    await this.#createUsers();
+    for (const acl of acls) await this.#step(acl, () => createAcls(this.#client.cluster, acl.creations));
+    await this.#registerSchemas();
+    await Promise.all(topics.map((topic) => this.#seed(topic)));
+    await Promise.all(topics.map((topic) => this.#warnIfDifferent(topic)));
+  }
+
+  async createTopics(): Promise<void> {
+    const create = async (topic: DeclaredTopic): Promise<void> => {
+      const [created] = await this.#client.createTopics([topic]);
+      if (created!.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return;
+      throwIfFailed(created!, `topic ${topic.name}`);
+      this.#createdTopics.add(topic.name);
+    };
+    await Promise.all(this.#declared.topics.map((topic) => this.#step(topic, () => create(topic))));
+  }
+
+  async #warnIfDifferent(topic: DeclaredTopic): Promise<void> {
+    const { name, numPartitions, configs = {} } = topic;
+    if (this.#createdTopics.has(name)) return;
+    const { cluster } = this.#client;
+    await this.#step(topic, async () => {
+      const resource = { type: ConfigResourceType.TOPIC, name };
+      const described = await describeConfigs(cluster, resource, { keys: Object.keys(configs) });
+      const { length } = (await cluster.topic(name)).partitions;
+      const differences = [
+        ...((numPartitions ?? length) === length ? [] : [`${length} partitions`]),
+        ...described
+          .filter((each) => each.name in configs && !isSameValue(each.value, String(configs[each.name])))
+          .map((each) => `${each.name}=${each.value}`),
+      ];
+      if (differences.length > 0) this.#warnKept(topic, `${name} already exists with ${differences.join(', ')}`);
+    });
+  }
+
+  async #setConfigs(): Promise<void> {
+    const { cluster } = this.#client;
+    const resource = { type: ConfigResourceType.BROKER, name: '' };
+    // KIP-966 stores the static value as a cluster-wide config when the cluster is formatted.
+    const initialMinIsr = this.#broker.settings.originals.get(MIN_ISR) ?? '1';
+    for (const config of this.#declared.configs) {
+      const { name, value } = config;
+      await this.#step(config, async () => {
+        const found = (await describeConfigs(cluster, resource)).find((each) => each.name === name);
+        if (found !== undefined && (found.isSensitive || isSameValue(found.value, value))) return;
+        if (found === undefined || (name === MIN_ISR && found.value === initialMinIsr)) {
+          await alterConfigs(cluster, resource, [{ name, value, configOperation: AlterConfigOp.SET }]);
+        } else this.#warnKept(config, `the cluster already has ${name}=${found.value}`);
+      });
+    }
+  }
+
+  async #createUsers(): Promise<void> {
+    const { cluster } = this.#client;
+    for (const user of this.#declared.users) {
+      await this.#step(user, async () => {
+        const existing = (await describeUsers(cluster)).find(({ name }) => name === user.name);
+        for (const mechanism of user.mechanisms) {
+          if (existing?.credentials.some((each) => each.mechanism === mechanism.name)) continue;
+          await setPassword(cluster, user.name, user.password, mechanism);
+        }
+      });
+    }
+  }
+
+  async #registerSchemas(): Promise<void> {
+    const { schemas } = this.#declared;
+    if (schemas.length === 0) return;
+    const { cluster } = this.#client;
+    const topic = schemasTopicOf(this.#broker.settings);
+    await this.#step(schemas[0]!, async () => {
+      const { brokers, topics } = await cluster.metadata([topic]);
+      if (topics[0]!.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return;
+      this.#createdTopics.add(topic);
+      // The topic gets one replica per live broker, so the first broker to start must not create it alone.
+      const wanted = Number(this.#broker.settings.text('default.replication.factor'));
+      if (brokers.length >= wanted) return;
+      const why = `default.replication.factor is ${wanted}, but the number of live brokers is ${brokers.length}`;
+      throw new KafkaError('INVALID_REPLICATION_FACTOR', why);
+    });
+    const [registry, { registerIfMissing }] = await Promise.all([this.#schemas(), import('./declared-schemas.ts')]);
+    const versions = new Map<string, number>();
+    await this.#unlessOffline(topic, async () => {
+      for (const schema of schemas) {
+        const version = (versions.get(schema.subject) ?? 0) + 1;
+        versions.set(schema.subject, version);
+        const isSame = await this.#step(schema, () => registerIfMissing(registry, cluster, schema, version));
+        if (!isSame) this.#warnKept(schema, `version ${version} of ${schema.subject} is a different schema`);
+      }
+    });
+  }
+
+  #schemas(): Promise<SchemaRegistry> {
+    const { settings, scheduler, sandbox } = this.#broker;
+    this.#registry ??= import('../schema-registry/load.ts').then(
+      ({ SchemaRegistry }) => new SchemaRegistry(schemasTopicOf(settings), scheduler, sandbox),
+    );
+    return this.#registry;
+  }
+
+  async #seed(topic: DeclaredTopic): Promise<void> {
+    if (topic.records.length === 0) return;
+    const records = { place: () => topic.place('records') };
+    await this.#unlessOffline(topic.name, () =>
+      this.#step(records, () => seedRecords(this.#client.cluster, topic, () => this.#encode(topic))),
+    );
+  }
+
+  async #encode(topic: DeclaredTopic): Promise<readonly Message[]> {
+    if (topic.keySchema === undefined && topic.valueSchema === undefined) return topic.records;
+    const { SchemaValues } = await import('../schema-registry/load.ts');
+    const values = await SchemaValues.read(await this.#schemas(), this.#client.cluster, { owner: 'init' });
+    return values.encodeAll(topic.records, topic, { maxBytes: 2 ** 31, where: (at) => `records[${at}].` });
+  }
+
+  /** An offline partition of an existing topic must not keep a broker from restarting. */
+  async #unlessOffline(topic: string, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (failure) {
+      if (!(failure instanceof Error && isTransientFailure(failure.cause)) || this.#createdTopics.has(topic)) {
+        throw failure;
+      }
+      this.#logger.warn({}, `${failure.message}; skipped until the next start, since ${topic} is unavailable`);
+    }
+  }
+
+  /** Retries idempotent work while the cluster is forming, and prefixes errors with the place of the declaration. */
+  #step<T>({ place }: Declared, work: () => Promise<T>): Promise<T> {
+    const { clock } = this.#client.cluster.ports;
+    const { expectsBrokers = false, signal } = this.#options;
+    const startedMs = clock.monotonic();
+    let isLogged = false;
+    const backoffMs = (cause: unknown, retries: number): number => {
+      signal?.throwIfAborted();
+      const isTransient = isTransientFailure(cause);
+      if (!(cause instanceof KafkaError || cause instanceof RegistryError || isTransient)) throw cause;
+      const error = cause instanceof KafkaError ? cause.error : '';
+      const message = `${place()}: ${cause instanceof Error ? cause.message : cause}`;
+      const lacksBrokers = expectsBrokers && error === 'INVALID_REPLICATION_FACTOR';
+      if (!isTransient && !lacksBrokers) throw new InitError(message + adviceFor(error), { cause });
+      const waitedMs = clock.monotonic() - startedMs;
+      const isOver = waitedMs >= (lacksBrokers ? BROKERS_TIMEOUT_MS : LEADERS_TIMEOUT_MS);
+      if (isOver || this.#client.cluster.isClosed) throw new Error(message, { cause });
+      if (!isLogged && (lacksBrokers || waitedMs >= TROUBLE_AFTER_MS)) {
+        isLogged = true;
+        this.#logger.info({}, `waiting for other brokers: ${message}`);
+      }
+      return exponentialBackoff(5, MAX_BACKOFF_MS, retries);
+    };
+    return retry(clock, work, backoffMs, signal);
+  }
+
+  #warnKept({ place }: Declared, difference: string): void {
+    this.#logger.warn({}, `${place()}: ${difference}; keeping it, since declared state never changes what exists`);
+  }
+}
+
+function adviceFor(error: string): string {
+  if (error.endsWith('_AUTHORIZATION_FAILED')) return `; ${SUPER_USER_ADVICE}`;
+  const isTooLarge = error === 'MESSAGE_TOO_LARGE' || error === 'RECORD_LIST_TOO_LARGE';
+  return isTooLarge ? "; a partition's seed records are one batch, so raise the topic's max.message.bytes" : '';
+}
+
+/** The broker normalizes lists and numbers: `compact, delete` becomes `compact,delete`, and `1` may become `1.0`. */
+function isSameValue(stored: string | null, declared: string): boolean {
+  return stored?.replaceAll(' ', '') === declared.replaceAll(' ', '') || Number(stored) === Number(declared);
+}

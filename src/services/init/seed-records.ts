@@ -1,0 +1,46 @@
+/** Writes a topic's seed records exactly once, without keeping any state outside the topic (ADR 0105). */
+import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { NewRecord } from '../../../protocol/records/batch.ts';
+import { partitionName } from '../../../protocol/topic-partition.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { appendOnce } from '../../client/conditional-append.ts';
+import { throwIfFailed } from '../../client/errors.ts';
+import { type Message, toRecord } from '../../client/messages.ts';
+import { listOffsetsOnce } from '../../client/offsets.ts';
+import { partitionForKey } from '../../client/partitioner.ts';
+import type { DeclaredTopic } from './declarations.ts';
+
+/**
+ * Makes one attempt; call it again after a transient failure. Each partition gets one batch, so it has either all of
+ * its seed records or none. A topic that has ever had other records is left unchanged.
+ * @param encode applies the topic's schemas to its records
+ */
+export async function seedRecords(
+  cluster: Cluster,
+  { name: topic, records }: DeclaredTopic,
+  encode: () => Promise<readonly Message[]>,
+): Promise<void> {
+  const metadata = (await cluster.metadata([topic])).topics[0]!;
+  throwIfFailed(metadata, `topic ${topic}`);
+  const partitions = metadata.partitions.map((_, partition) => ({ topic, partition }));
+  const { found, failure } = await listOffsetsOnce(cluster, partitions, LATEST_TIMESTAMP);
+  // End offsets never decrease, so this also holds after retention, and even if some partitions are offline.
+  if ([...found.values()].reduce((sum, offset) => sum + offset, 0) >= records.length) return;
+  if (failure !== undefined) throw failure;
+
+  const batches = partitions.map((): NewRecord[] => []);
+  const nowMs = cluster.ports.clock.now();
+  for (const message of await encode()) {
+    const record = toRecord(message, nowMs);
+    const partition = message.partition ?? (record.key ? partitionForKey(record.key, partitions.length) : 0);
+    if (partition >= partitions.length) {
+      throw new KafkaError('INVALID_REQUEST', `${topic} has no partition ${partition}; it has ${partitions.length}`);
+    }
+    batches[partition]!.push(record);
+  }
+  const ends = partitions.map((each) => found.get(partitionName(each))!);
+  if (ends.some((end, partition) => end !== 0 && end !== batches[partition]!.length)) return;
+  const missing = partitions.filter(({ partition }) => ends[partition] === 0 && batches[partition]!.length > 0);
+  await Promise.all(missing.map((each) => appendOnce(cluster, each, 0, batches[each.partition]!)));
+}

@@ -1,0 +1,88 @@
+/** Reads declared state from a file, an object or `KAFKA_CREATE_TOPICS`, and names places in it for error messages. */
+import { dirname } from 'node:path';
+import { InitError } from '../../common/config/config-error.ts';
+import { readTextFile } from '../../common/platform/files/read-text-file.ts';
+
+/** Property names and list indexes, as in `['topics', 0, 'name']`. */
+export type Path = readonly (string | number)[];
+
+export interface Source {
+  /** Not validated yet. */
+  readonly content: unknown;
+  /** The base directory of relative paths in the content. */
+  readonly directory: string;
+  /** Where a value was declared, such as `init.yaml:3:5`. */
+  locate(path: Path): string;
+}
+
+export function objectSource(content: unknown): Source {
+  return { content, directory: '.', locate: () => 'init' };
+}
+
+/** Reads YAML, which includes JSON. */
+export async function fileSource(file: string): Promise<Source> {
+  const text = await readTextFile(file).catch((cause: Error) => {
+    throw new InitError(`cannot read the init file ${file}: ${cause.message}`, { cause });
+  });
+  const { isMap, isNode, isScalar, LineCounter, parseDocument, visit } = await import('yaml');
+  const lineCounter = new LineCounter();
+  const at = (offset = 0): string => {
+    const { line, col } = lineCounter.linePos(offset);
+    return `${file}:${line}:${col}`;
+  };
+  // Pretty errors quote the surrounding lines, which may contain passwords.
+  const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true });
+  const [problem] = [...document.errors, ...document.warnings];
+  if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${problem.message}`);
+  visit(document, {
+    Scalar(_, { value, range }) {
+      if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return;
+      throw new InitError(`${at(range?.[0])}: this number would lose precision; write it as quoted text`);
+    },
+  });
+  const offsetOf = (path: Path): number | undefined => {
+    if (path.length === 0) return document.contents?.range[0];
+    const parent = document.getIn(path.slice(0, -1), true);
+    const isWanted = (key: unknown): boolean => isScalar(key) && String(key.value) === path.at(-1);
+    const node = isMap(parent) ? parent.items.find(({ key }) => isWanted(key))?.key : document.getIn(path, true);
+    return isNode(node) ? node.range?.[0] : offsetOf(path.slice(0, -1));
+  };
+  try {
+    return { content: document.toJS() ?? {}, directory: dirname(file), locate: (path) => at(offsetOf(path)) };
+  } catch (cause) {
+    // An alias is undefined, or expands to too many nodes.
+    throw new InitError(`${file}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+  }
+}
+
+/**
+ * Parses `KAFKA_CREATE_TOPICS` as the wurstmeister/kafka image does. That image uses the separator as the shell's `IFS`,
+ * so each of its characters separates topics.
+ */
+export function environmentSource(env: NodeJS.ProcessEnv): Source {
+  const separators = [...(env.KAFKA_CREATE_TOPICS_SEPARATOR?.replace(/\r$/, '') || ',')];
+  const entries = separators
+    .reduce((parts, separator) => parts.flatMap((part) => part.split(separator)), [env.KAFKA_CREATE_TOPICS ?? ''])
+    .map((entry) => entry.trim())
+    .filter((entry) => entry !== '');
+  const topics = entries.map((entry) => {
+    const [, name, partitions, replicas, policy] = /^([^:]+)(?::(\d*)(?::(\d*)(?::([^:]*))?)?)?$/.exec(entry) ?? [];
+    if (name === undefined) {
+      const syntax = 'name:partitions:replicas[:cleanup.policy], as in orders:3:1,prices:1:1:compact';
+      throw new InitError(`KAFKA_CREATE_TOPICS: "${entry}" is invalid. Use ${syntax}.`);
+    }
+    return {
+      name,
+      ...(partitions && { partitions: Number(partitions) }),
+      ...(replicas && { replicationFactor: Number(replicas) }),
+      ...(policy && { configs: { 'cleanup.policy': policy } }),
+    };
+  });
+  return { content: { topics }, directory: '.', locate: ([, at]) => `KAFKA_CREATE_TOPICS "${entries[Number(at)]}"` };
+}
+
+/** For example, `init.yaml:3:5: topics[0].name`. */
+export function placeIn(source: Source, path: Path): string {
+  const names = path.map((name, at) => (typeof name === 'number' ? `[${name}]` : at === 0 ? name : `.${name}`));
+  return `${source.locate(path)}: ${names.join('')}`;
+}

@@ -1,0 +1,296 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Kafka, logLevel } from 'kafkajs';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { CREATE_PARTITIONS } from '../../../protocol/schema/37-create-partitions.ts';
+import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
+import { Broker } from '../../../src/broker/node/broker.ts';
+import type { ClusterNode } from '../../../src/embedded/cluster/cluster-node.ts';
+import {
+  type EmbeddedBroker,
+  type InitState,
+  type StartBrokerOptions,
+  silentLogger,
+  startBroker,
+  startCluster,
+} from '../../../src/index.ts';
+import { Init } from '../../../src/services/init/init.ts';
+import * as api from '../../support/apis.ts';
+// These are imported lazily, which is slow when each module must be compiled first.
+import '../../../src/embedded/cluster/launch-cluster.ts';
+import '../../../src/services/schema-registry/load.ts';
+
+const AUTHORIZER = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
+const PRICE = { type: 'record', name: 'Price', fields: [{ name: 'cents', type: 'int' }] };
+const ORDERS = {
+  name: 'orders',
+  partitions: 3,
+  records: ['a', 'b', 'c', 'd'].map((value, at) => ({ value, partition: at % 3 })),
+};
+const SEEDED = ['0:0 a', '0:1 d', '1:0 b', '2:0 c'];
+
+function directory(files: Record<string, string> = {}): string {
+  const path = mkdtempSync(join(tmpdir(), 'samsa-init-'));
+  onTestFinished(() => rmSync(path, { recursive: true, force: true }));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(path, name), text);
+  return path;
+}
+
+async function start(options: StartBrokerOptions) {
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (_: object, text: string) => void warnings.push(text), child: () => logger };
+  const broker = await startBroker({ logger, ...options });
+  onTestFinished(() => broker.close());
+  return Object.assign(broker, { warnings });
+}
+
+async function contentOf(broker: Pick<EmbeddedBroker, 'records'>, topic = 'orders'): Promise<string[]> {
+  return (await broker.records(topic)).map(({ partition, offset, value }) => `${partition}:${offset} ${value}`).sort();
+}
+
+async function configOf({ client }: EmbeddedBroker, resourceType: number, resourceName: string, key: string) {
+  const resources = [{ resourceType, resourceName, configurationKeys: [key] }];
+  return (await client.request(api.describeConfigs, 4, { resources })).results[0]!.configs[0]?.value;
+}
+
+describe('a broker', () => {
+  test('has the state of the documented example at startup and after a reset', async () => {
+    const [, example] = /```yaml\n(.*?)```/s.exec(
+      readFileSync(new URL('../../../docs/init.md', import.meta.url), 'utf8'),
+    )!;
+    const broker = await start({ init: join(directory({ 'init.yaml': example! }), 'init.yaml') });
+    for (let round = 0; round < 2; round++) {
+      expect(await broker.topics()).toEqual(['orders', 'prices']);
+      expect((await broker.getTopicMetadata('orders')).partitions).toHaveLength(3);
+      expect(await configOf(broker, 2, 'orders', 'retention.ms')).toBe('86400000');
+      const [order, ...others] = await broker.records('orders');
+      expect([`${order!.key}`, `${order!.value}`, `${order!.headers.source}`]).toEqual([
+        'ada',
+        '{"item":"tea"}',
+        'shop',
+      ]);
+      expect(others).toEqual([]);
+      // The magic byte, schema ID 1, and 250 as a zigzag varint.
+      expect((await broker.records('prices')).map(({ value }) => value?.toString('hex'))).toEqual(['0000000001f403']);
+      // A client that uses the same key must reach the same partition.
+      expect((await broker.produce('orders', { key: 'ada' })).partition).toBe(order!.partition);
+      await broker.produce('other', { value: 'x' });
+      await broker.reset();
+    }
+    expect(broker.warnings).toEqual([]);
+  });
+
+  test('a restart changes nothing that exists, even if the file has changed', async () => {
+    const storage = { directory: directory() };
+    const first = await start({
+      storage,
+      init: { topics: [ORDERS], configs: { 'log.retention.ms': 5e9, 'min.insync.replicas': 2 } },
+    });
+    expect(await configOf(first, 4, '', 'min.insync.replicas')).toBe('2');
+    await first.close();
+    const topics = [{ ...ORDERS, partitions: 4, configs: { 'retention.ms': 1 } }, { name: 'added' }];
+    const second = await start({ storage, init: { topics, configs: { 'log.retention.ms': 1 } } });
+    expect(await contentOf(second)).toEqual(SEEDED);
+    expect(await second.topics()).toEqual(['added', 'orders']);
+    expect(await configOf(second, 2, 'orders', 'retention.ms')).toBe('5000000000');
+    expect(second.warnings).toEqual([
+      expect.stringContaining('configs.log.retention.ms: the cluster already has log.retention.ms=5000000000'),
+      expect.stringContaining('topics[0]: orders already exists with 3 partitions, retention.ms=5000000000'),
+    ]);
+  });
+
+  test.each([
+    ['only the topic', [], SEEDED],
+    ['the seed records of one partition', [{ value: 'b', partition: 1 }], SEEDED],
+    ["a client's records", [1, 1].map((partition) => ({ value: 'x', partition })), ['1:0 x', '1:1 x']],
+  ])('after an earlier run has left %s', async (_, left, expected) => {
+    const storage = { directory: directory() };
+    const first = await start({ storage, topics: { orders: 3 } });
+    await first.produce('orders', left);
+    await first.close();
+    expect(await contentOf(await start({ storage, init: { topics: [ORDERS] } }))).toEqual(expected);
+  });
+
+  test('seed records do not return after they are deleted, or when partitions are added', async () => {
+    const storage = { directory: directory() };
+    const init = { topics: [{ name: 'orders', records: [...'abcdefgh'].map((key) => ({ key })) }] };
+    const first = await start({ storage, init });
+    const partitions = [{ partitionIndex: 0, offset: 8 }];
+    await first.client.request(api.deleteRecords, 2, { topics: [{ name: 'orders', partitions }], timeoutMs: 30_000 });
+    await first.client.request(CREATE_PARTITIONS, 3, {
+      topics: [{ name: 'orders', count: 4, assignments: null }],
+      timeoutMs: 30_000,
+    });
+    await first.close();
+    const second = await start({ storage, init });
+    expect((await second.getTopicMetadata('orders')).partitions).toHaveLength(4);
+    expect(await contentOf(second)).toEqual([]);
+  });
+
+  test('schema versions are registered once, in order', async () => {
+    const files = directory({
+      'price.avsc': JSON.stringify(PRICE),
+      'init.json': JSON.stringify(
+        {
+          schemas: [
+            { subject: 's', file: 'price.avsc', compatibility: 'NONE' },
+            { subject: 's', schema: '"int"' },
+          ],
+        },
+        null,
+        '\t',
+      ),
+    });
+    const storage = { directory: directory() };
+    await (await start({ storage, init: join(files, 'init.json') })).close();
+    const broker = await start({
+      storage,
+      init: {
+        schemas: [
+          { subject: 's', schema: PRICE },
+          { subject: 's', schema: '"long"' },
+        ],
+      },
+    });
+    const stored = (await broker.records('_schemas')).map(({ value }) => JSON.parse(`${value}`));
+    expect(stored).toMatchObject([
+      { compatibilityLevel: 'NONE' },
+      { version: 1, schema: JSON.stringify(PRICE) },
+      { version: 2, schema: '"int"' },
+    ]);
+    expect(broker.warnings).toEqual([expect.stringContaining('schemas[1]: version 2 of s is a different schema')]);
+  });
+
+  test('users and ACLs apply to a Kafka client, and a restart keeps the password', async () => {
+    const configs = {
+      ...AUTHORIZER,
+      'super.users': 'User:admin',
+      listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+      'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-512',
+      'inter.broker.listener.name': 'SASL_PLAINTEXT',
+    };
+    const initWith = (password: string): InitState => ({
+      topics: [ORDERS, { name: 'salaries' }],
+      users: [{ name: 'ada', password }],
+      acls: [
+        {
+          principal: 'User:ada',
+          operations: ['READ'],
+          resourceType: 'TOPIC',
+          resourceName: 'ord',
+          patternType: 'PREFIXED',
+        },
+      ],
+    });
+    const storage = { directory: directory() };
+    await (await start({ storage, configs, init: initWith('first') })).close();
+    const broker = await start({ storage, configs, init: initWith('second') });
+    const sasl = { mechanism: 'scram-sha-512', username: 'ada', password: 'first' } as const;
+    const admin = new Kafka({
+      brokers: broker.addresses,
+      sasl,
+      logLevel: logLevel.NOTHING,
+      connectionTimeout: 30_000,
+    }).admin();
+    await admin.connect();
+    onTestFinished(() => admin.disconnect());
+    expect(await admin.listTopics()).toEqual(['orders']);
+    expect((await admin.fetchTopicOffsets('orders')).map(({ high }) => high).sort()).toEqual(['1', '1', '2']);
+  });
+
+  test('a start that waits for more brokers can be aborted', async () => {
+    const { config } = loadBrokerConfig({ set: [`log.dirs=${directory()}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
+    const stopping = new AbortController();
+    const info = (_: object, text: string) =>
+      text.startsWith('waiting for other brokers') && stopping.abort(new Error(text));
+    const logger = { ...silentLogger, info, child: () => logger };
+    const broker = await Broker.start({ config, logger });
+    onTestFinished(() => broker.stop());
+    const init = await Init.load(undefined, { KAFKA_CREATE_TOPICS: 'orders:1:3' });
+    const options = { clientId: 'test', listenerName: 'PLAINTEXT', expectsBrokers: true, signal: stopping.signal };
+    await expect(init.apply(broker, options)).rejects.toThrow(/^waiting .* KAFKA_CREATE_TOPICS "orders:1:3".* 3/);
+  });
+});
+
+test('a cluster with an authorizer has the seed records at startup and after a reset', async () => {
+  await using cluster = await startCluster({
+    init: { topics: [ORDERS] },
+    configs: { ...AUTHORIZER, 'super.users': 'User:admin;User:ANONYMOUS' },
+  });
+  expect(await contentOf(cluster)).toEqual(SEEDED);
+  await cluster.produce('orders', { value: 'x' });
+  await cluster.reset();
+  expect(await contentOf(cluster)).toEqual(SEEDED);
+});
+
+test('records and schemas are written once if all brokers apply the state concurrently', async () => {
+  await using cluster = await startCluster();
+  const init = await Init.load({ topics: [ORDERS], schemas: [{ subject: 'prices-value', schema: PRICE }] });
+  // Hold the writes until all three brokers have seen all three partitions empty.
+  const held = cluster.faults.inject({ api: 'Produce', clientId: 'racer', topic: 'orders', barrier: true });
+  const nodes = cluster.brokers as readonly ClusterNode[];
+  const applied = Promise.all(
+    nodes.map(({ broker }) => init.apply(broker, { clientId: 'racer', listenerName: 'BROKERS' })),
+  );
+  await Promise.race([applied, cluster.waitFor(() => held.fired === 9, 60_000)]);
+  expect(held.fired).toBe(9);
+  held.remove();
+  await applied;
+  expect(await contentOf(cluster)).toEqual(SEEDED);
+  expect(await cluster.records('_schemas')).toHaveLength(1);
+  expect((await cluster.getTopicMetadata('_schemas')).partitions[0]!.replicaNodes).toHaveLength(3);
+});
+
+describe('errors name the place', () => {
+  test.each([
+    ['topics:\n  - name: a\n    partitons: 3', ':3:5: topics[0] has no property "partitons"; did you mean partitions?'],
+    ['{"topics": [\n{"name": "a", "partitions": 0}]}', ':2:15: topics[0].partitions must be >= 1, not 0'],
+    ['topics:\n  - name: a\n  - name: a', ':3:5: topics[1]: a is declared twice'],
+    ['topics: []\ntopics: []', ':2:1: Map keys must be unique'],
+    [
+      'topics:\n  - name: a\n    configs:\n      retention.m: 1',
+      ':4:7: topics[0].configs.retention.m: Unknown topic config',
+    ],
+    [
+      'topics:\n  - name: a\n    records:\n      - key: 1',
+      ':4:9: topics[0].records[0].key is 1, which is not valid. Use quoted',
+    ],
+    ['topics: [{name: a, records: [{value: {base64: "!"}}]}]', ':1:30: topics[0].records[0]: value is not base64'],
+    ['configs:\n  log.retention.ms: 9223372036854775807', ':2:21: this number would lose precision'],
+    ['configs:\n  log.retention.m: 1', ':2:3: configs.log.retention.m is not a broker config'],
+    ['schemas:\n  - subject: a', ':2:5: schemas[0] needs either schema or file'],
+    ['users:\n  - name: a\n    password: 1234', /:3:5: users\[0\].password must be quoted text that is not empty$/],
+    ['topics:\n  - name: _schemas', ':2:5: topics[0]: _schemas is a system topic'],
+    ['topics:\n  - {name: a, replicationFactor: 2}', /:2:5: topics\[0\]: .*replication factor/],
+    [
+      'topics:\n  - {name: a, configs: {max.message.bytes: 20}, records: [{}]}',
+      /:2:49: .*raise the topic's max.message.bytes/,
+    ],
+    ['schemas:\n  - {subject: a, schema: nonsense}', ':2:5: schemas[0]: Invalid schema'],
+    [
+      'acls:\n  - {principal: "User:a", operations: [ALL], resourceType: CLUSTER}',
+      ':2:5: acls[0] would have no effect',
+    ],
+  ])('%j', async (text, message) => {
+    const failure = await startBroker({ init: join(directory({ 'init.yaml': text }), 'init.yaml') }).catch(
+      (error) => error,
+    );
+    expect(failure).toMatchObject({ name: 'InitError', message: expect.stringMatching(/init\.yaml:\d/) });
+    expect(failure.message).toMatch(message);
+  });
+
+  test('ACLs need a super user, or they could lock out the next start', async () => {
+    const acls = [{ principal: 'User:a', operations: ['ALL'], resourceType: 'CLUSTER' }];
+    const configs = { ...AUTHORIZER, 'allow.everyone.if.no.acl.found': true };
+    await expect(startBroker({ configs, init: { acls } })).rejects.toThrow(/^init: acls\[0\]: .*set super.users/);
+  });
+
+  test.each([
+    ['a:1:1,b:x', 'KAFKA_CREATE_TOPICS: "b:x" is invalid. Use name:partitions:replicas'],
+    ['a:1:1,b c:1:1', 'KAFKA_CREATE_TOPICS "b c:1:1": topics[1].name'],
+  ])('KAFKA_CREATE_TOPICS=%s', async (KAFKA_CREATE_TOPICS, message) => {
+    await expect(Init.load(undefined, { KAFKA_CREATE_TOPICS })).rejects.toThrow(message);
+  });
+});
