@@ -1,5 +1,7 @@
 /** `samsa`: a broker inside a Node process. */
-export { KafkaError } from '../protocol/errors.ts';
+export { type ErrorName, KafkaError } from '../protocol/errors.ts';
+// Without these exports, the published declarations would load all of `samsa/protocol`.
+export type { Decoded, Encodable, Message as MessageSchema } from '../protocol/schema/table.ts';
 export type { ConfigSources } from './broker/config/load-broker-config.ts';
 export type { TopicMetadata } from './client/cluster.ts';
 export type { ConsumedMessage } from './client/consumed-message.ts';

@@ -13,8 +13,8 @@ const BUILD_TIMEOUT_MS = 300_000;
 /** Semantic versioning covers every name here. Document a name before you add it. */
 const EXPORTS = {
   samsa: `Broker BrokerConfig BrokerFailedError BrokerOptions ClusterBroker CommittedOffset ConfigError ConfigSources
-    ConsumeOptions ConsumedMessage EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Fault FaultEffect FaultTarget
-    HttpServer InitState InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageStream ProduceOptions
+    ConsumeOptions ConsumedMessage Decoded EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Encodable ErrorName Fault FaultEffect FaultTarget
+    HttpServer InitState InjectedFault IsolateOptions Isolation KafkaError Logger Message MessageSchema MessageStream ProduceOptions
     ProducedMessage Queue QueueMessage Reject Retry ServeHttpOptions StartBrokerOptions StartClusterOptions StartOffset
     StreamOptions TestClock TopicMetadata Transaction WaitOptions Worker loadBrokerConfig serveHttp silentLogger
     startBroker startCluster`,

@@ -148,7 +148,7 @@ export type ListenerType = 'broker' | 'controller';
 
 /**
  * One message: a request, a response, a header, or a persisted record's key or value.
- * @example const { apiKey, versions }: Message = metadataRequest;
+ * @example const { apiKey, versions } = metadataRequest;
  */
 export interface Message<F extends Fields = Fields> {
   /** Kafka's name: `ProduceRequest`, `GroupMetadataValue`. */
@@ -166,12 +166,12 @@ export interface Message<F extends Fields = Fields> {
 
 /**
  * The type of a decoded `M`.
- * @example const request: Decoded<Message> = decodeWhole(metadataRequest, 12, bytes);
+ * @example type Request = Decoded<typeof metadataRequest>;
  */
 export type Decoded<M extends Message> = StructOut<M['fields']>;
 /**
  * The type that encoding `M` accepts.
- * @example const request: Encodable<Message> = { topics: null };
+ * @example const request: Encodable<typeof metadataRequest> = { topics: null };
  */
 export type Encodable<M extends Message> = StructIn<M['fields']>;
 
