@@ -36,14 +36,20 @@ export interface ProduceOptions {
   readonly failsAlone?: boolean;
 }
 
+interface ProducerOptions extends ProduceOptions {
+  /** How long to reuse a topic's partition count, which saves a Metadata request per send. Default: 0. */
+  readonly metadataMaxAgeMs?: number;
+}
+
 /** Produces records to partition leaders. */
 export class Producer {
   readonly #cluster: Cluster;
-  readonly #options: ProduceOptions;
+  readonly #options: ProducerOptions;
   readonly #sticky: StickyPartitions;
+  readonly #partitionCounts = new Map<string, { readonly count: number; readonly expiresMs: number }>();
   #identity: IdempotentProducer | undefined;
 
-  constructor(cluster: Cluster, options: ProduceOptions = {}) {
+  constructor(cluster: Cluster, options: ProducerOptions = {}) {
     this.#cluster = cluster;
     this.#options = options;
     this.#sticky = new StickyPartitions(cluster.ports.random);
@@ -72,6 +78,9 @@ export class Producer {
       await this.#cluster.retrying(async () => {
         outcomes = await this.deliver(delivery, this.#options, identity);
         const { doubt } = delivery;
+        // The topic may have been deleted since its partitions were counted. Looking it up creates it again.
+        if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic))
+          await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
         if (doubt !== null) throw doubt.cause instanceof ConnectionError ? doubt.cause : doubt;
       });
     } catch (failure) {
@@ -89,7 +98,7 @@ export class Producer {
     messages: readonly Message[],
     { allowAutoTopicCreation = true, failsAlone = false }: ProduceOptions = this.#options,
   ): Promise<Delivery> {
-    const { length } = (await this.#cluster.topic(topic, allowAutoTopicCreation)).partitions;
+    const length = this.#knownCount(topic, messages) ?? (await this.#countPartitions(topic, allowAutoTopicCreation));
     const nowMs = this.#cluster.ports.clock.now();
     const placed = messages.map((message) => {
       const record = toRecord(message, nowMs);
@@ -103,6 +112,20 @@ export class Producer {
       return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
     });
     return new Delivery(topic, placed, { failsAlone });
+  }
+
+  #knownCount(topic: string, messages: readonly Message[]): number | undefined {
+    const known = this.#partitionCounts.get(topic);
+    if (known === undefined || this.#cluster.ports.clock.monotonic() >= known.expiresMs) return undefined;
+    return messages.every(({ partition = 0 }) => partition < known.count) ? known.count : undefined;
+  }
+
+  async #countPartitions(topic: string, allowAutoTopicCreation: boolean): Promise<number> {
+    const count = (await this.#cluster.topic(topic, allowAutoTopicCreation)).partitions.length;
+    const { metadataMaxAgeMs } = this.#options;
+    if (metadataMaxAgeMs !== undefined)
+      this.#partitionCounts.set(topic, { count, expiresMs: this.#cluster.ports.clock.monotonic() + metadataMaxAgeMs });
+    return count;
   }
 
   /**

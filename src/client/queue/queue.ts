@@ -13,6 +13,9 @@ import { explained } from './explain.ts';
 import { type DeadLetter, toDeadLetter } from './queue-message.ts';
 import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './worker.ts';
 
+/** How long `add` and `send` may be unaware of new partitions. */
+const METADATA_MAX_AGE_MS = 1000;
+
 /**
  * The topics and settings of a queue.
  * @example queue('emails', { topics: ['orders', 'refunds'], startAt: 'latest' });
@@ -232,7 +235,7 @@ class Sender {
   #sending: Promise<void> | undefined;
 
   constructor(cluster: Cluster) {
-    this.#producer = new Producer(cluster, { failsAlone: true });
+    this.#producer = new Producer(cluster, { failsAlone: true, metadataMaxAgeMs: METADATA_MAX_AGE_MS });
   }
 
   /** See `Producer.send`. */

@@ -186,6 +186,13 @@ test('a worker keeps consuming a topic that is deleted and recreated', async () 
   expect(detail).toBe('new');
 });
 
+test('add() recreates a topic that was deleted just after the previous add()', async () => {
+  const jobs = broker.queue('jobs');
+  await jobs.add(1);
+  await broker.deleteTopic('jobs');
+  expect(await jobs.add(2)).toMatchObject({ offset: 0 });
+});
+
 test('a forced close immediately redelivers the message to another worker', async () => {
   const jobs = broker.queue('jobs');
   const { handle, nth } = heldHandler();
