@@ -31,6 +31,8 @@ export const SHARE_FETCH = api({
       }),
     }),
     forgottenTopicsData: array('0+', topicIdPartitions),
+    /** Samsa extension. How many records the broker may acquire beyond `maxRecords`, if they were never delivered. */
+    prefetchRecords: int32('2+', { tagged: '2+', tag: 10_000, default: 0, ignorable: true }),
   },
   response: {
     throttleTimeMs: int32('0+'),

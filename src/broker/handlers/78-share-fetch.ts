@@ -156,6 +156,7 @@ async function fetchAll(
     client: session.client,
     memberId: session.memberId,
     maxRecords,
+    prefetchRecords: request.prefetchRecords,
     batchSize,
     isStrict: request.shareAcquireMode === ShareAcquireMode.RECORD_LIMIT,
     deadlineMs,

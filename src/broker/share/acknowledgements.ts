@@ -8,12 +8,15 @@ import type { OffsetRange } from './window.ts';
 export interface AcknowledgementBatch extends OffsetRange {
   readonly acknowledgeTypes: readonly number[];
   readonly errorMessage?: string | null;
+  readonly isUnused?: boolean;
 }
 
 export interface Acknowledgement extends OffsetRange {
   readonly type: number;
   /** The error that the worker reported. */
   readonly error?: Buffer | undefined;
+  /** For a release: the records reached no handler (ADR 0109). */
+  readonly isUnused?: boolean;
 }
 
 /**
@@ -25,7 +28,7 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
   const ranges: Acknowledgement[] = [];
   let previousOffset = -1;
   for (const batch of batches) {
-    const { firstOffset, lastOffset, acknowledgeTypes: types, errorMessage = null } = batch;
+    const { firstOffset, lastOffset, acknowledgeTypes: types, errorMessage = null, isUnused = false } = batch;
     const error = errorMessage === null ? undefined : Buffer.from(errorMessage.slice(0, MAX_ERROR_LENGTH));
     const fault = faultOf(batch, previousOffset, mayRenew);
     if (fault !== undefined) {
@@ -40,10 +43,16 @@ export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], 
     let start = 0;
     for (let at = 1; at < types.length; at++) {
       if (types[at] === types[start]) continue;
-      ranges.push({ firstOffset: firstOffset + start, lastOffset: firstOffset + at - 1, type: types[start]!, error });
+      ranges.push({
+        firstOffset: firstOffset + start,
+        lastOffset: firstOffset + at - 1,
+        type: types[start]!,
+        error,
+        isUnused,
+      });
       start = at;
     }
-    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]!, error });
+    ranges.push({ firstOffset: firstOffset + start, lastOffset, type: types[start]!, error, isUnused });
     previousOffset = lastOffset;
   }
   return ranges;

@@ -30,6 +30,8 @@ export interface ShareFetchOptions extends Demand {
   readonly deadlineMs: number;
   readonly minBytes: number;
   readonly maxBytes: number;
+  /** How many records may be acquired beyond `maxRecords`. See `SharePartition.allowsPrefetch`. */
+  readonly prefetchRecords: number;
   /** Whether the member's session still exists. Without one, acquired records would never be released. */
   readonly mayAcquire: () => boolean;
 }
@@ -108,7 +110,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     for (const share of this.#shares) {
       share.followLog();
       if (share.failure !== undefined) this.#result.set(share, share.failure);
-      const next = left > 0 ? share.nextRead(left) : undefined;
+      const next = left > 0 ? share.nextRead(left + this.#prefetchFrom(share)) : undefined;
       if (next === undefined || (this.#wasTried(share, next) && this.#tried.get(share)!.wasEmpty)) continue;
       plan.push({ share, next });
       left -= next.expectedRecords;
@@ -162,7 +164,11 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         const isComing = read.pending !== undefined && bytes === 0;
         if (!isComing && (wasEmpty || !isEnough)) this.#tried.set(share, { ...next, wasEmpty });
         if (left <= 0 || read.recordsBytes === 0) return;
-        const acquisition = share.acquire({ ...this.#options, maxRecords: left }, next, read);
+        const acquisition = share.acquire(
+          { ...this.#options, maxRecords: left + this.#prefetchFrom(share) },
+          next,
+          read,
+        );
         if (acquisition === undefined || acquisition.acquired.length === 0) return;
         this.#result.set(share, acquisition);
         for (const range of acquisition.acquired) left -= sizeOf(range);
@@ -174,6 +180,11 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     if (this.#result.size > 0) this.resolve(this.#result);
     // Yield to the event loop, because there may be gigabytes of aborted records to skip.
     else clock.nextTurn(() => this.#guarded(() => this.#waitOrFinish()));
+  }
+
+  #prefetchFrom(share: SharePartition): number {
+    const { prefetchRecords } = this.#options;
+    return prefetchRecords > 0 && share.allowsPrefetch ? prefetchRecords : 0;
   }
 
   #wasTried(share: SharePartition, { fetchOffset, endOffset }: NextRead): boolean {

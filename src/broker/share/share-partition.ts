@@ -17,6 +17,8 @@ import type { ShareGroup, SharePorts } from './share-ports.ts';
 import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
+/** A queue with a single attempt has a delivery count limit of 2, which is Kafka's minimum. */
+const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
 const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
@@ -37,6 +39,7 @@ export class SharePartition {
   readonly #key: SharePartitionKey;
   readonly #ports: SharePorts;
   readonly #onClosed: () => void;
+  readonly #isRetryTopic: boolean;
   readonly #planner = new ReadPlanner();
   #leaderEpoch: number;
   /** Replaced when the state is first loaded, or reloaded after an administrator altered it. */
@@ -63,6 +66,7 @@ export class SharePartition {
     this.#key = { groupId: group.id, topicId: partition.topicId, partition: partition.topicPartition.partition };
     this.#ports = ports;
     this.#onClosed = onClosed;
+    this.#isRetryTopic = partition.topicPartition.topic === retryTopicOf(group.id);
     this.#leaderEpoch = partition.leaderEpoch;
   }
 
@@ -137,8 +141,7 @@ export class SharePartition {
     const isNew = startOffset === UNINITIALIZED;
     if (this.#failure !== undefined || (stateEpoch === this.#stateEpoch && !isNew)) return;
     // A retry topic is created by its first record, so the group must never skip what it holds.
-    const isRetryTopic = this.partition.topicPartition.topic === retryTopicOf(this.group.id);
-    const settings = isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
+    const settings = this.#isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
     const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now()) : startOffset;
     if (this.#failure !== undefined) return;
     this.#window = new Window(first, stateBatches);
@@ -193,6 +196,15 @@ export class SharePartition {
   nextRead(maxRecords: number): NextRead | undefined {
     if (this.#failure !== undefined || this.isBusy) return undefined;
     return this.#planner.next(this.#window, this.partition, this.group.settings(), maxRecords);
+  }
+
+  /**
+   * Whether a member may acquire records before it can start them. A crash then costs them an attempt, so only records
+   * on their first delivery qualify, and only if several attempts follow (ADR 0109).
+   */
+  get allowsPrefetch(): boolean {
+    if (this.#isRetryTopic || this.group.settings().deliveryCountLimit < MIN_ATTEMPTS_FOR_PREFETCH) return false;
+    return !this.#window.runs.some((run) => run.deliveryState === AVAILABLE && run.deliveryCount > 0);
   }
 
   /** Prevents other fetches from reading the same records until the returned function is called. */
@@ -257,7 +269,7 @@ export class SharePartition {
       throw new KafkaError(error, `offset ${lastOffset} was not delivered by this leader of ${this.partition.name}`);
     }
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
-    return this.#window.change(acknowledgements, (run, { type, error }) => {
+    return this.#window.change(acknowledgements, (run, { type, error, isUnused }) => {
       if (run.memberId !== memberId || run.nextState !== undefined) {
         const why = 'its lock has expired, or it was already acknowledged';
         throw new KafkaError(
@@ -269,6 +281,8 @@ export class SharePartition {
         case AcknowledgeType.ACCEPT:
           return { ...run, nextState: ACKNOWLEDGED };
         case AcknowledgeType.RELEASE:
+          // An acquisition is not persisted, so undoing it needs no write.
+          if (isUnused) return { ...inState(run, AVAILABLE), deliveryCount: run.deliveryCount - 1 };
           return failing(run, this.#stateAfterFailure(run), error);
         case AcknowledgeType.REJECT:
           return { ...failing(run, this.#archiveState(), error), isRejected: true };

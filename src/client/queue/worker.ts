@@ -6,6 +6,7 @@ import type { Cluster } from '../cluster.ts';
 import type { Delivery, Lock, Outcome } from '../share/lock.ts';
 import { ShareConsumer, type ShareConsumerOptions } from '../share/share-consumer.ts';
 import { errorText, explained, toError } from './explain.ts';
+import { Prefetch } from './prefetch.ts';
 import { type QueueMessage, toQueueMessage } from './queue-message.ts';
 import { isReject } from './reject.ts';
 import { requestedDelayMs } from './retry.ts';
@@ -27,8 +28,10 @@ export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
  * @example emails.process(() => {}, { concurrency: 10, timeoutMs: 30_000 });
  */
 export interface WorkerOptions {
-  /** The maximum number of messages that the worker locks and processes concurrently. Default: 1. */
+  /** The maximum number of messages that the worker processes concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
+  /** Whether to lock up to 32 messages in advance while handlers take less than 1 ms. Default: true. */
+  readonly prefetch?: boolean | undefined;
   /**
    * The time limit for one attempt. When it expires, `message.signal` is aborted and the message is released. Default:
    * no limit; the lock is renewed for as long as the handler runs.
@@ -85,6 +88,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   readonly #concurrency: number;
   readonly #timeoutMs: number | undefined;
   readonly #consumer: ShareConsumer;
+  readonly #prefetch: Prefetch;
   /** Each slot receives and processes one message at a time. */
   readonly #slots = new Set<Promise<void>>();
   /** One abort callback per running handler. */
@@ -102,8 +106,8 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   /** @internal */
   constructor({ cluster, consumer }: WorkerParts, handler: Handler<T>, options: WorkerOptions) {
     super();
-    rejectUnknown('process', options, ['concurrency', 'timeoutMs']);
-    const { concurrency = 1, timeoutMs } = options;
+    rejectUnknown('process', options, ['concurrency', 'prefetch', 'timeoutMs']);
+    const { concurrency = 1, prefetch = true, timeoutMs } = options;
     if (typeof handler !== 'function')
       throw new TypeError('process needs a function: process(async (message) => { … })');
     if (!Number.isInteger(concurrency) || concurrency < 1 || concurrency > MAX_CONCURRENCY) {
@@ -116,8 +120,10 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     this.#handler = handler;
     this.#concurrency = concurrency;
     this.#timeoutMs = timeoutMs;
+    this.#prefetch = new Prefetch(prefetch);
     this.#consumer = new ShareConsumer(cluster, {
       ...consumer,
+      prefetch: () => this.#prefetch.count,
       onTrouble: (failure) => this.#warn(explained(failure, cluster.config)),
     });
     this.resume();
@@ -184,16 +190,15 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
 
   async #serve(): Promise<void> {
     this.#slotCount++;
-    let handled: Promise<void> | undefined;
+    const unconfirmed: Promise<void>[] = [];
     try {
       while (!this.#isPaused) {
         for (const delivery of await this.#consumer.receive({ max: 1 })) {
-          const previous = handled;
           await new Promise<void>((proceed, reject) => {
-            handled = this.#handle(delivery, proceed).then(proceed, reject);
+            unconfirmed.push(this.#handle(delivery, proceed).then(proceed, reject));
           });
           // Normally confirmed along with this delivery. If the broker cannot persist outcomes, take no more messages.
-          await previous;
+          while (unconfirmed.length > 1 + this.#prefetch.count) await unconfirmed.shift();
         }
       }
     } catch (failure) {
@@ -201,10 +206,10 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     } finally {
       this.#slotCount--;
     }
-    await handled;
+    await Promise.all(unconfirmed);
   }
 
-  /** @param receiveNext called early if the next fetch can carry the acknowledgement */
+  /** @param receiveNext called early if the next message is prefetched, or its fetch can carry the acknowledgement */
   async #handle(delivery: Delivery, receiveNext: () => void): Promise<void> {
     if (this.#isForced) return;
     const { lock } = delivery;
@@ -212,10 +217,13 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     const message = toQueueMessage<T>(delivery, stop.signal);
     lock.onEnd((lostBecause) => lostBecause !== null && stop.abort(lostBecause));
     const stopRenewing = this.#keepRenewing(lock);
+    const { clock } = this.#cluster.ports;
+    const startedMs = clock.monotonic();
     const ending = await this.#attempt(message, stop);
+    this.#prefetch.handled(clock.monotonic() - startedMs);
     stopRenewing();
     const outcome: Outcome = 'result' in ending ? 'accept' : isReject(ending.failure) ? 'reject' : 'release';
-    if (outcome === 'accept' && this.#consumer.piggybacks) receiveNext();
+    if (outcome === 'accept' && (this.#consumer.hasPrefetched || this.#consumer.piggybacks)) receiveNext();
     try {
       await lock.settle(
         outcome,

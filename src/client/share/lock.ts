@@ -4,7 +4,8 @@ import { partitionName, type TopicIdPartition } from '../../../protocol/topic-pa
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
-export type Acknowledge = Lowercase<keyof typeof AcknowledgeType>;
+/** `unused` is a release of a message that reached no handler. */
+export type Acknowledge = Lowercase<keyof typeof AcknowledgeType> | 'unused';
 
 /** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
 export type Outcome = 'accept' | 'release' | 'reject';
@@ -81,6 +82,12 @@ export class Lock {
     if (outcome === 'release' && this.refusal === undefined) this.#releasing ??= this.beforeRelease?.(delayMs);
     if (this.#releasing === undefined) return this.#send(this, outcome, error);
     return this.#releasing.then((instead) => this.#send(this, instead, error));
+  }
+
+  /** Releases a message that reached no handler. Apache Kafka counts that as an attempt; Samsa does not. */
+  releaseUnused(): void {
+    // If the release fails, the lock expires.
+    this.#send(this, 'unused').catch(() => {});
   }
 
   /** Extends the lock by a full `durationMs` (KIP-1222). Rejects with the same errors as `settle`. */

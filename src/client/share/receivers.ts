@@ -1,9 +1,11 @@
 /** Tracks pending `ShareConsumer.receive` calls. */
-import type { Clock } from '../../common/platform/clock.ts';
+import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Delivery } from './lock.ts';
 
-/** How long an unclaimed message waits for a new receiver before it is released, which counts as a delivery attempt. */
+/** How long an unclaimed message waits for a new receiver before it is released. */
 const UNCLAIMED_MS = 1000;
+/** The same for a prefetched message, which another worker could be processing. */
+const PREFETCHED_MS = 100;
 
 export interface ReceiveOptions {
   /** The maximum number of messages. */
@@ -33,6 +35,7 @@ export class Receivers {
   /** Oldest first. */
   readonly #waiting = new Set<Receiver>();
   readonly #unclaimed = new Set<Delivery>();
+  #releaseTimer: Timer | undefined;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -47,10 +50,19 @@ export class Receivers {
     return this.all.filter(({ askingAt }) => askingAt === undefined);
   }
 
+  get hasUnclaimed(): boolean {
+    return this.#unclaimed.size > 0;
+  }
+
   add({ max, waitMs = Number.POSITIVE_INFINITY, signal }: ReceiveOptions): Promise<readonly Delivery[]> {
     if (signal?.aborted === true) return Promise.resolve([]);
-    const ready = [...this.#unclaimed].slice(0, max);
-    for (const delivery of ready) this.#unclaimed.delete(delivery);
+    const ready: Delivery[] = [];
+    for (const delivery of this.#unclaimed) {
+      if (ready.length === max) break;
+      this.#unclaimed.delete(delivery);
+      if (delivery.lock.refusal === undefined) ready.push(delivery);
+    }
+    if (!this.hasUnclaimed) this.#releaseTimer?.cancel();
     if (ready.length > 0) return Promise.resolve(ready);
     return new Promise((resolve, reject) => {
       const abort = (): void => receiver.resolve([]);
@@ -76,7 +88,7 @@ export class Receivers {
   }
 
   /** Hands messages to the receivers they were fetched for, or to other receivers if those are gone. */
-  deliver(deliveries: readonly Delivery[], fetchedFor: readonly Receiver[]): void {
+  deliver(deliveries: readonly Delivery[], fetchedFor: readonly Receiver[], prefetches: boolean): void {
     let at = 0;
     for (const receiver of [...fetchedFor, ...this.free]) {
       if (at >= deliveries.length) return;
@@ -84,18 +96,15 @@ export class Receivers {
       receiver.resolve(deliveries.slice(at, at + receiver.max));
       at += receiver.max;
     }
-    for (const delivery of deliveries.slice(at)) this.#keep(delivery);
+    if (at >= deliveries.length) return;
+    if (!this.hasUnclaimed)
+      this.#releaseTimer = this.#clock.after(prefetches ? PREFETCHED_MS : UNCLAIMED_MS, () => this.releaseUnclaimed());
+    for (const delivery of deliveries.slice(at)) this.#unclaimed.add(delivery);
   }
 
-  #keep(delivery: Delivery): void {
-    this.#unclaimed.add(delivery);
-    const timer = this.#clock.after(UNCLAIMED_MS, () => {
-      // If the release fails, the lock expires.
-      if (this.#unclaimed.delete(delivery)) delivery.lock.settle('release').catch(() => {});
-    });
-    delivery.lock.onEnd(() => {
-      this.#unclaimed.delete(delivery);
-      timer.cancel();
-    });
+  releaseUnclaimed(): void {
+    this.#releaseTimer?.cancel();
+    for (const { lock } of this.#unclaimed) lock.releaseUnused();
+    this.#unclaimed.clear();
   }
 }

@@ -34,6 +34,8 @@ export interface ShareConsumerOptions {
   readonly settings?: QueueSettings;
   /** Whether to create missing topics if `auto.create.topics.enable` allows it. Default: false. */
   readonly createsTopics?: boolean;
+  /** How many messages to lock in advance during a backlog (ADR 0109). Default: none. */
+  readonly prefetch?: () => number;
   /** Called, possibly repeatedly, with recoverable errors. */
   readonly onTrouble?: (failure: unknown) => void;
 }
@@ -77,9 +79,9 @@ class Leader implements Source {
 }
 
 /**
- * A share group consumer (KIP-932) that serves any number of concurrent callers. It acquires only as many messages as
- * callers are waiting for, from all partitions of its topics (ADR 0053). It survives leader and coordinator changes and
- * broker outages.
+ * A share group consumer (KIP-932) that serves any number of concurrent callers. Unless it prefetches, it acquires
+ * only as many messages as callers are waiting for, from all partitions of its topics (ADR 0053). It survives leader
+ * and coordinator changes and broker outages.
  */
 export class ShareConsumer {
   readonly #cluster: Cluster;
@@ -156,6 +158,11 @@ export class ShareConsumer {
     return this.#leaders.size === 1 && leader!.streak >= BACKLOG_FETCHES;
   }
 
+  /** Whether the next `receive` needs no fetch. */
+  get hasPrefetched(): boolean {
+    return this.#receivers.hasUnclaimed;
+  }
+
   /**
    * Resolves when the consumer has joined and knows the leaders, or is closed. Rejects with the same errors as
    * `receive`.
@@ -229,6 +236,7 @@ export class ShareConsumer {
     this.#ended = ended;
     this.#lookUpTimer?.cancel();
     this.#resolveStarted();
+    this.#receivers.releaseUnclaimed();
     for (const receiver of this.#receivers.all) {
       if (ended === null) receiver.resolve([]);
       else receiver.reject(ended.failure);
@@ -317,15 +325,23 @@ export class ShareConsumer {
     });
     try {
       const maxRecords = receivers.reduce((sum, { max }) => sum + max, 0);
-      const { deliveries, isEmpty, errors } = await session.fetch(leader.partitions, maxRecords, waitMs, piggybacks);
+      const prefetch = leader.streak >= BACKLOG_FETCHES ? (this.#options.prefetch?.() ?? 0) : 0;
+      const { deliveries, isEmpty, errors } = await session.fetch(
+        leader.partitions,
+        maxRecords,
+        waitMs,
+        piggybacks,
+        prefetch,
+      );
       leader.hasMessages = !isEmpty;
       leader.streak = isEmpty ? 0 : leader.streak + 1;
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
       else if (errors.length === 0) for (const { asked } of receivers) asked.add(nodeId);
-      this.#receivers.deliver(
-        deliveries.flatMap((each) => this.#retries.admit(each)),
-        receivers,
-      );
+      const admitted = deliveries.flatMap((each) => this.#retries.admit(each));
+      // Only first deliveries may be left waiting, whatever the order of the partitions in the response.
+      if (prefetch > 0) admitted.sort((a, b) => b.deliveryCount - a.deliveryCount);
+      this.#receivers.deliver(admitted, receivers, prefetch > 0);
+      if (this.hasEnded) this.#receivers.releaseUnclaimed();
       for (const [partition, error] of errors) this.#partitionFailed(leader, partition, error, startedMs);
     } finally {
       leader.isFetching = false;

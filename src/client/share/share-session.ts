@@ -24,7 +24,7 @@ import { type Acknowledge, type Delivery, Lock } from './lock.ts';
 /** The first ShareFetch version with a strict record limit (KIP-1206) and lock renewal (KIP-1222). */
 const OLDEST_VERSION = 2;
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;
-const ACKNOWLEDGE_TYPES = { gap: GAP, accept: ACCEPT, release: RELEASE, reject: REJECT, renew: RENEW };
+const ACKNOWLEDGE_TYPES = { gap: GAP, accept: ACCEPT, release: RELEASE, reject: REJECT, renew: RENEW, unused: RELEASE };
 const MAX_BYTES = 1024 * 1024;
 /** The decompression budget per response. A megabyte of batches can expand to a gigabyte. */
 const BUDGET_BYTES = 32 * 1024 * 1024;
@@ -127,14 +127,16 @@ export class ShareSession {
   }
 
   /**
-   * Delivers at most `maxRecords`. A failure closes the session; the next call opens a new one.
+   * Delivers at most `maxRecords`, unless it prefetches. A failure closes the session; the next call opens a new one.
    * @param piggybacks whether to send the queued acknowledgements too; see `canPiggyback`
+   * @param prefetchRecords how many more records the broker may deliver (ADR 0109)
    */
   async fetch(
     partitions: readonly TopicIdPartition[],
     maxRecords: number,
     maxWaitMs: number,
     piggybacks = false,
+    prefetchRecords = 0,
   ): Promise<ShareFetched> {
     const carried: ByPartition = piggybacks ? this.#takeWaiting() : new Map();
     try {
@@ -142,7 +144,8 @@ export class ShareSession {
       for (const each of this.#packed) each.records = each.records.filter(({ lock }) => lock.refusal === undefined);
       this.#packed = this.#packed.filter(({ records }) => records.length > 0);
       if (this.#packed.length > 0) return await this.#unpack(limit, []);
-      return await this.#fetch(partitions, limit, maxWaitMs, carried);
+      const extra = Math.min(prefetchRecords, this.#fittingRecords - limit);
+      return await this.#fetch(partitions, { maxRecords: limit, prefetchRecords: extra, maxWaitMs }, carried);
     } catch (failure) {
       this.#requestFailed(carried, failure);
       throw failure;
@@ -182,8 +185,7 @@ export class ShareSession {
 
   async #fetch(
     partitions: readonly TopicIdPartition[],
-    maxRecords: number,
-    maxWaitMs: number,
+    limits: { readonly maxRecords: number; readonly prefetchRecords: number; readonly maxWaitMs: number },
     carried: ByPartition,
   ): Promise<ShareFetched> {
     const { groupId, memberId } = this.#options;
@@ -195,11 +197,10 @@ export class ShareSession {
       groupId,
       memberId,
       shareSessionEpoch: this.#nextEpoch(),
-      maxWaitMs,
+      ...limits,
       minBytes: 1,
       maxBytes: MAX_BYTES,
-      maxRecords,
-      batchSize: maxRecords,
+      batchSize: limits.maxRecords,
       shareAcquireMode: ShareAcquireMode.RECORD_LIMIT,
       topics: byTopicId(
         listed.map(([key, { topicId, partition }]) => [
@@ -475,16 +476,32 @@ function resultsOf<P extends { readonly partitionIndex: number }>(
   return results;
 }
 
+interface AcknowledgedRange {
+  readonly firstOffset: number;
+  lastOffset: number;
+  readonly acknowledgeTypes: [number];
+  readonly errorMessage: string | null;
+  readonly isUnused: boolean;
+}
+
 /** Ascending offset ranges, each with a single acknowledge type and error. */
 function rangesOf(list: readonly Acknowledgement[]) {
-  const ranges: { firstOffset: number; lastOffset: number; acknowledgeTypes: [number]; errorMessage: string | null }[] =
-    [];
+  const ranges: AcknowledgedRange[] = [];
   for (const { lock, type, errorMessage } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {
     const last = ranges.at(-1);
     const code = ACKNOWLEDGE_TYPES[type];
-    const isSame = last?.acknowledgeTypes[0] === code && last.errorMessage === errorMessage;
+    const isUnused = type === 'unused';
+    const isSame =
+      last?.acknowledgeTypes[0] === code && last.errorMessage === errorMessage && last.isUnused === isUnused;
     if (isSame && last.lastOffset === lock.offset - 1) last.lastOffset++;
-    else ranges.push({ firstOffset: lock.offset, lastOffset: lock.offset, acknowledgeTypes: [code], errorMessage });
+    else
+      ranges.push({
+        firstOffset: lock.offset,
+        lastOffset: lock.offset,
+        acknowledgeTypes: [code],
+        errorMessage,
+        isUnused,
+      });
   }
   return ranges;
 }

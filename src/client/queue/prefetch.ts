@@ -1,0 +1,28 @@
+/** Decides how many messages a worker locks in advance (ADR 0109). */
+
+const MAX_PREFETCH = 32;
+/** The number of consecutive fast handlers after which prefetching begins. */
+const WARM_UP = 32;
+/** Slower handlers gain little, because a fetch takes about this long. */
+const FAST_MS = 1;
+
+/**
+ * Each handler earns one credit, and spends one for each `FAST_MS` that it runs. Prefetching therefore stops when the
+ * handlers are slower than that on average, and after a single one that is very slow.
+ */
+export class Prefetch {
+  readonly #maxCredit: number;
+  #credit = 0;
+
+  constructor(isEnabled: boolean) {
+    this.#maxCredit = isEnabled ? WARM_UP + MAX_PREFETCH : 0;
+  }
+
+  get count(): number {
+    return Math.max(0, Math.floor(this.#credit) - WARM_UP);
+  }
+
+  handled(durationMs: number): void {
+    this.#credit = Math.min(Math.max(0, this.#credit + 1 - durationMs / FAST_MS), this.#maxCredit);
+  }
+}
