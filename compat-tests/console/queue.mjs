@@ -7,26 +7,28 @@ const mail = (to, template = 'order-shipped') => ({ to, template, order: `ord_${
 /** Resolves with a function that stops the workers. */
 export async function startQueue({ address: brokers, url }) {
   const queues = [];
-  const open = (clientId, settings) => {
-    queues.push(queue('emails', { brokers, clientId, deadLetterTopic: 'dlq.emails', ...settings }));
+  const open = (clientId) => {
+    queues.push(queue('emails', { brokers, clientId, deadLetterTopic: 'dlq.emails' }));
     return queues.at(-1);
   };
   const state = async () => (await fetch(`${url}/queues/emails`)).json();
   /** Sends values, and runs a failing worker until the queue reaches the desired state. */
-  const fail = async (settings, values, isDone) => {
-    const emails = open('setup', settings);
+  const fail = async (values, isDone, { isOnce = false } = {}) => {
+    const emails = open('setup');
     for (const value of values) await emails.add(value);
-    const worker = emails.process((message) => {
+    const handle = (message) => {
+      if (isOnce) void worker.pause();
       throw message.json().to.includes('@') ? new Error('the mail server is busy') : new Reject('no address');
-    });
+    };
+    const worker = emails.process(handle, { concurrency: isOnce ? values.length : 1 });
     await worker.on('failed', () => {}).ready();
     await until('failures', async () => isDone(await state()));
     await emails.close();
   };
   const dead = [mail('grace.example.com'), mail('edsger@example.invalid', 'invoice'), mail('barbara', 'welcome')];
-  await fail({}, dead, ({ deadLetters }) => deadLetters === dead.length);
+  await fail(dead, ({ deadLetters }) => deadLetters === dead.length);
   const failing = [mail('ada@example.com'), mail('alan@example.com')];
-  await fail({ retryDelayMs: 60_000 }, failing, ({ retrying }) => retrying === failing.length);
+  await fail(failing, ({ retrying }) => retrying === failing.length, { isOnce: true });
 
   const [first, second] = [open('mailer-1'), open('mailer-2')];
   await first.send(Array.from({ length: 1284 }, (_, n) => ({ value: JSON.stringify(mail(`u${n}@example.com`)) })));

@@ -161,6 +161,23 @@ export function workerScenarios(kind, brokers, admin, queues) {
       assert.deepEqual([waiting, attempts, deadLetters], [0, 2, 3]);
     },
 
+    async 'with startAt latest, the first retried dead letter is delivered'() {
+      const name = fresh('queue');
+      const jobs = open({ startAt: 'latest', deadLetterTopic: `dlq.${name}` }, name);
+      let isBroken = true;
+      const seen = watch(
+        jobs.process((message) => {
+          if (message.text() === 'job' && isBroken) throw new Reject('broken');
+        }),
+      );
+      await until('a first message', async () => (await jobs.send({ value: 'probe' })) && seen.completed.length > 0);
+      await jobs.send({ value: 'job' });
+      await until('the dead letter', async () => (await jobs.deadLetters()).length === 1);
+      isBroken = false;
+      assert.equal(await jobs.retryDeadLetters('all'), 1);
+      await until('the retried job', () => seen.completed.some(([message]) => message.text() === 'job'));
+    },
+
     async 'the lock is renewed while a handler outlasts the lock duration'() {
       const jobs = open({ lockMs: SHORT_LOCK_MS });
       await jobs.send({ value: 'slow' });

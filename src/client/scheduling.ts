@@ -1,6 +1,7 @@
 /** Counts and cancels scheduled messages (ADR 0098). */
 import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { CANCEL_HEADER, SCHEDULED_COUNT_TIMESTAMP } from '../../protocol/scheduling.ts';
+import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
 import type { ProduceOutcome } from './delivery.ts';
 import { throwIfFailed } from './errors.ts';
@@ -34,6 +35,21 @@ export async function cancelScheduled(
   return outcome!.offset > 0;
 }
 
+/** Whether Samsa, rather than Apache Kafka, leads the partition. */
+export function isLedBySamsa(cluster: Cluster, partition: TopicPartition): Promise<boolean> {
+  return countsAt(cluster, [partition]).then((counts) => counts.length > 0);
+}
+
+/** The scheduled messages of each partition of one leader. Empty if that is Apache Kafka. */
+async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<number[]> {
+  try {
+    return [...(await listOffsets(cluster, partitions, SCHEDULED_COUNT_TIMESTAMP)).values()];
+  } catch (failure) {
+    if (failure instanceof KafkaError && failure.error === 'UNSUPPORTED_VERSION') return [];
+    throw failure;
+  }
+}
+
 /**
  * The number of messages that are scheduled for these topics. Topics that are missing or hidden by ACLs, and partitions
  * that Apache Kafka leads, count as 0.
@@ -47,16 +63,9 @@ export async function scheduledCount(cluster: Cluster, topics: readonly string[]
     );
   const counts = await Promise.all(
     [...new Set(partitions.map(({ leaderId }) => leaderId))].map((leader) =>
-      listOffsets(
+      countsAt(
         cluster,
         partitions.filter(({ leaderId }) => leaderId === leader),
-        SCHEDULED_COUNT_TIMESTAMP,
-      ).then(
-        (found) => [...found.values()],
-        (failure: unknown) => {
-          if (failure instanceof KafkaError && failure.error === 'UNSUPPORTED_VERSION') return [];
-          throw failure;
-        },
       ),
     ),
   );

@@ -26,6 +26,8 @@ export interface DeadLetterLog {
   readonly bounds: readonly Range[];
   /** Whether the queue skips the messages of aborted transactions. */
   readonly isReadCommitted: boolean;
+  /** Whether the queue reads a new topic from its first message. */
+  readonly startsAtEarliest: boolean;
 }
 
 /** Offsets in each partition of a dead-letter topic, by index. */
@@ -43,16 +45,23 @@ export interface Chunk {
 
 /** Undefined if the queue has no dead-letter topic, or if that topic does not exist. */
 export async function findLog(cluster: Cluster, queue: string): Promise<DeadLetterLog | undefined> {
-  const keys = [CONFIG_OF.deadLetterTopic, CONFIG_OF.isolation];
+  const keys = [CONFIG_OF.deadLetterTopic, CONFIG_OF.isolation, CONFIG_OF.startAt];
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name: queue }, { keys });
-  const [topic, isolation] = keys.map((key) => configs.find(({ name }) => name === key)?.value);
+  const [topic, isolation, startAt] = keys.map((key) => configs.find(({ name }) => name === key)?.value);
   const found = topic ? await existingTopic(cluster, topic) : undefined;
   if (!topic || found === undefined) return undefined;
   const bounds = await boundsOf(
     cluster,
     found.partitions.map((_, partition) => ({ topic, partition })),
   );
-  return { queue, topic, topicId: found.topicId, bounds, isReadCommitted: isolation === 'read_committed' };
+  return {
+    queue,
+    topic,
+    topicId: found.topicId,
+    bounds,
+    isReadCommitted: isolation === 'read_committed',
+    startsAtEarliest: startAt === 'earliest',
+  };
 }
 
 export async function existingTopic(cluster: Cluster, name: string) {

@@ -7,6 +7,7 @@ import type { Cluster } from '../cluster.ts';
 import { requestError } from '../errors.ts';
 import type { Position } from '../fetch.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
+import { isLedBySamsa } from '../scheduling.ts';
 import { ensureTopic } from '../topics.ts';
 import { TransactionalProducer } from '../transactions/transactional-producer.ts';
 import {
@@ -26,7 +27,7 @@ import {
   unresolved,
 } from './dead-letter-log.ts';
 import { contains, merged, type Range, rangesOf, sizeOf, without } from './offset-ranges.ts';
-import { ensureRetryTopic, fromRetry, retryTopicOf, toRetry } from './retry-topic.ts';
+import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRetry } from './retry-topic.ts';
 import { shareOffsets } from './share-offsets.ts';
 
 const DEFAULT_PAGE_SIZE = 100;
@@ -260,9 +261,18 @@ class Resolution {
     if (this.#producer !== undefined) return this.#producer;
     const name = resolvedTopicOf(this.#log);
     await ensureTopic(this.#cluster, { name, numPartitions: 1, configs: RESOLVED_TOPIC_CONFIGS });
-    if (this.#action === 'retry') await ensureRetryTopic(this.#cluster, this.#log.queue);
+    if (this.#action === 'retry') await this.#prepareRetryTopic();
     this.#producer = new TransactionalProducer(name);
     return this.#producer;
+  }
+
+  async #prepareRetryTopic(): Promise<void> {
+    const [cluster, { queue, startsAtEarliest }] = [this.#cluster, this.#log];
+    await ensureRetryTopic(cluster, queue);
+    if (startsAtEarliest || (await isLedBySamsa(cluster, { topic: retryTopicOf(queue), partition: 0 }))) return;
+    if (await storeRetryStartOffset(cluster, queue)) return;
+    const why = `Apache Kafka would skip the retried messages, because queue ${queue} does not start at earliest`;
+    throw new KafkaError('NON_EMPTY_GROUP', `${why}: stop its workers for the first retry`);
   }
 
   /** Random, so that two operations do not keep fencing each other. */

@@ -10,7 +10,7 @@ import type { Isolation } from '../offsets.ts';
 import { createTopics } from '../topics.ts';
 import { isShareGroup } from './share-offsets.ts';
 
-const BACKOFF_MODE = 'share.release.backoff.mode';
+export const BACKOFF_MODE = 'share.release.backoff.mode';
 const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';

@@ -1,6 +1,6 @@
 /**
- * Retries beyond the broker's limits: the worker schedules a copy for the queue's retry topic, and then accepts the
- * message. The share partition therefore never holds a message that waits for long (ADR 0098).
+ * Retries that are delayed or beyond the broker's limits: the worker schedules a copy for the queue's retry topic, and
+ * then accepts the message. A message that waited in its share partition would hold up the others (ADR 0098).
  */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -10,8 +10,15 @@ import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { Producer } from '../producer.ts';
 import type { Delivery, Outcome } from './lock.ts';
-import { RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
-import { ensureRetryTopic, fromRetry, retryTopicOf, toRetry } from './retry-topic.ts';
+import { BACKOFF_MODE, CONFIG_OF, RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
+import {
+  ensureRetryTopic,
+  fromRetry,
+  mayReadRetryTopic,
+  retryTopicOf,
+  storeRetryStartOffset,
+  toRetry,
+} from './retry-topic.ts';
 
 /** How long a busy worker may use outdated settings. */
 const REFRESH_MS = 5_000;
@@ -35,18 +42,52 @@ export class Retries {
   constructor(cluster: Cluster, options: RetriesOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    this.#producer = new Producer(cluster, { allowAutoTopicCreation: false });
+    this.#producer = new Producer(cluster, { allowAutoTopicCreation: false, metadataMaxAgeMs: REFRESH_MS });
   }
 
-  /** Reads the queue's settings. A user who may not read them gets the broker's retries. */
-  async refresh(): Promise<void> {
+  /** Call before joining the group. Rejects if the worker cannot apply the queue's settings. */
+  async prepare(): Promise<void> {
+    const { groupId, onTrouble } = this.#options;
+    const configs = await this.#refresh();
+    const hasDeadLetters = Boolean(configs?.get(CONFIG_OF.deadLetterTopic));
+    if (configs !== undefined && !hasDeadLetters && !this.#usesTopic) return;
+    if (!(await mayReadRetryTopic(this.#cluster, groupId))) {
+      const effect = this.#policy.isLong
+        ? "this worker cannot apply the queue's retry settings"
+        : 'this worker gets no retried dead letters, and no retries that other workers have delayed';
+      const error = new KafkaError('TOPIC_AUTHORIZATION_FAILED', `${effect}: ${this.#missingAcl}`);
+      if (this.#policy.isLong) throw error;
+      return onTrouble(error);
+    }
+    // Only Samsa has the backoff configs. Apache Kafka accepts a start offset only while the group is empty.
+    if (hasDeadLetters && configs?.get(CONFIG_OF.startAt) !== 'earliest' && !configs?.has(BACKOFF_MODE)) {
+      await ensureRetryTopic(this.#cluster, groupId)
+        .then(() => storeRetryStartOffset(this.#cluster, groupId))
+        .catch(onTrouble);
+    }
+  }
+
+  get #usesTopic(): boolean {
+    return this.#policy.isLong || this.#policy.firstMs > 0;
+  }
+
+  get #missingAcl(): string {
+    return `this user lacks the permission Read for topic ${retryTopicOf(this.#options.groupId)}`;
+  }
+
+  /** Reads the queue's settings. A user who may not read them gets undefined, and the broker's retries. */
+  async #refresh(): Promise<ReadonlyMap<string, string | null> | undefined> {
     this.#nextRefreshMs = this.#cluster.ports.clock.monotonic() + REFRESH_MS;
     const group = { type: ConfigResourceType.GROUP, name: this.#options.groupId };
     try {
-      this.#policy = retryPolicyOf(await describeConfigs(this.#cluster, group, { keys: RETRY_POLICY_KEYS }));
+      const keys = [...RETRY_POLICY_KEYS, CONFIG_OF.deadLetterTopic, CONFIG_OF.startAt];
+      const configs = await describeConfigs(this.#cluster, group, { keys });
+      this.#policy = retryPolicyOf(configs);
+      return new Map(configs.map(({ name, value }) => [name, value]));
     } catch (failure) {
       if (!(failure instanceof KafkaError) || failure.error !== 'GROUP_AUTHORIZATION_FAILED') throw failure;
       this.#nextRefreshMs = Number.POSITIVE_INFINITY;
+      return undefined;
     }
   }
 
@@ -56,11 +97,11 @@ export class Retries {
    */
   admit(fetched: Delivery): Delivery[] {
     // After a failure, the last known settings apply until the next refresh.
-    if (this.#cluster.ports.clock.monotonic() >= this.#nextRefreshMs) this.refresh().catch(() => {});
+    if (this.#cluster.ports.clock.monotonic() >= this.#nextRefreshMs) this.#refresh().catch(() => {});
     const { message, deliveries } = fromRetry(fetched.message);
     const { lock } = fetched;
     const delivery = { message, lock, deliveryCount: deliveries + fetched.deliveryCount };
-    const isManaged = (): boolean => this.#policy.isLong || deliveries > 0;
+    const isManaged = (): boolean => this.#usesTopic || deliveries > 0;
     if (isManaged() && fetched.deliveryCount > 1 && delivery.deliveryCount > this.#policy.attempts) {
       // If the rejection fails, the message is redelivered and rejected again.
       lock.settle('reject', { error: 'the last attempt ended without an outcome' }).catch(() => {});
@@ -80,6 +121,8 @@ export class Retries {
     try {
       await this.#sends.run(async () => {
         if (!this.#hasTopic) {
+          if (!(await mayReadRetryTopic(this.#cluster, groupId)))
+            throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', this.#missingAcl);
           await ensureRetryTopic(this.#cluster, groupId);
           this.#hasTopic = true;
           onTopic();

@@ -1,9 +1,12 @@
 /** A queue's retry topic holds the messages that only this queue receives again (ADR 0098). */
-import { ErrorCode } from '../../../protocol/errors.ts';
+import { AclOperation } from '../../../protocol/acls.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { isScheduleHeader, RETRY_HEADERS, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
+import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
 import { deleteTopics, ensureTopic } from '../topics.ts';
+import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
 export { retryTopicOf };
 
@@ -16,6 +19,35 @@ export function ensureRetryTopic(cluster: Cluster, queue: string): Promise<void>
   // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
   const configs = { 'cleanup.policy': 'delete', 'max.message.bytes': MAX_MESSAGE_BYTES };
   return ensureTopic(cluster, { name: retryTopicOf(queue), numPartitions: 1, configs });
+}
+
+/** Whether the user has the Read permission for the retry topic, which need not exist. */
+export async function mayReadRetryTopic(cluster: Cluster, queue: string): Promise<boolean> {
+  const topics = [{ name: retryTopicOf(queue) }];
+  const body = { topics, allowAutoTopicCreation: false, includeTopicAuthorizedOperations: true };
+  const { errorCode, topicAuthorizedOperations } = (await (await cluster.any()).send(METADATA, body)).topics[0]!;
+  if (errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED) return false;
+  return topicAuthorizedOperations < 0 || (topicAuthorizedOperations & (1 << AclOperation.READ)) !== 0;
+}
+
+/**
+ * Makes the queue read its retry topic from the start. Apache Kafka would otherwise apply `share.auto.offset.reset`,
+ * and skip the first retries. Resolves with false if that is not possible, because the queue has workers.
+ */
+export async function storeRetryStartOffset(cluster: Cluster, queue: string): Promise<boolean> {
+  const topic = retryTopicOf(queue);
+  const offsets = await shareOffsets(cluster, queue).catch((failure: unknown) => {
+    if (failure instanceof KafkaError && failure.error === 'GROUP_ID_NOT_FOUND') return [];
+    throw failure;
+  });
+  if (offsets.some((each) => each.topic === topic && each.offset !== null)) return true;
+  try {
+    await alterShareOffsets(cluster, queue, [{ topic, partition: 0, offset: 0 }]);
+    return true;
+  } catch (failure) {
+    if (failure instanceof KafkaError && failure.error === 'NON_EMPTY_GROUP') return false;
+    throw failure;
+  }
 }
 
 /** Deletes the retry topic, and with it the scheduled retries. Does nothing if it is missing or the user may not. */

@@ -134,7 +134,7 @@ export class ShareConsumer {
         // Creates missing topics and detects missing permissions before the group is created.
         await this.#search.find();
         await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));
-        await this.#retries.refresh();
+        await this.#retries.prepare();
       },
       onHeartbeat: () => {
         if (!this.#isStarted && !this.#isResting) void this.#lookUp();

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
-import { type ConnectionOptions, type QueueOptions, queue } from '../../../src/client/queue/index.ts';
+import { type ConnectionOptions, type QueueOptions, queue, Retry } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
 import { authority } from '../../support/certificates.ts';
@@ -44,11 +44,15 @@ function failureOf(name: string, options: QueueOptions & ConnectionOptions): Pro
     .ready();
 }
 
-async function letAliceRead(resourceType: number, resourceName: string): Promise<void> {
+function letAliceRead(resourceType: number, resourceName: string): Promise<void> {
+  return letAlice(AclOperation.READ, resourceType, resourceName);
+}
+
+async function letAlice(operation: number, resourceType: number, resourceName: string): Promise<void> {
   const rule = {
     resourcePatternType: PatternType.LITERAL,
     permissionType: AclPermission.ALLOW,
-    operation: AclOperation.READ,
+    operation,
   };
   const creations = [{ ...rule, resourceType, resourceName, principal: 'User:alice', host: '*' }];
   await broker.client.request(api.createAcls, 3, { creations });
@@ -107,6 +111,43 @@ test('Read permission on the group and topic is sufficient, unless the queue has
   const [warning] = await once(worker, 'warning');
   expect(warning.message).toContain('the new queue skips messages that were sent before now');
   await expect.poll(async () => (await broker.produce('hers', { value: 'v' })) && isDone).toBe(true);
+});
+
+/** Lets Alice use a queue, but not its retry topic. Returns her connection options. */
+async function withoutRetryTopic(name: string) {
+  await broker.createTopic(name);
+  for (const type of [ResourceType.GROUP, ResourceType.TOPIC]) await letAlice(AclOperation.ALL, type, name);
+  return { ssl, sasl: login('alice') };
+}
+
+test('a worker with long retries does not start without Read for the retry topic', async () => {
+  const options = { ...(await withoutRetryTopic('long')), attempts: 100 };
+  const expected = { error: 'TOPIC_AUTHORIZATION_FAILED', message: expect.stringMatching(/Read.*samsa\.retry\.long/) };
+  await expect(failureOf('long', options)).rejects.toMatchObject(expected);
+  await letAliceRead(ResourceType.TOPIC, 'samsa.retry.long');
+  await failureOf('long', options);
+});
+
+test('a worker that could miss retried dead letters names the missing ACL', async () => {
+  const options = { ...(await withoutRetryTopic('dead')), deadLetterTopic: 'dlq.dead' };
+  await letAlice(AclOperation.ALL, ResourceType.TOPIC, 'dlq.dead');
+  const worker = open('dead', options).process(() => {});
+  const warnings: string[] = [];
+  await worker.on('warning', ({ message }) => warnings.push(message)).ready();
+  expect(warnings).toEqual([expect.stringMatching(/Read.*samsa\.retry\.dead/)]);
+});
+
+test('a worker never moves a message to a retry topic that it cannot read', async () => {
+  const jobs = open('blind', await withoutRetryTopic('blind'));
+  for (const operation of [AclOperation.CREATE, AclOperation.WRITE])
+    await letAlice(operation, ResourceType.TOPIC, 'samsa.retry.blind');
+  const warnings: string[] = [];
+  const worker = jobs.process(({ deliveryCount }) => {
+    if (deliveryCount === 1) throw new Retry('later', { delayMs: 1 });
+  });
+  worker.on('failed', () => {}).on('warning', ({ message }) => warnings.push(message));
+  await Promise.all([once(worker, 'completed'), jobs.add(1)]);
+  expect(warnings).toEqual([expect.stringMatching(/Read.*samsa\.retry\.blind/)]);
 });
 
 test.each<[object, string]>([

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { type EmbeddedBroker, Retry, startBroker } from '../../../src/index.ts';
+import { type EmbeddedBroker, type Queue, Retry, startBroker } from '../../../src/index.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -10,6 +10,14 @@ beforeAll(async () => {
 });
 afterEach(() => broker.reset());
 afterAll(() => broker.close());
+
+/**
+ * Adds 2,100 jobs. A message that waited in the partition would block the second batch, which starts beyond
+ * share.partition.max.record.locks.
+ */
+async function addHealthy(jobs: Pick<Queue, 'send'>): Promise<void> {
+  for (const length of [2000, 100]) await jobs.send(Array.from({ length }, () => ({ value: 'healthy' })));
+}
 
 test('a job that fails for six hours completes, and neither delays other jobs nor reaches other queues', async () => {
   const jobs = broker.queue<string>('jobs', { attempts: 100, retryDelayMs: HOUR_MS / 2 });
@@ -26,8 +34,7 @@ test('a job that fails for six hours completes, and neither delays other jobs no
   );
   worker.on('failed', () => failed++).on('completed', () => completed++);
   await jobs.add('failing');
-  // More than share.partition.max.record.locks, which a waiting message would block.
-  await jobs.send(Array.from({ length: 2100 }, () => ({ value: 'healthy' })));
+  await addHealthy(jobs);
   await expect.poll(() => completed).toBe(2100);
   for (let attempt = 1; attempt <= 12; attempt++) {
     await expect.poll(() => failed).toBe(attempt);
@@ -58,4 +65,17 @@ test('with one attempt, the first failure is dead-lettered', async () => {
   await Promise.all([once(worker, 'failed'), jobs.add(1)]);
   await expect.poll(() => jobs.deadLetters()).toHaveLength(1);
   expect(runs).toBe(1);
+});
+
+test('a job that waits for a short retry does not hold up the jobs behind it', async () => {
+  const jobs = broker.queue('jobs', { attempts: 3, retryDelayMs: 60_000 });
+  const events: string[] = [];
+  jobs
+    .process((message) => (message.offset === 0 ? Promise.reject(new Error('no')) : undefined), { concurrency: 500 })
+    .on('failed', () => events.push('failed'))
+    .on('completed', () => events.push('completed'));
+  await jobs.add('failing');
+  await addHealthy(jobs);
+  await expect.poll(() => events.length).toBe(2101);
+  expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 1, dead: 0 });
 });

@@ -152,6 +152,8 @@ describe('queue state', () => {
     await post('settings', { attempts: 4, retryDelayMs: 60_000 });
     await add('done', 'failing', 'running', 'waiting', 'waiting too');
     const [done, failing, running] = await awaitMessages(3);
+    // Without a retry topic the broker delays the message itself, as it does for other share consumers.
+    broker.faults.inject({ api: 'CreateTopics', error: 'TOPIC_AUTHORIZATION_FAILED' });
     await Promise.all([settle(done), settle(failing, 'release')]);
     expect((await get('/queues/jobs')).body).toMatchObject({
       ...{ waiting: 3, inFlight: 1, retrying: 1, attempts: 4, lockMs: 30_000, deadLetterTopic: null },
@@ -172,6 +174,13 @@ describe('queue state', () => {
         ...{ waiting: 3, inFlight: 0, workers: [] },
         deliveredOften: [{ offset: 1, deliveryCount: 1, state: 'waiting', dueMs: null }],
       });
+  });
+
+  test('reports a message that waits for its retry as delayed', async () => {
+    await post('settings', { retryDelayMs: 60_000 });
+    await add('failing');
+    await settle((await awaitMessages())[0], 'release');
+    expect((await get('/queues/jobs')).body).toMatchObject({ inFlight: 0, delayed: 1 });
   });
 
   test('reports scheduled messages as delayed', async () => {
