@@ -1,20 +1,15 @@
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { Cluster } from '../cluster.ts';
-import type { ProduceOutcome } from '../delivery.ts';
 import type { Message } from '../messages.ts';
-import { toRecord } from '../messages.ts';
 import { type ProducedMessage, produceMessages } from '../produced-message.ts';
-import { Producer } from '../producer.ts';
 import { cancelScheduled } from '../scheduling.ts';
+import { Sender } from '../sender.ts';
 import { type DeadLetterOptions, listDeadLetters, resolveDeadLetters } from '../share/dead-letters.ts';
 import { type JobCounts, jobCounts } from '../share/job-counts.ts';
 import { CONFIG_OF, type QueueSettings } from '../share/queue-settings.ts';
 import { explained } from './explain.ts';
 import { type DeadLetter, toDeadLetter } from './queue-message.ts';
 import { type CloseOptions, type Handler, Worker, type WorkerOptions } from './worker.ts';
-
-/** How long `add` and `send` may be unaware of new partitions. */
-const METADATA_MAX_AGE_MS = 1000;
 
 /**
  * The topics and settings of a queue.
@@ -219,68 +214,4 @@ function throwOnDataLoss(this: Readonly<Record<string, unknown>>, key: string, v
   if (!isInvalidDate && !isCollection && (typeof value !== 'number' || Number.isFinite(value))) return value;
   const what = isCollection ? `a ${value.constructor.name}` : String(this[key]);
   throw new TypeError(`add needs a value that JSON can represent, not ${what}${key === '' ? '' : ` in ${key}`}`);
-}
-
-interface Send {
-  readonly topic: string;
-  readonly messages: readonly Message[];
-  resolve(outcomes: readonly ProduceOutcome[]): void;
-  reject(reason: unknown): void;
-}
-
-/** Sends messages in call order. Messages submitted while a request is in flight are batched into the next one. */
-class Sender {
-  readonly #producer: Producer;
-  readonly #waiting: Send[] = [];
-  #sending: Promise<void> | undefined;
-
-  constructor(cluster: Cluster) {
-    this.#producer = new Producer(cluster, { failsAlone: true, metadataMaxAgeMs: METADATA_MAX_AGE_MS });
-  }
-
-  /** See `Producer.send`. */
-  send(topic: string, given: readonly Message[]): Promise<readonly ProduceOutcome[]> {
-    // Validate each message now, so that an invalid one cannot fail other calls, and copy it in case the caller mutates
-    // it later.
-    const messages = given.map((message): Message => {
-      const { timestamp, ...record } = toRecord(message, 0);
-      return {
-        ...record,
-        partition: message.partition,
-        timestamp: message.timestamp === undefined ? undefined : timestamp,
-      };
-    });
-    if (messages.length === 0) return Promise.resolve([]);
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ topic, messages, resolve, reject });
-      this.#sending ??= this.#sendAll();
-    });
-  }
-
-  /** Resolves when all pending sends have settled. */
-  async idle(): Promise<void> {
-    await this.#sending;
-  }
-
-  async #sendAll(): Promise<void> {
-    while (this.#waiting.length > 0) {
-      const { topic } = this.#waiting[0]!;
-      const other = this.#waiting.findIndex((each) => each.topic !== topic);
-      const sends = this.#waiting.splice(0, other < 0 ? this.#waiting.length : other);
-      try {
-        const outcomes = await this.#producer.send(
-          topic,
-          sends.flatMap(({ messages }) => messages),
-        );
-        let at = 0;
-        for (const { messages, resolve } of sends) {
-          resolve(outcomes.slice(at, at + messages.length));
-          at += messages.length;
-        }
-      } catch (failure) {
-        for (const { reject } of sends) reject(failure);
-      }
-    }
-    this.#sending = undefined;
-  }
 }

@@ -8,7 +8,7 @@ import { Mutex } from '../../common/async/mutex.ts';
 import { exponentialBackoff } from '../../common/async/retry.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
-import { Producer } from '../producer.ts';
+import { Sender } from '../sender.ts';
 import type { Delivery, Outcome } from './lock.ts';
 import { BACKOFF_MODE, CONFIG_OF, RETRY_POLICY_KEYS, type RetryPolicy, retryPolicyOf } from './queue-settings.ts';
 import {
@@ -33,8 +33,8 @@ export interface RetriesOptions {
 export class Retries {
   readonly #cluster: Cluster;
   readonly #options: RetriesOptions;
-  readonly #producer: Producer;
-  readonly #sends = new Mutex();
+  readonly #sender: Sender;
+  readonly #preparing = new Mutex();
   #policy: RetryPolicy = retryPolicyOf([]);
   #nextRefreshMs = 0;
   #hasTopic = false;
@@ -42,7 +42,7 @@ export class Retries {
   constructor(cluster: Cluster, options: RetriesOptions) {
     this.#cluster = cluster;
     this.#options = options;
-    this.#producer = new Producer(cluster, { allowAutoTopicCreation: false, metadataMaxAgeMs: REFRESH_MS });
+    this.#sender = new Sender(cluster, { allowAutoTopicCreation: false });
   }
 
   /** Call before joining the group. Rejects if the worker cannot apply the queue's settings. */
@@ -116,21 +116,13 @@ export class Retries {
     const { attempts, firstMs, maxMs } = this.#policy;
     if (deliveryCount >= attempts) return 'reject';
     const delayMs = wantedMs ?? (firstMs === 0 ? 0 : exponentialBackoff(firstMs, maxMs, deliveryCount - 1));
-    const { groupId, onTopic, onTrouble } = this.#options;
+    const { groupId, onTrouble } = this.#options;
     const topic = retryTopicOf(groupId);
     try {
-      await this.#sends.run(async () => {
-        if (!this.#hasTopic) {
-          if (!(await mayReadRetryTopic(this.#cluster, groupId)))
-            throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', this.#missingAcl);
-          await ensureRetryTopic(this.#cluster, groupId);
-          this.#hasTopic = true;
-          onTopic();
-        }
-        const copy = { ...toRetry(message, deliveryCount), delayMs: delayMs === 0 ? undefined : delayMs };
-        const [outcome] = await this.#producer.send(topic, [copy]);
-        if (outcome!.error !== null) throw outcome!.error;
-      });
+      if (!this.#hasTopic) await this.#preparing.run(() => this.#prepareTopic());
+      const copy = { ...toRetry(message, deliveryCount), delayMs: delayMs === 0 ? undefined : delayMs };
+      const [outcome] = await this.#sender.send(topic, [copy]);
+      if (outcome!.error !== null) throw outcome!.error;
       return 'accept';
     } catch (cause) {
       this.#hasTopic = false;
@@ -139,5 +131,15 @@ export class Retries {
       onTrouble(new KafkaError(error, `cannot write a retry to ${topic}, so ${effect}: ${why}`, { cause }));
       return 'release';
     }
+  }
+
+  async #prepareTopic(): Promise<void> {
+    if (this.#hasTopic) return;
+    const { groupId, onTopic } = this.#options;
+    if (!(await mayReadRetryTopic(this.#cluster, groupId)))
+      throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', this.#missingAcl);
+    await ensureRetryTopic(this.#cluster, groupId);
+    this.#hasTopic = true;
+    onTopic();
   }
 }

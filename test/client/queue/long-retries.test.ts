@@ -79,3 +79,15 @@ test('a job that waits for a short retry does not hold up the jobs behind it', a
   await expect.poll(() => events.length).toBe(2101);
   expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 1, dead: 0 });
 });
+
+test('jobs that fail together share the requests that schedule their retries', async () => {
+  const jobs = broker.queue('jobs', { retryDelayMs: HOUR_MS });
+  await jobs.send(Array.from({ length: 50 }, () => ({ value: 'failing' })));
+  const produces = broker.faults.inject({ api: 'Produce', clientId: 'samsa-queue', delayMs: 0 });
+  let failed = 0;
+  const fail = (): Promise<void> => Promise.reject(new Error('the bank is down'));
+  jobs.process(fail, { concurrency: 50 }).on('failed', () => failed++);
+  await expect.poll(() => failed).toBe(50);
+  expect(await jobs.counts()).toMatchObject({ delayed: 50 });
+  expect(produces.fired).toBeLessThan(10);
+});
