@@ -22,7 +22,7 @@ interface Dependencies {
 }
 
 export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, ...dependencies }: Dependencies) {
-  const { config, view, clock, expiryClock, scheduler, loggers } = ports;
+  const { config, view, clock, expiryClock, scheduler, buffers, loggers } = ports;
   const logger = loggers.named('samsa.broker');
   const warnings = new RepeatedWarnings(clock);
   const messageScheduler = new MessageScheduler({
@@ -30,6 +30,7 @@ export function openScheduler(ports: BrokerPorts, { brokerClient, createTopic, .
     clock,
     expiryClock,
     scheduler,
+    buffers,
     logger,
     maxMessages: config.samsaSchedulerMaxMessages,
     producerIdExpirationMs: () => view.current().producerIdExpirationMs,

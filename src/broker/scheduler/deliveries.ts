@@ -23,6 +23,12 @@ import type { SchedulerState, Target } from './scheduler-state.ts';
 
 const MAX_MESSAGES = 500;
 const MAX_BYTES = 256 * 1024;
+/**
+ * A busy target gets one batch per interval, unless it has a backlog. Each batch costs two replicated appends, so
+ * delivering back to back would use all CPU time at any rate. All targets use the same boundaries, so that their appends
+ * share replica fetches.
+ */
+const INTERVAL_MS = 25;
 const FIRST_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 500;
 /** Failures are logged from this attempt on, because most leader changes finish sooner. */
@@ -68,6 +74,8 @@ export interface DeliveryPorts {
 export interface SchedulerLog {
   /** Resolves when the records, and all earlier ones, are committed. `decide` runs on the current state. */
   write(decide: () => readonly SchedulerRecord[]): Promise<void>;
+  /** Like `write`, but resolves as soon as the state contains the records. */
+  apply(records: readonly SchedulerRecord[]): Promise<void>;
   /** Returns a function that reads the message at an offset, and caches the last batch. */
   reader(): (offset: number) => Promise<ScheduledMessage>;
 }
@@ -77,6 +85,8 @@ interface Progress {
   timer: Timer | undefined;
   timerMs: number;
   isRunning: boolean;
+  /** When the last batch began, on the expiry clock. */
+  beganMs: number;
   /** Reduced after a rejection, to find the message that caused it. */
   maxMessages: number;
 }
@@ -120,16 +130,19 @@ export class Deliveries {
     for (const [name, { topicId }] of this.#producers) if (!topicsById.has(topicId)) this.#producers.delete(name);
   }
 
-  #dueMs({ key, number, delivery }: Target): number {
+  /** When the target's next batch should begin. */
+  #dueMs({ key, number, delivery }: Target, { beganMs }: Progress): number {
     if (delivery !== null) return 0;
     const dueMs = this.#state.index.nextDueMs(number);
-    return Number.isFinite(dueMs) && !this.#ports.image().topicsById.has(key.topicId) ? 0 : dueMs;
+    if (Number.isFinite(dueMs) && !this.#ports.image().topicsById.has(key.topicId)) return 0;
+    const hasBacklog = dueMs <= beganMs;
+    return hasBacklog ? dueMs : Math.max(dueMs, beganMs - (beganMs % INTERVAL_MS) + INTERVAL_MS);
   }
 
   #arm(target: Target): void {
     const { clock, expiryClock } = this.#ports;
     const progress = getOrInsert(this.#progress, target, newProgress);
-    const dueMs = this.#dueMs(target);
+    const dueMs = this.#dueMs(target, progress);
     if (progress.isRunning || dueMs >= progress.timerMs || this.#stopping.signal.aborted) return;
     progress.timer?.cancel();
     progress.timerMs = dueMs;
@@ -142,7 +155,7 @@ export class Deliveries {
     progress.timerMs = Number.POSITIVE_INFINITY;
     progress.isRunning = true;
     let failures = 0;
-    while (!signal.aborted && this.#dueMs(target) <= expiryClock.now()) {
+    while (!signal.aborted && this.#dueMs(target, progress) <= expiryClock.now()) {
       try {
         await permits.run(signal, () => this.#deliver(target, progress));
         failures = 0;
@@ -193,8 +206,9 @@ export class Deliveries {
     progress.maxMessages = MAX_MESSAGES;
     stats.delivered += ids.length;
     for (const { dueMs } of messages) stats.lateness.took(Math.max(0, clock.now() - dueMs));
-    // One batch, so that no leader sees a delivery without its messages.
-    await this.#log.write(() => [...ids.map(tombstone), noDelivery(target)]);
+    // One batch, so that no leader sees a delivery without its messages. The next delivery follows it in the log, and
+    // therefore need not wait for it. If it is lost, the partition is loaded again and this batch is resent.
+    await this.#log.apply([...ids.map(tombstone), noDelivery(target)]);
   }
 
   /** Reads the next due messages, and commits the delivery of those that have not been cancelled in the meantime. */
@@ -204,7 +218,8 @@ export class Deliveries {
     const read = this.#log.reader();
     const chosen = new Map<number, ScheduledMessage>();
     let room = Math.min(MAX_BYTES, maxMessageBytes(topic.name) - BATCH_HEADER_BYTES);
-    for (const id of index.due(target.number, expiryClock.now(), progress.maxMessages)) {
+    progress.beganMs = expiryClock.now();
+    for (const id of index.due(target.number, progress.beganMs, progress.maxMessages)) {
       const entry = index.get(id);
       if (entry === undefined) continue;
       const message = await read(entry.offset).catch((failure: unknown) => {
@@ -286,7 +301,7 @@ export class Deliveries {
 
 function newProgress(): Progress {
   const timerMs = Number.POSITIVE_INFINITY;
-  return { timer: undefined, timerMs, isRunning: false, maxMessages: MAX_MESSAGES };
+  return { timer: undefined, timerMs, isRunning: false, beganMs: 0, maxMessages: MAX_MESSAGES };
 }
 
 function noDelivery({ key }: Target): SchedulerRecord {

@@ -6,6 +6,7 @@ import { isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import { Semaphore } from '../../common/async/semaphore.ts';
+import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import { partitionForKey } from '../../common/collections/java-hash.ts';
 import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { TimeHistogram } from '../../common/metrics/time-histogram.ts';
@@ -41,6 +42,7 @@ const APPENDED_LIMIT_FACTOR = 1.5;
 export interface MessageSchedulerOptions extends Omit<DeliveryPorts, 'permits' | 'stats'> {
   readonly expiryClock: Pick<ExpiryClock, 'now' | 'jump'>;
   readonly writer: PartitionWriter;
+  readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly numPartitions: () => number;
@@ -192,6 +194,7 @@ export class MessageScheduler implements Coordinator {
       {
         partition: topicPartition,
         writer: this.#options.writer,
+        buffers: this.#options.buffers,
         write: (decide) =>
           this.#runtime.write('deliver', partition, () => ({ records: decide(), response: undefined })),
         onLoaded: () => this.#loaded.set(partition, shard),

@@ -1,8 +1,10 @@
 /** One loaded __scheduled_messages partition, as managed by the coordinator runtime. */
 import { KafkaError } from '../../../protocol/errors.ts';
-import { type Record, records } from '../../../protocol/records/batch.ts';
+import { type BatchView, recordBytes, recordsIn } from '../../../protocol/records/batch.ts';
+import { RecordCursor } from '../../../protocol/records/record-cursor.ts';
 import { CorruptBatchError, verifiedBatches } from '../../../protocol/records/verified-batches.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import type { BufferPool } from '../../common/collections/buffer-pool.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { Shard } from '../coordinator/runtime/shard.ts';
 import { Deliveries, type DeliveryPorts, type SchedulerLog } from './deliveries.ts';
@@ -12,6 +14,8 @@ import { SchedulerState } from './scheduler-state.ts';
 export interface ShardHost {
   readonly partition: TopicPartition;
   readonly writer: PartitionWriter;
+  /** The pool that owns the buffers that `writer` reads. */
+  readonly buffers: BufferPool;
   readonly write: SchedulerLog['write'];
   readonly onLoaded: () => void;
   readonly onUnloaded: () => void;
@@ -76,21 +80,44 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     });
   }
 
+  apply(records: readonly SchedulerRecord[]): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.write(() => {
+        resolve();
+        return records;
+      }).catch(reject);
+    });
+  }
+
   reader(): (offset: number) => Promise<ScheduledMessage> {
-    const { writer, partition } = this.#host;
+    const { writer, buffers, partition } = this.#host;
     const name = partitionName(partition);
-    let cached: Record[] = [];
+    let held: readonly Buffer[] = [];
+    let batch: BatchView | undefined;
     return async (offset) => {
-      if (!cached.some((record) => record.offset === offset)) {
+      if (batch === undefined || offset < batch.baseOffset || offset > batch.lastOffset) {
+        batch = undefined;
+        for (const buffer of held) buffers.release(buffer);
+        held = [];
         if (offset >= writer.logEndOffset(partition)) await this.write(() => []);
-        const read = await writer.read(partition, offset, 1);
-        const [batch] = verifiedBatches(Buffer.concat(read.records), name, offset);
-        cached = batch === undefined ? [] : [...records(batch)];
+        held = (await writer.read(partition, offset, 1)).records;
+        [batch] = verifiedBatches(held.length === 1 ? held[0]! : Buffer.concat(held), name, offset);
       }
-      const found = cached.find((record) => record.offset === offset);
+      const found = batch && copyRecord(batch, offset);
       const decoded = found && schedulerRecordSerde.decode(found.key, found.value);
       if (decoded?.kind === 'message' && decoded.value !== null) return decoded.value;
       throw new CorruptBatchError(name, offset, 'the scheduled message is missing');
     };
   }
+}
+
+/** Decodes a single record from a copy of its bytes, so that it does not keep the whole batch in memory. */
+function copyRecord(batch: BatchView, offset: number) {
+  const body = recordBytes(batch);
+  for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {
+    if (batch.baseOffset + cursor.offsetDelta !== offset) continue;
+    const [record] = recordsIn(batch, () => Buffer.from(body.subarray(cursor.start, cursor.end)), 1);
+    return record;
+  }
+  return undefined;
 }
