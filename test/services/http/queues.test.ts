@@ -251,6 +251,17 @@ describe('a WebSocket worker', () => {
     expect(await awaitMessages()).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
   });
 
+  test('releases a message with a delay', async () => {
+    await add('a');
+    const client = await connect();
+    client.send({ type: 'permit', count: 1 });
+    const [, { receipt }] = await client.next(2);
+    client.send({ type: 'acknowledge', receipt, outcome: 'release', delayMs: 3_600_000 });
+    expect(await client.next()).toMatchObject([{ type: 'acknowledged' }]);
+    expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 1 });
+    client.socket.terminate();
+  });
+
   test('receives an error for an invalid frame or a missing topic', async () => {
     const client = await connect();
     await client.next();

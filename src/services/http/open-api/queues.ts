@@ -72,6 +72,13 @@ export const outcome = {
   description: 'Complete the message (the default), redeliver it, or dead-letter it',
 } as const;
 
+export const releaseDelayMs = {
+  type: 'integer',
+  minimum: 0,
+  maximum: 10 ** 15 - 1,
+  description: 'For a release: the delay before the next attempt',
+} as const;
+
 export const handlerError = {
   type: 'string',
   description: 'Why the message failed. Its dead letter gets the first 1,000 characters',
@@ -80,12 +87,7 @@ export const handlerError = {
 export const acknowledgement = requestBody(['receipts'], [{ receipts: ['1.hXm0a2V5c3RvcmUtZGVtbw'] }], {
   receipts,
   outcome,
-  delayMs: {
-    type: 'integer',
-    minimum: 0,
-    maximum: 10 ** 15 - 1,
-    description: 'For a release: the delay before the next attempt',
-  },
+  delayMs: releaseDelayMs,
   error: handlerError,
 });
 

@@ -5,12 +5,12 @@
 import type { WebSocket } from 'ws';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { LocalClient } from '../../../client/local/local-client.ts';
-import type { Delivery, Outcome } from '../../../client/share/lock.ts';
+import type { Delivery, Outcome, SettleOptions } from '../../../client/share/lock.ts';
 import { ShareConsumer } from '../../../client/share/share-consumer.ts';
 import type { HttpContext } from '../context.ts';
 import type { ValueFormat } from '../json-values.ts';
 import { converted, messageText } from '../message-texts.ts';
-import { handlerError, outcome, receipt } from '../open-api/queues.ts';
+import { handlerError, outcome, receipt, releaseDelayMs } from '../open-api/queues.ts';
 import { problemOf } from '../problem.ts';
 import { mapInSlices } from '../sliced-json.ts';
 import { frameReader, jsonWire } from '../websocket/json.ts';
@@ -25,7 +25,7 @@ const MAX_PENDING_RESPONSES = 1000;
 
 type WorkerFrame =
   | { readonly type: 'permit'; readonly count: number }
-  | { readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome; readonly error?: string }
+  | ({ readonly type: 'acknowledge'; readonly receipt: string; readonly outcome?: Outcome } & SettleOptions)
   | { readonly type: 'extend'; readonly receipt: string };
 
 const form = (type: string, properties: object, required: string) => ({
@@ -41,7 +41,7 @@ const readFrame = frameReader<WorkerFrame>({
   discriminator: { propertyName: 'type' },
   oneOf: [
     form('permit', { count: { type: 'integer', minimum: 1, maximum: MAX_PERMITS } }, 'count'),
-    form('acknowledge', { receipt, outcome, error: handlerError }, 'receipt'),
+    form('acknowledge', { receipt, outcome, error: handlerError, delayMs: releaseDelayMs }, 'receipt'),
     form('extend', { receipt }, 'receipt'),
   ],
 });
@@ -132,7 +132,9 @@ export class WebSocketWorker {
     let response: object;
     try {
       const lock = this.#receipts.find(frame.receipt, '');
-      await (frame.type === 'extend' ? lock.renew() : lock.settle(frame.outcome ?? 'accept', { error: frame.error }));
+      await (frame.type === 'extend'
+        ? lock.renew()
+        : lock.settle(frame.outcome ?? 'accept', { error: frame.error, delayMs: frame.delayMs }));
       response = frame.type === 'extend' ? { type: 'extended', lockMs: lock.leftMs } : { type: 'acknowledged' };
     } catch (failure) {
       response = { type: 'refused', problem: problemOf(failure) };
