@@ -6,7 +6,7 @@
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, type ErrorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
 import { type MirrorOperation, mirrorOperationOf } from '../../../protocol/mirror.ts';
-import { BATCH_HEADER_BYTES, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
+import { BATCH_HEADER_BYTES, BatchView, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { LENGTH, MAGIC } from '../../../protocol/records/layout.ts';
 import { produceRequest, produceResponse } from '../../../protocol/schema/00-produce.ts';
 import type { Decoded, Encodable } from '../../../protocol/schema/table.ts';
@@ -48,7 +48,7 @@ const ATTRIBUTES_LOW_BYTE = 22;
 /** The only client that may write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
 /** The client ID of `BrokerClient`. */
-const BROKER_CLIENT_ID = /^broker-\d+$/;
+const BROKER_CLIENT_ID = /^broker-(\d+)$/;
 /** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNKNOWN_TOPIC_OR_PARTITION',
@@ -74,7 +74,7 @@ export const produce = handler({
   pieces: [{ entries: ['topicData', 'partitionData'], responses: ['responses', 'partitionResponses'] }],
 
   handle(request, context, broker) {
-    const isFromBroker = isBroker(context, broker);
+    const isFromBroker = isBroker(request, context, broker);
     if (!isFromBroker) context.quota?.produced();
     if (request.acks === 0 || isFromBroker) context.quota?.exempt();
     if (context.apiVersion < FIRST_SERVED_VERSION) {
@@ -105,14 +105,14 @@ export const produce = handler({
 
 /**
  * Whether another broker is writing messages that were already authorized and charged to a client's quota: scheduled
- * messages and dead letters.
+ * messages and dead letters. Without an authorizer, every client has ClusterAction, so a broker identifies itself by its
+ * incarnation ID (see `sendBatch`).
  */
-function isBroker(context: RequestContext, broker: BrokerContext): boolean {
-  return (
-    BROKER_CLIENT_ID.test(context.clientId) &&
-    context.listenerName === broker.config.interBrokerListenerName &&
-    mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION)
-  );
+function isBroker({ transactionalId }: Request, context: RequestContext, broker: BrokerContext): boolean {
+  const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
+  if (id === undefined || context.listenerName !== broker.config.interBrokerListenerName) return false;
+  if (broker.authorizer !== null) return mayDoToCluster(broker, context, AclOperation.CLUSTER_ACTION);
+  return transactionalId === broker.image().brokers.get(Number(id))?.incarnationId;
 }
 
 /** An in-flight Produce request. It settles when its last append completes. */
@@ -324,8 +324,6 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   scheduled(records: Buffer, isDuplicate: boolean): void {
     if (!isDuplicate) this.#produce.broker.schedulerClient.checkAccepts(this.#partition!);
     this.#scheduled = records;
-    // Wait for the followers even with acks=1, or a batch that is later truncated could still be delivered.
-    this.#leader ??= this.#partition!.leader;
   }
 
   appended(info: AppendInfo): void {
@@ -347,12 +345,16 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
       this.#succeed();
       return;
     }
-    const { request, broker } = this.#produce;
-    this.#isScheduling = true;
-    storeScheduled(this.#partition!, this.#scheduled, this.#appended!.baseOffset, request, broker).then(
+    this.#store(this.#scheduled).then(
       () => this.#succeed(),
       (thrown) => this.refused(thrown),
     );
+  }
+
+  #store(scheduled: Buffer): Promise<void> {
+    const { request, broker } = this.#produce;
+    this.#isScheduling = true;
+    return storeScheduled(this.#partition!, scheduled, this.#appended!.baseOffset, request, broker);
   }
 
   #succeed(): void {
@@ -365,6 +367,11 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   abortWait(error: KafkaError): void {
     if (this.#appended === undefined || this.response !== undefined || this.#isScheduling) return;
     this.#leader?.forget(this);
+    // Records that time out stay in the log, so the scheduled ones are kept too, although the response is an error. An
+    // idempotent producer stores them with its retry, once the batch is committed.
+    if (this.#scheduled !== undefined && new BatchView(this.#scheduled).producerId < 0) {
+      this.#store(this.#scheduled).catch(() => {});
+    }
     this.refused(error);
   }
 

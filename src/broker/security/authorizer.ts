@@ -3,14 +3,25 @@
  * - super users may do everything;
  * - a matching DENY takes precedence over a matching ALLOW;
  * - access to a resource without ACLs depends on `allow.everyone.if.no.acl.found`.
+ *
+ * Unlike in Kafka, reading __scheduled_messages also needs ClusterAction, because it holds the records of all topics.
  */
 
 import { LRUCache } from 'lru-cache';
-import { type Acl, AclOperation, AclPermission, PatternType, WILDCARD } from '../../../protocol/acls.ts';
+import {
+  type Acl,
+  AclOperation,
+  AclPermission,
+  CLUSTER_NAME,
+  PatternType,
+  ResourceType,
+  WILDCARD,
+} from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { OrderedMap } from '../../common/collections/ordered-map.ts';
 import { textKey } from '../../common/collections/safe-keys.ts';
+import { SCHEDULED_MESSAGES_TOPIC } from '../../common/config/system-topics.ts';
 import { type AddressRange, isInRange, parseAddressRange } from '../../common/platform/network/address-range.ts';
 import { type Principal, principalName } from '../../common/security/principal.ts';
 
@@ -124,6 +135,16 @@ export class Authorizer {
     resourceType: number,
     name: string,
   ): AccessDecision {
+    if (name === SCHEDULED_MESSAGES_TOPIC && resourceType === ResourceType.TOPIC && operation === AclOperation.READ) {
+      const asNode = this.#decide(
+        requester,
+        principal,
+        AclOperation.CLUSTER_ACTION,
+        ResourceType.CLUSTER,
+        CLUSTER_NAME,
+      );
+      if (!asNode.isAllowed) return asNode;
+    }
     const decision = (isAllowed: boolean, by: AccessDecision['by']) => ({
       isAllowed,
       operation,

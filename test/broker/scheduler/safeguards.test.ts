@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
+import { SCHEDULER_REQUEST_OFFSET } from '../../../protocol/scheduling.ts';
 import { queue } from '../../../src/client/queue/index.ts';
 import { type EmbeddedBroker, Reject, Retry, startBroker } from '../../../src/index.ts';
 import * as api from '../../support/apis.ts';
@@ -53,13 +54,29 @@ test('a schedule header of the original does not delay its dead letter', async (
   expect(await jobs.deadLetters()).toHaveLength(1);
 });
 
-test('a client whose ID merely starts like that of a broker is throttled', async () => {
-  const broker = await start({ 'quota.window.num': '2', 'quota.window.size.seconds': '3600' });
-  const entity = [{ entityType: 'client-id', entityName: 'broker-gateway' }];
-  const entries = [{ entity, ops: [{ key: 'producer_byte_rate', value: 1, remove: false }] }];
-  await broker.client.request(api.alterClientQuotas, 1, { entries });
+const LONG_QUOTA_WINDOW = { 'quota.window.num': '2', 'quota.window.size.seconds': '3600' };
+
+/** Limits a client ID to 1 byte per second. */
+function throttle({ client }: EmbeddedBroker, entityName: string) {
+  const ops = [{ key: 'producer_byte_rate', value: 1, remove: false }];
+  return client.request(api.alterClientQuotas, 1, {
+    entries: [{ entity: [{ entityType: 'client-id', entityName }], ops }],
+  });
+}
+
+test.each(['broker-gateway', 'broker-1'])('a client with the ID %s is throttled', async (clientId) => {
+  const broker = await start(LONG_QUOTA_WINDOW);
+  await throttle(broker, clientId);
   const batch = buildBatch(Array(100).fill(recordWith({})));
-  expect((await produce(broker, batch, 'broker-gateway')).throttleTimeMs).toBeGreaterThan(0);
+  expect((await produce(broker, batch, clientId)).throttleTimeMs).toBeGreaterThan(0);
+});
+
+test.each([0, SCHEDULER_REQUEST_OFFSET])('scheduling counts towards the quota (base offset %i)', async (baseOffset) => {
+  const broker = await start(LONG_QUOTA_WINDOW);
+  await throttle(broker, 'shop');
+  const batch = buildBatch(Array(100).fill(recordWith({ 'samsa-delay-ms': String(HOUR_MS) })), { baseOffset });
+  const { errorCode, throttleTimeMs } = await produce(broker, batch, 'shop');
+  expect([errorCode, throttleTimeMs > 0]).toEqual([ErrorCode.NONE, true]);
 });
 
 test('batches that pose as duplicates cannot schedule messages without limit', async () => {
@@ -84,8 +101,8 @@ async function restrictedQueue() {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users': 'User:ANONYMOUS',
   });
-  const allow = (resourceType: number, resourceName: string) => {
-    const rule = { resourceType, resourceName, resourcePatternType: PatternType.LITERAL, operation: AclOperation.ALL };
+  const allow = (resourceType: number, resourceName: string, operation: number = AclOperation.ALL) => {
+    const rule = { resourceType, resourceName, resourcePatternType: PatternType.LITERAL, operation };
     const creations = [{ ...rule, permissionType: AclPermission.ALLOW, principal: 'User:alice', host: '*' }];
     return broker.client.request(api.createAcls, 3, { creations });
   };
@@ -94,8 +111,40 @@ async function restrictedQueue() {
   const sasl = { mechanism: 'plain', username: 'alice', password: 'secret' } as const;
   const jobs = queue('jobs', { brokers: broker.bootstrapServers, sasl });
   onTestFinished(() => jobs.close({ force: true }));
-  return { jobs, allow };
+  return { broker, jobs, allow, sasl };
 }
+
+test('scheduling and cancelling need Write for the target topic, and nothing else', async () => {
+  const { broker, jobs, allow, sasl } = await restrictedQueue();
+  expect(await jobs.cancel((await jobs.add(1, { delayMs: HOUR_MS })).id!)).toBe(true);
+  const { id } = await broker.queue('payroll').add(1, { delayMs: HOUR_MS });
+  await allow(ResourceType.TOPIC, 'payroll', AclOperation.READ);
+  const payroll = queue('payroll', { brokers: broker.bootstrapServers, sasl });
+  onTestFinished(() => payroll.close({ force: true }));
+  const denied = { error: 'TOPIC_AUTHORIZATION_FAILED' };
+  await expect(payroll.add(2, { delayMs: HOUR_MS })).rejects.toMatchObject(denied);
+  await expect(payroll.add(3, { headers: { 'samsa-delay-ms': '1' } })).rejects.toMatchObject(denied);
+  await expect(payroll.cancel(id!)).rejects.toMatchObject(denied);
+  await expect(jobs.cancel(id!.replace('payroll', 'jobs'))).resolves.toBe(false);
+  expect(await broker.queue('payroll').counts()).toMatchObject({ waiting: 0, delayed: 1 });
+});
+
+test('reading __scheduled_messages needs ClusterAction as well as Read', async () => {
+  const { broker, jobs, allow, sasl } = await restrictedQueue();
+  await jobs.add(1, { delayMs: HOUR_MS });
+  const client = await RawClient.connect(broker.port);
+  onTestFinished(() => client.close());
+  await client.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
+  await client.request(api.saslAuthenticate, 2, { authBytes: Buffer.from(`\0${sasl.username}\0${sasl.password}`) });
+  const fetch = async () => {
+    const topics = [{ topic: '__scheduled_messages', partitions: [{ partition: 0, partitionMaxBytes: 1000 }] }];
+    return (await client.request(api.fetch, 12, { topics })).responses[0]!.partitions[0]!.errorCode;
+  };
+  await allow(ResourceType.TOPIC, '*');
+  expect(await fetch()).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  await allow(ResourceType.CLUSTER, 'kafka-cluster', AclOperation.CLUSTER_ACTION);
+  await expect.poll(fetch, { timeout: POLL_TIMEOUT_MS }).toBe(ErrorCode.NONE);
+});
 
 test('counts() needs no permission for the retry topic', async () => {
   const { jobs } = await restrictedQueue();

@@ -12,12 +12,15 @@ import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
-/** Enough to create the scheduler's topic. Producers with acks=0 often send a timeout of 0. */
+/** Enough to create the scheduler's topic. */
 const MIN_TIMEOUT_MS = 5_000;
+/** Outlasts a failover of the scheduler, because a producer with acks=0 does not retry. It often sends a timeout of 0. */
+const MIN_UNACKNOWLEDGED_TIMEOUT_MS = 30_000;
 const MAX_CANCEL_BYTES = 256;
 
 interface ProduceRequest {
   readonly transactionalId: string | null;
+  readonly acks: number;
   readonly timeoutMs: number;
 }
 
@@ -60,7 +63,7 @@ export async function serveClient(
   const batch = validateForLeader(bytes, 'client', log.config, name)[0]!;
   if (batch.compression !== 'none') throw new KafkaError('INVALID_RECORD', 'a scheduler request cannot be compressed');
   const producer = producerOf(batch, request);
-  const timeoutMs = Math.max(request.timeoutMs, MIN_TIMEOUT_MS);
+  const timeoutMs = timeoutOf(request);
   const cancelledId = cancelledIdOf(batch);
   if (cancelledId !== undefined) return schedulerClient.request(partition, { ...producer, cancelledId }, timeoutMs);
   checkRecords(batch, { config: log.config, nowMs: clock.now(), name });
@@ -72,7 +75,7 @@ export async function serveClient(
   );
 }
 
-/** Stores the records that the log took out of a batch, once the rest of it is committed at `baseOffset`. */
+/** Stores the records that the log took out of a batch, once the rest of it is appended at `baseOffset`. */
 export async function storeScheduled(
   partition: Partition,
   scheduled: Buffer,
@@ -89,8 +92,12 @@ export async function storeScheduled(
     if (firstOffset >= 0 && firstOffset <= baseOffset) return;
     throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
   };
-  const timeoutMs = Math.max(request.timeoutMs, MIN_TIMEOUT_MS);
+  const timeoutMs = timeoutOf(request);
   await schedulerClient.request(partition, { ...producer, batch: scheduled, isAppended: true }, timeoutMs, check);
+}
+
+function timeoutOf({ acks, timeoutMs }: ProduceRequest): number {
+  return Math.max(timeoutMs, acks === 0 ? MIN_UNACKNOWLEDGED_TIMEOUT_MS : MIN_TIMEOUT_MS);
 }
 
 function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }: BatchView, request: ProduceRequest) {

@@ -50,6 +50,11 @@ export class BrokerClient {
     });
   }
 
+  /** Identifies this broker's process to other brokers. No client API reveals it. Null until the broker is registered. */
+  get incarnationId(): string | null {
+    return this.#image().brokers.get(this.#nodeId)?.incarnationId ?? null;
+  }
+
   /** See `NodeClient.send`. By default, requests for the same API share a connection. */
   async send<Req extends Message, Res extends Message>(
     brokerId: number,

@@ -24,7 +24,8 @@ export async function sendBatch(
   const [response] = await produce(
     (api, body) => brokerClient.send(leaderId, api, body, connection),
     { name, topicId, partitionData: [{ index, records }] },
-    { timeoutMs },
+    // Exempts the request from quotas. Apache Kafka ignores the transactional ID of a non-transactional batch.
+    { timeoutMs, transactionalId: brokerClient.incarnationId },
   ).catch((cause) => {
     throw cause instanceof ConnectionError ? new KafkaError('NETWORK_EXCEPTION', cause.message, { cause }) : cause;
   });
