@@ -275,8 +275,8 @@ export const suites = {
     programs: ['delayed/delayed.mjs'],
   },
   'delayed-kafka': {
-    does: 'Apache Kafka opens a directory with delayed messages, and rejects the options that need Samsa',
-    programs: ['delayed/apache-kafka.mjs'],
+    does: 'delayed messages with Java and librdkafka producers, in a mixed cluster, and in a directory that Apache Kafka opens',
+    programs: ['delayed/producers.mjs', 'delayed/mixed.mjs', 'delayed/apache-kafka.mjs'],
   },
   churn: {
     does: 'an hour of short-lived topics, groups, transactions, queues and connections; heap and RSS level off; `-- --minutes N`',

@@ -3,6 +3,7 @@
  *
  *   --messages N   how many (1,000,000)
  *   --rate N       how many become due per second, in random order (10,000)
+ *   --slowdown N   for a busy machine: allows N times as long for scheduling, and waits N times as long between kills (1)
  *   --no-kills     does not kill brokers, and requires a p99 lateness of at most 100 ms instead
  */
 import assert from 'node:assert/strict';
@@ -19,15 +20,17 @@ const { values: options } = parseArgs({
   options: {
     messages: { type: 'string', default: '1000000' },
     rate: { type: 'string', default: '10000' },
+    slowdown: { type: 'string', default: '1' },
     'no-kills': { type: 'boolean', default: false },
   },
 });
 const TOPIC = 'delayed';
 const BATCH = 2000;
-const TIMEOUT_MS = 300_000;
+const TIMEOUT_MS = 300_000 * Number(options.slowdown);
 const MAX_GROWTH_MB = 150;
 const MAX_P99_MS = 100;
 const count = Number(options.messages);
+const slowdown = Number(options.slowdown);
 const spreadMs = (count / Number(options.rate)) * 1000;
 const random = randomFrom(1);
 
@@ -51,8 +54,8 @@ try {
     peakMb = Math.max(peakMb, ...cluster.nodes.map(anonymousMb));
   }, 200);
 
-  // Allows for scheduling 15,000 messages per second before the first is due.
-  const firstMs = Date.now() + 5000 + count / 15;
+  // Allows for scheduling 10,000 messages per second, including failovers, before the first is due.
+  const firstMs = Date.now() + (5000 + count / 10) * slowdown;
   const dueMs = Float64Array.from({ length: count }, () => Math.ceil(firstMs + random() * spreadMs));
   const offsets = new Float64Array(count).fill(-1);
   const lateness = [];
@@ -82,8 +85,10 @@ try {
     await node.start();
   };
   let kills = 0;
+  let spareMs;
   const killing = async () => {
-    for (; !options['no-kills'] && Date.now() < firstMs + spreadMs; kills++) await sleep(random() * 10_000).then(kill);
+    for (; !options['no-kills'] && Date.now() < firstMs + spreadMs; kills++)
+      await sleep(random() * 10_000 * slowdown).then(kill);
   };
   const scheduling = async () => {
     const value = Buffer.alloc(1024, 'x');
@@ -91,7 +96,8 @@ try {
       const numbers = Array.from({ length: Math.min(BATCH, count - from) }, (_, at) => from + at);
       await jobs.send(numbers.map((n) => ({ key: String(n), value, at: dueMs[n] })));
     }
-    console.log(`scheduled ${count} messages, ${Math.round((firstMs - Date.now()) / 1000)} s before the first was due`);
+    spareMs = firstMs - Date.now();
+    console.log(`scheduled ${count} messages, ${Math.round(spareMs / 1000)} s before the first was due`);
   };
   await Promise.all([killing(), scheduling()]);
   await until('all messages', () => lateness.length === count, spreadMs + TIMEOUT_MS);
@@ -103,6 +109,7 @@ try {
   const growthMb = Math.round(peakMb - idleMb);
   console.log({ count, kills, early, repeated, p99LatenessMs: p99, growthMb });
   assert.deepEqual({ early, repeated }, { early: 0, repeated: 0 });
+  assert.ok(spareMs > 0, 'the messages were never all waiting at once, so the figures are too low: raise --slowdown');
   assert.ok(growthMb <= MAX_GROWTH_MB, `a broker grew by ${growthMb} MB`);
   if (options['no-kills']) assert.ok(p99 <= MAX_P99_MS, `the p99 lateness is ${p99} ms`);
 } finally {
