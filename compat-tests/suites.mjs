@@ -357,6 +357,10 @@ export const suites = {
     programs: ['../scripts/metadata-limits.mjs'],
     isAlone: true,
   },
+  site: {
+    does: 'builds the website, and checks its links, search and accessibility in Chromium',
+    programs: ['site/site.mjs'],
+  },
 };
 
 /** Splits `NAME=value … argument …`. */

@@ -1,0 +1,42 @@
+# Builds and checks the website. A manual run also deploys it to GitHub Pages.
+name: Site
+on:
+  push:
+    branches: [main]
+  pull_request:
+    paths: ['docs/**', 'scripts/site**']
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    container: node:20-bookworm
+    steps:
+      - uses: actions/checkout@v5
+      - run: git config --global --add safe.directory "$PWD"
+      - run: npm run test:compat -- site
+  deploy:
+    if: github.event_name == 'workflow_dispatch'
+    needs: check
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 20 }
+      - id: pages
+        uses: actions/configure-pages@v5
+      - run: npm run docs:build
+        env:
+          SITE_BASE: ${{ steps.pages.outputs.base_path }}/
+      - uses: actions/upload-pages-artifact@v4
+        with: { path: .cache/site/dist }
+      - id: deployment
+        uses: actions/deploy-pages@v4

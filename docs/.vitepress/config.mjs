@@ -1,0 +1,92 @@
+/** The VitePress configuration. `scripts/site.mjs` copies this folder next to the collected pages. */
+import { readFileSync } from 'node:fs';
+import { defineConfig } from 'vitepress';
+
+const base = process.env.SITE_BASE ?? '/';
+
+export default defineConfig({
+  title: 'Samsa',
+  description: 'A Kafka broker for your tests, your laptop and small production clusters.',
+  base,
+  outDir: 'dist',
+  head: [['link', { rel: 'icon', href: `${base}icon.svg` }]],
+  // The docs link to a broker on the reader's machine.
+  ignoreDeadLinks: 'localhostLinks',
+  markdown: {
+    theme: { light: 'github-light-high-contrast', dark: 'github-dark-high-contrast' },
+    anchor: { slugify: githubSlug },
+    attrs: { disable: true },
+    config(markdown) {
+      const { fence, code_inline: inlineCode } = markdown.renderer.rules;
+      markdown.renderer.rules.fence = (tokens, index, ...rest) =>
+        tokens[index].info === 'mermaid'
+          ? `<Diagram source="${encodeURIComponent(tokens[index].content)}" />`
+          : fence(tokens, index, ...rest);
+      // Vue would evaluate `{{ … }}`, which occurs in Helm templates.
+      markdown.renderer.rules.code_inline = (...args) => inlineCode(...args).replace('<code', '<code v-pre');
+    },
+  },
+  // The search index is one large chunk, which is loaded on first use.
+  vite: { build: { chunkSizeWarningLimit: 2000 } },
+  themeConfig: {
+    logo: { src: '/icon.svg', alt: '' },
+    nav: [
+      { text: 'Get started', link: '/quick-start' },
+      { text: 'Guides', link: '/testing' },
+      { text: 'Reference', link: '/configuration' },
+      { text: 'Changelog', link: '/changelog' },
+    ],
+    sidebar: sidebarOf(readFileSync('contents.txt', 'utf8')),
+    outline: [2, 3],
+    search: {
+      provider: 'local',
+      options: {
+        detailedView: true,
+        miniSearch: { searchOptions: { combineWith: 'AND', fuzzy: 0.1 } },
+        _render: (source, page, markdown) =>
+          /^(adr|source)\//.test(page.relativePath) ? '' : markdown.render(source, page),
+      },
+    },
+    footer: {
+      message:
+        'Released under the Apache License 2.0. Apache Kafka is a trademark of the Apache Software Foundation, with which this project has no affiliation.',
+    },
+  },
+});
+
+/** Makes the same anchors as GitHub, so that links work in both places. */
+function githubSlug(heading) {
+  return heading
+    .trim()
+    .toLowerCase()
+    .replaceAll(/[^\p{L}\p{N}_ -]/gu, '')
+    .replaceAll(' ', '-');
+}
+
+/** Converts `docs/README.md`: `##` starts a section, `###` a group within it, and each list item is a page. */
+function sidebarOf(contents) {
+  const sections = [];
+  let items;
+  for (const [, level, heading, text, page] of contents.matchAll(/^(###?) (.*)|^- \[(.*?)\]\((.*?)\)/gm)) {
+    if (level === undefined) {
+      items.push({
+        text,
+        link: `/${page
+          .replace(/^\.\.\//, '')
+          .replace(/\.md$/, '')
+          .toLowerCase()}`,
+      });
+      continue;
+    }
+    items = [];
+    if (level === '##') sections.push({ text: heading, items });
+    else sections.at(-1).items.push({ text: heading, items });
+  }
+  const generated = [
+    { text: 'TypeScript API', link: '/reference/api/' },
+    { text: 'CLI', link: '/reference/cli' },
+    { text: 'HTTP API', link: '/reference/http' },
+  ];
+  sections.find(({ text }) => text === 'Reference').items.unshift(...generated);
+  return sections;
+}

@@ -1,0 +1,41 @@
+/**
+ * `npm run docs:build` builds the website into `.cache/site/dist`, and `npm run docs:preview` also serves it. Set
+ * `SITE_BASE=/samsa/` if the site is not at the root of its host. See ADR 0110.
+ */
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { ensureInstalled, root } from './bootstrap.mjs';
+import { installed } from './release/install.mjs';
+import { collectPages } from './site/pages.mjs';
+import { adrIndex, apiReference, cliReference, httpReference } from './site/references.mjs';
+
+const site = join(root, '.cache', 'site');
+const config = join(root, 'docs', '.vitepress');
+
+ensureInstalled();
+const tools = join(await installed('site', config), 'node_modules');
+run(join(root, 'scripts', 'build.mjs'), '--types');
+
+rmSync(site, { recursive: true, force: true });
+cpSync(config, join(site, '.vitepress'), { recursive: true });
+symlinkSync(tools, join(site, 'node_modules'), 'junction');
+const files = [...collectPages(), ...(await cliReference()), ...(await httpReference()), adrIndex()];
+for (const [path, content] of files) {
+  mkdirSync(dirname(join(site, path)), { recursive: true });
+  writeFileSync(join(site, path), content);
+}
+cpSync(join(root, 'docs', 'README.md'), join(site, 'contents.txt'));
+cpSync(join(root, 'console', 'icon.svg'), join(site, 'public', 'icon.svg'));
+cpSync(join(tools, 'mermaid', 'dist', 'mermaid.min.js'), join(site, 'public', 'mermaid.min.js'));
+run(join(tools, 'typedoc', 'bin', 'typedoc'), '--options', apiReference(site));
+
+const vitepress = join(tools, 'vitepress', 'bin', 'vitepress.js');
+run(vitepress, 'build');
+if (process.argv.includes('--preview')) run(vitepress, 'preview', '--host', 'localhost');
+
+function run(script, ...args) {
+  const cwd = script.startsWith(tools) ? site : root;
+  const { status } = spawnSync(process.execPath, [script, ...args], { cwd, stdio: 'inherit' });
+  if (status !== 0) process.exit(status ?? 1);
+}

@@ -1,0 +1,69 @@
+/**
+ * Turns `docs/` into the pages of the site. The Markdown files use relative links, so that they also work in a clone
+ * and on GitHub. Every other file or folder that they link to becomes a page under `source/`.
+ */
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { posix } from 'node:path';
+import { root } from '../bootstrap.mjs';
+
+const IMAGE = /\.(png|svg)$/;
+/** Matches code first, so that text inside code is not taken for a link. */
+const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\(([^)\s#:]+)(#[^)\s]*)?\)/gm;
+const LANGUAGES = { mjs: 'js', mts: 'ts', service: 'ini', mod: 'text', sum: 'text', LICENSE: 'text', tpl: 'text', Dockerfile: 'docker' };
+/** The files of a larger folder are only listed, so that the site does not grow into a copy of the repository. */
+const MAX_LINKED_FILES = 20;
+/** Pages that the site generates in place of these paths. */
+const GENERATED = new Map([
+  ['docs/adr', 'adr/index.md'],
+  ['docs/README.md', 'index.md'],
+]);
+
+/** Returns `[path in the site, content]` pairs. Throws if a link has no target. */
+export function collectPages() {
+  const listing = execFileSync('git', ['ls-files', '-coz', '--exclude-standard'], { cwd: root, encoding: 'utf8' });
+  const files = new Set(listing.split('\0'));
+  // A Set's iterator also visits the entries that are added meanwhile.
+  const sources = new Set([...files].filter((path) => /^docs\/(adr\/)?[^/]+\.md$/.test(path)));
+  sources.add('CHANGELOG.md').add('CONTRIBUTING.md');
+  const pages = [];
+  for (const source of sources) {
+    if (GENERATED.has(source)) continue;
+    if (IMAGE.test(source)) {
+      pages.push([pageOf(source), readFileSync(posix.join(root, source))]);
+      continue;
+    }
+    const base = files.has(source) ? posix.dirname(source) : source;
+    const text = markdownOf(source, files).replace(CODE_OR_LINK, (match, _fence, path, anchor = '') => {
+      if (path === undefined) return match;
+      const target = posix.join(base, path).replace(/\/$/, '');
+      sources.add(target);
+      return `](./${posix.relative(posix.dirname(pageOf(source)), pageOf(target))}${anchor})`;
+    });
+    pages.push([pageOf(source), text]);
+  }
+  return pages;
+}
+
+function pageOf(source) {
+  if (GENERATED.has(source)) return GENERATED.get(source);
+  if (source === 'CHANGELOG.md' || source === 'CONTRIBUTING.md') return source.toLowerCase();
+  if (source.startsWith('docs/') && (source.endsWith('.md') || IMAGE.test(source))) return source.slice('docs/'.length);
+  if (IMAGE.test(source)) return `source/${source}`;
+  // Static hosts and VitePress both treat dots in a path specially.
+  return `source/${source.replace(/\.md$/, '').replaceAll('.', '-')}.md`;
+}
+
+function markdownOf(source, files) {
+  if (!files.has(source)) {
+    const inside = [...files].filter((path) => path.startsWith(`${source}/`));
+    if (inside.length === 0) throw new Error(`the docs link to ${source}, which does not exist`);
+    const names = inside.map((path) => path.slice(source.length + 1));
+    const item = (name) => (names.length > MAX_LINKED_FILES ? `- \`${name}\`` : `- [${name}](${name})`);
+    return `# ${source}/\n\n${names.map(item).join('\n')}\n`;
+  }
+  const text = readFileSync(posix.join(root, source), 'utf8');
+  if (source.endsWith('.md')) return text;
+  const extension = source.split(/[./]/).at(-1);
+  return `# ${source}\n\n\`\`\`\`${LANGUAGES[extension] ?? extension}\n${text}\`\`\`\`\n`;
+}

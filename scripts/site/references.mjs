@@ -1,0 +1,115 @@
+/** Generates the site's reference pages from the built package. Each page is a `[path in the site, content]` pair. */
+import { execFile } from 'node:child_process';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { root } from '../bootstrap.mjs';
+
+const dist = join(root, 'dist');
+
+/** The `--help` text of every command and subcommand. */
+export async function cliReference() {
+  const intro =
+    'The output of `--help` for every command. For an introduction, see [the command line guide](../cli.md).';
+  return [['reference/cli.md', `# CLI reference\n\n${intro}\n\n${await helpOf([])}`]];
+}
+
+async function helpOf(command) {
+  const { stdout } = await promisify(execFile)(process.execPath, [join(dist, 'cli', 'main.js'), ...command, '--help']);
+  // Commands are listed in sections with indented names. Options start with a dash, and examples with `samsa` or `$`.
+  const names = stdout
+    .split(/\n(?=\S)/)
+    .filter((section) => /^[^\n]*:\n/.test(section) && !/^(Arguments|Examples|Environment)/.test(section))
+    .flatMap((section) => [...section.matchAll(/^ {2}([a-z][a-z-]*)(?:\|\S+)?(?: [[<]| {2})/gm)])
+    .map(([, name]) => name)
+    .filter((name) => name !== 'help');
+  const heading = `${command.length < 2 ? '##' : '###'} ${['samsa', ...command].join(' ')}`;
+  let text = `${heading}\n\n\`\`\`text\n${stdout}\`\`\`\n\n`;
+  for (const name of names) text += await helpOf([...command, name]);
+  return text;
+}
+
+/** The operations that a running broker lists at `/docs`, and its OpenAPI document. */
+export async function httpReference() {
+  const { startBroker } = await import(pathToFileURL(join(dist, 'index.js')));
+  const broker = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  try {
+    const get = async (path) => (await fetch(broker.httpUrl + path)).text();
+    const sections = [...(await get('/docs')).matchAll(/<h2><code>(.*?)<\/code><\/h2>\n([\s\S]*?)<\/section>/g)];
+    if (sections.length === 0) throw new Error('found no operations at /docs');
+    const operations = sections.map(([, operation, html]) => {
+      const [, before, curl, after] = /^([\s\S]*?)<pre>([\s\S]*?)<\/pre>([\s\S]*)$/.exec(html);
+      const tables = after.replaceAll(/<(\/?)h3>/g, '<$1h4>');
+      return `## \`${operation}\`\n\n${raw(before)}\n\n\`\`\`sh\n${unescaped(curl)}\n\`\`\`\n\n${raw(tables)}\n`;
+    });
+    const intro =
+      'Generated from the OpenAPI document, which a broker serves at `/openapi.json`. For an introduction, see [the HTTP guide](../http.md).';
+    return [
+      ['reference/http.md', `# HTTP API reference\n\n${intro}\n\n${operations.join('\n')}`],
+      ['public/openapi.json', await get('/openapi.json')],
+    ];
+  } finally {
+    await broker.close();
+  }
+}
+
+/** Hides HTML from Markdown and Vue. */
+function raw(html) {
+  const tables = html.replaceAll('<table>', '<table tabindex="0"><tbody>').replaceAll('</table>', '</tbody></table>');
+  return `<div v-pre class="raw-html">${tables.replaceAll('\n', ' ')}</div>`;
+}
+
+function unescaped(html) {
+  const characters = { amp: '&', lt: '<', gt: '>', quot: '"', '#39': "'" };
+  return html.replaceAll(/&(\w+|#39);/g, (_, name) => characters[name]);
+}
+
+export function adrIndex() {
+  const folder = join(root, 'docs', 'adr');
+  const rows = readdirSync(folder).map((name) => {
+    const [, number, title] = /^# (\d+)\W+(.*)/.exec(readFileSync(join(folder, name), 'utf8'));
+    return `| ${number} | [${title}](${name}) |`;
+  });
+  const intro = 'Each architecture decision record (ADR) explains a choice that may look unusual in the code.';
+  return ['adr/index.md', `# Design decisions\n\n${intro}\n\n| ADR | Decision |\n| --- | --- |\n${rows.join('\n')}\n`];
+}
+
+/** Writes the TypeDoc options for the published declarations, and returns their path. */
+export function apiReference(site) {
+  const entryPoints = Object.entries({ samsa: 'index.js', 'samsa/queue': 'queue/index.js' }).map(([name, file]) => {
+    const entry = join(site, `${name.replace('/', '-')}.ts`);
+    writeFileSync(entry, `/** @module ${name} */\nexport * from ${JSON.stringify(join(dist, file))};\n`);
+    return entry;
+  });
+  const compilerOptions = {
+    module: 'preserve',
+    target: 'esnext',
+    strict: true,
+    skipLibCheck: true,
+    typeRoots: [join(root, 'node_modules', '@types')],
+    types: ['node'],
+  };
+  writeFileSync(join(site, 'typedoc.tsconfig.json'), JSON.stringify({ compilerOptions, files: entryPoints }));
+  const options = {
+    name: 'TypeScript API',
+    entryPoints,
+    tsconfig: 'typedoc.tsconfig.json',
+    plugin: ['typedoc-plugin-markdown'],
+    out: 'reference/api',
+    entryFileName: 'index',
+    readme: 'none',
+    disableSources: true,
+    excludeExternals: true,
+    hidePageHeader: true,
+    useCodeBlocks: true,
+    parametersFormat: 'table',
+    interfacePropertiesFormat: 'table',
+    classPropertiesFormat: 'table',
+    indexFormat: 'table',
+    useHTMLAnchors: true,
+    validation: { notExported: false },
+  };
+  writeFileSync(join(site, 'typedoc.json'), JSON.stringify(options));
+  return 'typedoc.json';
+}
