@@ -2,11 +2,12 @@
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
+import type { LogManager } from '../log/directories/log-manager.ts';
 import { clockJumpAdvice, type ExpiryClock, hoursOf } from '../log/expiry-clock.ts';
 import type { Log } from '../log/log.ts';
 
 interface DataSafetySources {
-  readonly logs: { all(): Iterable<Log> };
+  readonly logs: Pick<LogManager, 'all' | 'replayLeftovers'>;
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
 }
 
@@ -14,12 +15,12 @@ interface DataSafetySources {
 const MAX_NAMED = 10;
 
 /** The logs that have `.lost` files. */
-export function logsWithLostRecords({ logs }: Pick<DataSafetySources, 'logs'>): Log[] {
+export function logsWithLostRecords({ logs }: { readonly logs: Pick<LogManager, 'all'> }): Log[] {
   return [...logs.all()].filter(({ discarded }) => !discarded.isEmpty && discarded.lostFiles.length > 0);
 }
 
 export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): Finding[] {
-  const findings = lostRecordFindings(nodeId, logsWithLostRecords(sources));
+  const findings = [...lostRecordFindings(nodeId, logsWithLostRecords(sources)), ...replayFindings(nodeId, sources)];
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
     const text = `the clock of broker ${nodeId} is ${hoursOf(jump)} ahead of the expected time`;
@@ -38,11 +39,44 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
         '.log.lost files: run samsa cluster',
     );
   }
+  const { damagedJournals, lostFiles } = sources.logs.replayLeftovers();
+  if (damagedJournals.length > 0) {
+    problems.push('a journal was corrupt after a crash, so acknowledged records may be missing: run samsa cluster');
+  }
+  if (lostFiles.length > 0) {
+    problems.push(
+      `records of missing partitions were saved to ${count(lostFiles.length, '.log.lost file')} after a crash: run samsa cluster`,
+    );
+  }
   const { jump } = sources.expiryClock;
   if (jump !== undefined) {
     problems.push(`the system clock is ${hoursOf(jump)} ahead of the expected time. ${clockJumpAdvice(jump)}`);
   }
   return problems;
+}
+
+function replayFindings(nodeId: number, { logs }: DataSafetySources): Finding[] {
+  const { damagedJournals, lostFiles } = logs.replayLeftovers();
+  const findings: Finding[] = [];
+  if (damagedJournals.length > 0) {
+    findings.push({
+      status: 'problem',
+      text: `the journal of broker ${nodeId} was corrupt after a crash, so acknowledged records may be missing`,
+      advice:
+        'Its intact records were restored, or saved in .log.lost files. Check the disk. If the machine lost power, produce ' +
+        `the latest records of unreplicated partitions again. Then delete ${damagedJournals[0]}.`,
+    });
+  }
+  if (lostFiles.length > 0) {
+    findings.push({
+      status: 'problem',
+      text: `broker ${nodeId} could not restore acknowledged records after a crash, because their partitions were missing`,
+      advice:
+        `They are saved in ${count(lostFiles.length, '.log.lost file')} on that broker. Read them with samsa dump-log ` +
+        `--print-data-log ${lostFiles[0]}, produce the ones you need again, and then delete the files.`,
+    });
+  }
+  return findings;
 }
 
 function lostRecordFindings(nodeId: number, logs: readonly Log[]): Finding[] {

@@ -9,6 +9,7 @@ import { DiskSpace } from '../../../src/broker/log/directories/disk-space.ts';
 import { LogManager, type LogManagerOptions } from '../../../src/broker/log/directories/log-manager.ts';
 import type { Log } from '../../../src/broker/log/log.ts';
 import { defaultLogConfig, type LogConfig } from '../../../src/broker/log/log-config.ts';
+import { dataSafetyFindings, dataSafetyProblems } from '../../../src/broker/node/data-safety.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
@@ -47,6 +48,15 @@ class Machine {
       ...options,
     });
     return this.logs.get(TP) ?? this.logs.getOrCreate(TP, TOPIC_ID);
+  }
+
+  get findings(): string[] {
+    const findings = dataSafetyFindings(1, { logs: this.logs, expiryClock: { jump: undefined } });
+    return findings.map(({ text, advice }) => `${text}. ${advice}`);
+  }
+
+  get problems(): string[] {
+    return dataSafetyProblems({ logs: this.logs, expiryClock: { jump: undefined } });
   }
 
   /** Cuts the power, and returns the values in `TP` after the restart. */
@@ -356,6 +366,55 @@ describe('replay', () => {
     expect(String(await machine.fs.readFile('/data/orders-0/00000000000000000002.log.lost'))).toContain('after');
   });
 
+  it('keeps a corrupt journal, and reports it until the operator deletes it', async () => {
+    const machine = new Machine();
+    const kept = `${JOURNAL}.damaged`;
+    for (const path of [kept, `${kept}-2`]) {
+      await write(await machine.start(), 'a', 'rotten', 'after');
+      let content: Buffer | undefined;
+      await machine.reboot(async () => {
+        await machine.overwrite(JOURNAL, await machine.find('rotten'), Buffer.from('R'));
+        content = await machine.fs.readFile(JOURNAL);
+      });
+      expect((await machine.fs.readFile(path)).equals(content!)).toBe(true);
+      await machine.logs.close();
+    }
+    await machine.start();
+    expect(machine.findings).toContainEqual(expect.stringMatching(/journal .* was corrupt.*samsa-journal\.damaged/));
+    expect(machine.problems).toContainEqual(expect.stringContaining('journal'));
+    for (const path of [kept, `${kept}-2`]) await machine.fs.remove(path);
+    await machine.clock.advance(10_000);
+    expect([...machine.findings, ...machine.problems].join()).not.toContain('journal');
+  });
+
+  it('restores the intact entries of a corrupt block', async () => {
+    const machine = new Machine();
+    const log = await machine.start();
+    const other = await machine.logs.getOrCreate(OTHER, TOPIC_ID);
+    const third = await machine.logs.getOrCreate({ ...TP, partition: 2 }, TOPIC_ID);
+    for (const each of [log, other, third]) await write(each, 'a');
+    // The appends that arrive during a flush share the next block.
+    const held = machine.fs.hold('write', /journal$/);
+    const writes = [write(third, 'b')];
+    await held;
+    writes.push(write(other, 'rotten'), write(log, 'beside'));
+    for (let turn = 0; turn < 10; turn++) await machine.clock.advance(1);
+    machine.fs.release();
+    await Promise.all(writes);
+    await write(log, 'after');
+    expect(Math.floor((await machine.find('rotten')) / PAGE)).toBe(Math.floor((await machine.find('beside')) / PAGE));
+    const rot = async () => machine.overwrite(JOURNAL, await machine.find('rotten'), Buffer.from('R'));
+    expect(await machine.reboot(rot)).toEqual(['a', 'beside', 'after']);
+    expect(await valuesIn(machine.logs.get(OTHER)!)).toEqual(['a']);
+  });
+
+  it('keeps a journal in which the table of a block is corrupt', async () => {
+    const machine = new Machine();
+    await write(await machine.start(), 'a', 'b', 'rotten', 'after');
+    expect(await machine.reboot(() => machine.overwrite(JOURNAL, 3 * PAGE, Buffer.alloc(8)))).toEqual(['a', 'b']);
+    expect(await machine.fs.exists(`${JOURNAL}.damaged`)).toBe(true);
+  });
+
   it('uses the second copy of a corrupt header', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b');
@@ -388,6 +447,11 @@ describe('replay', () => {
     const kept = '/data/00000000000000000001.log.lost';
     expect([...batches(await fs.readFile(kept))].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
     expect(machine.lines.join()).toContain(`samsa dump-log --print-data-log ${kept}`);
+    expect(machine.findings).toEqual([expect.stringContaining(`samsa dump-log --print-data-log ${kept}`)]);
+    expect(machine.problems).toEqual([expect.stringContaining('.log.lost')]);
+    await fs.remove(kept);
+    await machine.clock.advance(10_000);
+    expect([machine.findings, machine.problems]).toEqual([[], []]);
   });
 
   const changes: [string, (log: Log, machine: Machine) => Promise<unknown>, string[]][] = [

@@ -2,11 +2,11 @@
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
-import { JOURNAL_FILE } from '../journal/format.ts';
+import { DAMAGED_JOURNAL_FILE, JOURNAL_FILE } from '../journal/format.ts';
 import { formatOffsets, type OffsetEntry, parseOffsets } from './checkpoint-file.ts';
 import { CLEAN_SHUTDOWN, formatCleanShutdown, NO_BROKER_EPOCH, parseCleanShutdown } from './clean-shutdown.ts';
 import { epochOfSession, forgetEpoch, isSameSession, recordEpoch } from './disk-session.ts';
-import { parseDirectoryName } from './file-names.ts';
+import { offsetOfKept, parseDirectoryName } from './file-names.ts';
 
 const RECOVERY_POINTS = 'recovery-point-offset-checkpoint';
 export const HIGH_WATERMARKS = 'replication-offset-checkpoint';
@@ -65,6 +65,10 @@ export class LogDirectory {
   readonly futures: FutureDirectory[] = [];
   /** Logs that an earlier startup set aside as strays. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
+  /** The paths of corrupt journals. Only the operator deletes them. */
+  readonly damagedJournals = new Set<string>();
+  /** The paths of the `.lost` files that journal replay has saved for logs that no longer exist. */
+  readonly lostFiles = new Set<string>();
   isOffline = false;
   logCount = 0;
 
@@ -193,6 +197,8 @@ export class LogDirectory {
     const leftovers: string[] = [];
     for (const { name, isDirectory } of entries) {
       if (!isDirectory) {
+        if (name.startsWith(DAMAGED_JOURNAL_FILE)) this.damagedJournals.add(`${this.path}/${name}`);
+        if (offsetOfKept(name, '.lost') !== undefined) this.lostFiles.add(`${this.path}/${name}`);
         // Remove temporary files left by a crash.
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
@@ -215,6 +221,13 @@ export class LogDirectory {
     // After a crash, the logs' directory entries may not be durable yet, but the metadata will rely on them.
     if (marker === null && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
+  }
+
+  /** Updates `damagedJournals` and `lostFiles`. */
+  async forgetDeletedFiles(): Promise<void> {
+    for (const paths of [this.damagedJournals, this.lostFiles]) {
+      for (const path of paths) if (!(await this.#fs.exists(path))) paths.delete(path);
+    }
   }
 
   /** @param entries returns the values for all logs in the directory; called when the write starts */

@@ -177,6 +177,15 @@ export class LogManager {
     }));
   }
 
+  /** The paths of the files that journal replay has left in the roots of the log directories. */
+  replayLeftovers(): { readonly damagedJournals: string[]; readonly lostFiles: string[] } {
+    const { all } = this.#directories;
+    return {
+      damagedJournals: all.flatMap((home) => [...home.damagedJournals]),
+      lostFiles: all.flatMap((home) => [...home.lostFiles]),
+    };
+  }
+
   directoryId(tp: TopicPartition): string | undefined {
     return this.#logs.get(partitionName(tp))?.home.id;
   }
@@ -419,6 +428,7 @@ export class LogManager {
     tasks.every(intervals.flushCheckIntervalMs, 'flush', () => this.#flushDue());
     tasks.every(DISCARDED_CHECK_INTERVAL_MS, 'the check of truncated records', async () => {
       for (const log of this.all()) if (!log.discarded.isEmpty && !log.isClosed) await log.discarded.expire();
+      await this.#directories.forEachOnline((home) => home.forgetDeletedFiles());
     });
     tasks.every(TRIM_INTERVAL_MS, 'buffer pool trim', async () => this.#options.buffers?.trim());
   }

@@ -12,6 +12,8 @@
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 
 export const JOURNAL_FILE = '.samsa-journal';
+/** A journal with a corrupt block is kept under this name. A number is added if the name is taken. */
+export const DAMAGED_JOURNAL_FILE = `${JOURNAL_FILE}.damaged`;
 /** Blocks start on page boundaries, so that a torn write cannot damage an earlier block. */
 export const PAGE_BYTES = 4096;
 /** The file offset of the ring. */
@@ -116,12 +118,15 @@ export function encodeBlock(salt: Buffer, position: number, previousEnd: number,
 }
 
 export interface Block {
+  /** Only the entries whose bytes are intact. */
   readonly entries: readonly Entry[];
+  /** False if an entry is torn or corrupt. */
+  readonly isComplete: boolean;
   readonly previousEnd: number;
   readonly end: number;
 }
 
-/** Undefined if there is no block at the position: the page is unused, torn, corrupt, or left from an earlier lap. */
+/** Undefined if there is no valid table at the position: the page is unused, torn, corrupt, or left from an earlier lap. */
 export function decodeBlock(file: Buffer, { salt, capacityBytes }: JournalHeader, position: number): Block | undefined {
   const block = file.subarray(RING_AT + (position % capacityBytes));
   if (block.length < BLOCK_HEADER_BYTES) return undefined;
@@ -130,15 +135,16 @@ export function decodeBlock(file: Buffer, { salt, capacityBytes }: JournalHeader
   if (tableBytes < BLOCK_HEADER_BYTES || block.readUInt32BE(0) !== crc32c(block, 4, tableBytes)) return undefined;
   const entries: Entry[] = [];
   let end = tableBytes;
+  let isComplete = true;
   for (let at = BLOCK_HEADER_BYTES; at < tableBytes; ) {
     const keyEnd = at + 2 + block.readUInt16BE(at);
     const key = block.subarray(at + 2, keyEnd);
     const size = block.readUInt32BE(keyEnd + 8);
     const bytes = block.subarray(end, end + size);
-    if (bytes.length < size || crc32c(bytes) !== block.readUInt32BE(keyEnd + 12)) return undefined;
-    entries.push({ key, position: block.readDoubleBE(keyEnd), bytes });
+    if (bytes.length < size || crc32c(bytes) !== block.readUInt32BE(keyEnd + 12)) isComplete = false;
+    else entries.push({ key, position: block.readDoubleBE(keyEnd), bytes });
     end += size;
     at += sizeOfEntry(key, 0);
   }
-  return { entries, previousEnd: block.readDoubleBE(24), end: position + alignToPage(end) };
+  return { entries, isComplete, previousEnd: block.readDoubleBE(24), end: position + alignToPage(end) };
 }

@@ -1,6 +1,6 @@
 /**
- * Copies the entries of a journal that a crash left behind into their segments, and then removes the journal. Runs
- * before the logs are loaded, so that their recovery finds every acknowledged batch.
+ * Copies the entries of a journal that a crash left behind into their segments, and then removes the journal, or
+ * renames it if it is corrupt. Runs before the logs are loaded, so that their recovery finds every acknowledged batch.
  *
  * Apache Kafka ignores the journal, and may have used the directory since the crash. So replay only completes the last
  * segment of a log, and never overwrites another valid batch.
@@ -14,9 +14,19 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { CLEAN_SHUTDOWN } from '../directories/clean-shutdown.ts';
 import { offsetOfFile, segmentFileName } from '../directories/file-names.ts';
 import { topicIdIn } from '../directories/found-logs.ts';
-import { unusedKeptPath } from '../recovery/damage.ts';
+import { unusedKeptPath, unusedPath } from '../recovery/damage.ts';
 import { batchSizeAt, hasHeaderAt, MIN_BATCH_BYTES } from '../segments/batch-walk.ts';
-import { decodeBlock, decodeHeader, decodeKey, JOURNAL_FILE, PAGE_BYTES, type SegmentKey } from './format.ts';
+import {
+  type Block,
+  DAMAGED_JOURNAL_FILE,
+  decodeBlock,
+  decodeHeader,
+  decodeKey,
+  type Entry,
+  JOURNAL_FILE,
+  PAGE_BYTES,
+  type SegmentKey,
+} from './format.ts';
 
 export interface ReplayOptions {
   readonly directory: string;
@@ -37,16 +47,24 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
   const { directory, fs, logger } = options;
   const path = `${directory}/${JOURNAL_FILE}`;
   if (!(await fs.exists(path))) return;
-  const segments = readRuns(await fs.readFile(path), path, logger);
+  const { entries, isCorrupt } = readEntries(await fs.readFile(path), path);
+  const segments = runsOf(entries);
   await inParallel([...segments], PARALLELISM, ([key, runs]) => replaySegment(decodeKey(key), runs, options));
   // Recovery may truncate or rewrite segments, after which the entries must not be applied again.
-  await fs.remove(path);
+  if (isCorrupt) {
+    const kept = await unusedPath(fs, `${directory}/${DAMAGED_JOURNAL_FILE}`);
+    await fs.rename(path, kept);
+    logger.error(
+      { path, kept },
+      'part of the journal is corrupt; after a power failure, acknowledged records may be lost',
+    );
+  } else await fs.remove(path);
   await fs.syncDirectory(directory);
   logger.info({ directory, segments: segments.size }, 'replayed the journal');
 }
 
-/** The entries that are neither freed nor cancelled, by segment key. */
-function readRuns(file: Buffer, path: string, logger: Logger): Map<string, Run[]> {
+/** The intact entries that no checkpoint has freed. */
+function readEntries(file: Buffer, path: string): { readonly entries: Entry[]; readonly isCorrupt: boolean } {
   const header = decodeHeader(file);
   if (header === undefined) {
     throw new KafkaError(
@@ -55,28 +73,35 @@ function readRuns(file: Buffer, path: string, logger: Logger): Map<string, Run[]
         'after a power failure, the most recently acknowledged records may then be missing from this broker',
     );
   }
-  const segments = new Map<string, Run[]>();
+  const blocks: Block[] = [];
+  let isCorrupt = false;
   let end = header.start;
   for (let at = end; at < header.start + header.capacityBytes; at = Math.max(at + PAGE_BYTES, end)) {
     const block = decodeBlock(file, header, at);
     if (block === undefined) continue;
     // Blocks are flushed one after another, so only the last one can be torn.
-    if (block.previousEnd !== end) {
-      logger.error({ path }, 'part of the journal is corrupt; after a power failure, acknowledged records may be lost');
-    }
+    isCorrupt ||= block.previousEnd !== end || blocks.at(-1)?.isComplete === false;
+    blocks.push(block);
     end = block.end;
-    for (const { key, position, bytes } of block.entries) {
-      const name = key.toString();
-      if (bytes.length === 0) {
-        segments.delete(name);
-        continue;
-      }
-      const runs = getOrInsert(segments, name, () => []);
-      if (runs.at(-1)?.end !== position) runs.push({ position, end: position, parts: [] });
-      const run = runs.at(-1)!;
-      run.parts.push(bytes);
-      run.end += bytes.length;
+  }
+  if (blocks.at(-1)?.isComplete === false) blocks.pop();
+  return { entries: blocks.flatMap(({ entries }) => entries), isCorrupt };
+}
+
+/** The entries that are not cancelled, by segment key. */
+function runsOf(entries: readonly Entry[]): Map<string, Run[]> {
+  const segments = new Map<string, Run[]>();
+  for (const { key, position, bytes } of entries) {
+    const name = key.toString();
+    if (bytes.length === 0) {
+      segments.delete(name);
+      continue;
     }
+    const runs = getOrInsert(segments, name, () => []);
+    if (runs.at(-1)?.end !== position) runs.push({ position, end: position, parts: [] });
+    const run = runs.at(-1)!;
+    run.parts.push(bytes);
+    run.end += bytes.length;
   }
   return segments;
 }
@@ -123,8 +148,8 @@ async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], opti
   await fs.syncDirectory(directory);
   logger.warn(
     { segment: `${original}/${segmentFileName(key.baseOffset, '.log')}`, kept },
-    `records in the journal were not restored, because ${key.directory} was changed or moved after the crash, for ` +
-      `example by Apache Kafka; read them with: samsa dump-log --print-data-log ${kept}`,
+    `records in the journal were not restored, because earlier ones are corrupt, or because ${key.directory} was ` +
+      `changed or moved after the crash, for example by Apache Kafka; read them with: samsa dump-log --print-data-log ${kept}`,
   );
 }
 

@@ -134,13 +134,12 @@ export interface KeptBytes {
 }
 
 /** A path for a new file that preserves the records from `offset`. */
-export async function unusedKeptPath(
-  fs: FileSystem,
-  directory: string,
-  offset: number,
-  suffix: KeptSuffix,
-): Promise<string> {
-  const first = `${directory}/${segmentFileName(offset, '.log')}${suffix}`;
+export function unusedKeptPath(fs: FileSystem, directory: string, offset: number, suffix: KeptSuffix): Promise<string> {
+  return unusedPath(fs, `${directory}/${segmentFileName(offset, '.log')}${suffix}`);
+}
+
+/** Adds a number to the path if the file exists. */
+export async function unusedPath(fs: FileSystem, first: string): Promise<string> {
   let path = first;
   for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
   return path;
