@@ -52,6 +52,15 @@ it('nothing is deleted if the clock is corrected in time', async () => {
   expect([logStart(), world.node(1).broker.problems()]).toEqual([0, []]);
 });
 
+it('a jump that recurs after a partial correction gets a new grace period', async () => {
+  const { world, machine, logStart } = await started();
+  for (const days of [8, 1, 8]) {
+    machine.clockSkewMs = days * DAY_MS;
+    await world.run(2 * MINUTE_MS);
+  }
+  expect(logStart()).toBe(0);
+});
+
 it('the grace period continues after a restart', async () => {
   const { world, machine, logStart } = await started();
   machine.clockSkewMs = 8 * DAY_MS;

@@ -113,6 +113,8 @@ export class ExpiryClock {
       this.#tasks.start('the clock checkpoint', () => this.#checkpointIfDue());
     }
     if (this.#held !== undefined) {
+      // After a partial correction, the next jump is measured from the corrected time.
+      if (aheadMs < this.#held.aheadMs) this.#held = { ...this.#held, aheadMs };
       if (aheadMs > MAX_STEP_MS && this.#heldMs < graceMs()) return Math.round(aheadMs);
       this.#held = undefined;
       this.#nextCheckpointMs = 0;
