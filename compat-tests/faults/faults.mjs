@@ -6,7 +6,7 @@
  *   --nodes N        3, or 1
  *   --durable        flushes before acknowledging, so any number of nodes may lose power
  *   --faults NAME,…  by default all that the setup promises to survive
- *   --minutes N      starts no new step after this time (5)
+ *   --minutes N      starts no new step this long after the first (5)
  *   --steps N        runs this many steps instead
  *   --seed N         determines the faults, their targets and their durations (1)
  *   --short          injects each fault once, briefly, into three nodes
@@ -122,6 +122,7 @@ const injected = Object.fromEntries(faults.map((fault) => [fault, 0]));
 /** The digest of each topic at the end of its round. */
 const digests = new Map();
 let clients;
+/** Set at the first step, so that a slow startup does not use up the time. */
 let endMs;
 
 try {
@@ -130,11 +131,11 @@ try {
   await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
   if (size > 1) checkPartition();
   clients = new Clients(cluster.address, cluster.folder);
-  endMs = options.short || options.steps ? Infinity : performance.now() + Number(options.minutes) * 60_000;
   let anomalies = [];
   for (let round = 1; anomalies.length === 0 && !isOver(); round++) anomalies = await runRound(round);
   if (anomalies.length === 0) anomalies = await checkEarlierRounds();
   const summary = JSON.stringify({ ...injected, ...totals });
+  assert.ok(totals.steps > 0, 'no fault was injected');
   if (options['expect-loss']) {
     assert.ok(
       anomalies.some((each) => each.startsWith('lost write:')),
@@ -161,7 +162,7 @@ await cluster.end();
 process.exit();
 
 function isOver() {
-  return totals.steps >= maxSteps || performance.now() > endMs;
+  return totals.steps >= maxSteps || performance.now() > (endMs ?? Infinity);
 }
 
 /** Both targets are inside the sandbox, so a broken guard does no harm here. */
@@ -208,6 +209,7 @@ async function runRound(round) {
   await clients.start({ input, output, groupProtocol, seed: Math.floor(random() * 2 ** 31) });
   // A log accepts any sequence number from an unknown producer, so its first batches are not protected from reordering.
   await awaitRecovery(6);
+  endMs ??= options.short || options.steps ? Infinity : performance.now() + Number(options.minutes) * 60_000;
   let isRecovered = true;
   for (let step = 0; step < STEPS_PER_ROUND && !isOver(); step++) {
     const [fault, ...overlapping] = nextFaults();
