@@ -18,6 +18,7 @@ import { DiskWrites } from './appends/disk-writes.ts';
 import { mayNeedPreparation, Preparation } from './appends/preparation.ts';
 import type { ProducerState } from './appends/producer-state.ts';
 import { CompactableLog } from './compaction/compactable-log.ts';
+import type { EpochEntry } from './directories/checkpoint-file.ts';
 import type { DiskSpace } from './directories/disk-space.ts';
 import { type Discard, DiscardedRecords } from './discarded-records.ts';
 import type { FetchData, ReadLimits } from './fetch-data.ts';
@@ -306,6 +307,10 @@ export class Log {
   }
 
   // Leader epochs
+
+  get leaderEpochs(): readonly EpochEntry[] {
+    return this.#state.epochs.entries;
+  }
 
   latestEpoch(): number | undefined {
     return this.#state.epochs.latest?.epoch;

@@ -5,6 +5,7 @@
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { UnknownTaggedField } from '../../../protocol/schema/table.ts';
+import type { EpochEntry } from '../log/directories/checkpoint-file.ts';
 import type { Log } from '../log/log.ts';
 import type { MetadataImage } from './image/image.ts';
 
@@ -16,12 +17,17 @@ export interface LogEnd {
   /** The leader epoch of the last record; −1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
+  /** The latest epochs that have records, in ascending order. */
+  readonly epochs: readonly EpochEntry[];
 }
 
 /** Far above Kafka's tags, which are numbered from 0. Tag 10000 holds the unreachable brokers. */
 const TAG = 10_001;
-/** The fields of `LogEnd` in order: a UUID, three int32 and an int64. */
-const ENTRY_BYTES = 36;
+/** The fields of `LogEnd` in order: a UUID, three int32, an int64, and the number of epochs in one byte. */
+const ENTRY_BYTES = 37;
+/** An int32 and an int64. */
+const EPOCH_BYTES = 12;
+const MAX_EPOCHS = 8;
 
 export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<Log>): LogEnd[] {
   const ends: LogEnd[] = [];
@@ -31,42 +37,50 @@ export function leaderlessLogEnds({ topicsById }: MetadataImage, logs: Iterable<
     if (registration?.leader !== NO_LEADER || registration.replicas.length === 1 || log.isOffline) continue;
     const { partition, leaderEpoch } = registration;
     const lastEpoch = endOffset > log.logStartOffset ? log.epochForOffset(endOffset - 1) : undefined;
-    ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset });
+    const epochs = log.leaderEpochs.filter(({ startOffset }) => startOffset < endOffset).slice(-MAX_EPOCHS);
+    ends.push({ topicId, partition, leaderEpoch, lastEpoch: lastEpoch ?? -1, endOffset, epochs });
   }
   return ends;
 }
 
 export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField {
-  const data = Buffer.alloc(ends.length * ENTRY_BYTES);
-  for (const [index, end] of ends.entries()) {
-    const at = index * ENTRY_BYTES;
-    data.write(end.topicId, at, 16, 'base64url');
-    data.writeInt32BE(end.partition, at + 16);
-    data.writeInt32BE(end.leaderEpoch, at + 20);
-    data.writeInt32BE(end.lastEpoch, at + 24);
-    data.writeBigInt64BE(BigInt(end.endOffset), at + 28);
-  }
-  return { tag: TAG, data };
+  const entries = ends.map((end) => {
+    const data = Buffer.alloc(ENTRY_BYTES + end.epochs.length * EPOCH_BYTES);
+    data.write(end.topicId, 0, 16, 'base64url');
+    data.writeInt32BE(end.partition, 16);
+    data.writeInt32BE(end.leaderEpoch, 20);
+    data.writeInt32BE(end.lastEpoch, 24);
+    data.writeBigInt64BE(BigInt(end.endOffset), 28);
+    let at = data.writeUInt8(end.epochs.length, 36);
+    for (const { epoch, startOffset } of end.epochs) {
+      at = data.writeBigInt64BE(BigInt(startOffset), data.writeInt32BE(epoch, at));
+    }
+    return data;
+  });
+  return { tag: TAG, data: Buffer.concat(entries) };
 }
 
 /** Undefined if the field is absent, as in a heartbeat from Apache Kafka. */
 export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEnd[] | undefined {
-  const data = fields.find(({ tag }) => tag === TAG)?.data;
+  let data = fields.find(({ tag }) => tag === TAG)?.data;
   if (data === undefined) return undefined;
-  if (data.length % ENTRY_BYTES !== 0) {
-    throw new KafkaError(
-      'INVALID_REQUEST',
-      `tagged field ${TAG} has ${data.length} bytes, not a multiple of ${ENTRY_BYTES}`,
-    );
+  const ends: LogEnd[] = [];
+  while (data.length > 0) {
+    const size = ENTRY_BYTES + (data[36] ?? 0) * EPOCH_BYTES;
+    if (data.length < size) throw new KafkaError('INVALID_REQUEST', `tagged field ${TAG} ends within an entry`);
+    const epochs: EpochEntry[] = [];
+    for (let at = ENTRY_BYTES; at < size; at += EPOCH_BYTES) {
+      epochs.push({ epoch: data.readInt32BE(at), startOffset: Number(data.readBigInt64BE(at + 4)) });
+    }
+    ends.push({
+      topicId: data.toString('base64url', 0, 16),
+      partition: data.readInt32BE(16),
+      leaderEpoch: data.readInt32BE(20),
+      lastEpoch: data.readInt32BE(24),
+      endOffset: Number(data.readBigInt64BE(28)),
+      epochs,
+    });
+    data = data.subarray(size);
   }
-  return Array.from({ length: data.length / ENTRY_BYTES }, (_, index) => {
-    const at = index * ENTRY_BYTES;
-    return {
-      topicId: data.toString('base64url', at, at + 16),
-      partition: data.readInt32BE(at + 16),
-      leaderEpoch: data.readInt32BE(at + 20),
-      lastEpoch: data.readInt32BE(at + 24),
-      endOffset: Number(data.readBigInt64BE(at + 28)),
-    };
-  });
+  return ends;
 }

@@ -1,10 +1,13 @@
 /** Which replica leads after all brokers have crashed (ADR 0089). */
 import { describe, expect, it } from 'vitest';
+import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
 import { Producer } from '../../../src/client/producer.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import type { SimulatedMachine } from '../../../src/common/platform/simulation/simulated-machine.ts';
+import { readAll } from '../../broker/log/fixture.ts';
 import { BrokerCluster, imageOf, LOG_DIR, SOON_MS } from '../broker-cluster.ts';
+import { ObservedCluster } from '../observed-cluster.ts';
 import { bytesOf, intactBatches } from './replica-watch.ts';
 
 const TOPIC = 'payments';
@@ -136,6 +139,12 @@ describe('when no replica is known to be complete', () => {
     await world.bringBack(1, 2);
     await world.run(10_000);
     expect(world.partition).toMatchObject({ leader: -1, isr: [], elr: [] });
+    const { findings } = await world.finish(
+      clusterHealth(world.newClient({ 'bootstrap.servers': 'node1:9092' }), 5000),
+    );
+    expect(findings.find(({ text }) => text.includes('without a leader'))?.advice).toMatch(
+      /^Start broker 3.*--unclean/,
+    );
     await world.bringBack(3);
     await world.expectAllRecords();
   });
@@ -151,4 +160,34 @@ describe('when no replica is known to be complete', () => {
     await world.until('there is a leader', () => world.partition?.leader !== -1, SOON_MS);
     expect(world.partition?.leader).toBe(leader);
   });
+});
+
+it('a deposed leader does not win with uncommitted records of a later epoch', async () => {
+  const world = await ObservedCluster.start([2, 3, 4], {
+    'min.insync.replicas': '2',
+    'log.flush.interval.messages': '1',
+  });
+  const [, two, three, four] = world.machines;
+  const untilLeader = (id: number) =>
+    world.until(`broker ${id} leads`, () => world.registration.leader === id, SOON_MS);
+  await world.produce('common');
+  for (const other of ['node2', 'node4']) world.network.cut('node3', other);
+  await world.produceWith(1, 'paid');
+  await world.run(100);
+  two!.kill();
+  await untilLeader(3);
+  await world.run(100);
+  await world.produceWith(1, 'uncommitted');
+  three!.kill();
+  await untilLeader(4);
+  // Broker 4 commits 'paid' without writing a record in its own epoch.
+  world.start(two!);
+  await world.untilIsr(2);
+  await world.until('offset 1 is committed', () => world.log(4).highWatermark === 2, SOON_MS);
+  world.network.heal();
+  for (const machine of [two!, four!]) machine.losePower();
+  await world.run(20_000);
+  for (const machine of [two!, three!, four!]) world.start(machine);
+  await world.untilIsr(3);
+  expect((await readAll(world.log(3))).map(([, value]) => value)).toEqual(['common', 'paid']);
 });

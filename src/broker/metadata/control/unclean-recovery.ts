@@ -20,7 +20,7 @@ interface Report {
   readonly ends: ReadonlyMap<string, LogEnd> | undefined;
 }
 
-interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset'> {
+interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset' | 'epochs'> {
   readonly brokerId: number;
 }
 
@@ -63,8 +63,10 @@ export class UncleanRecovery {
   /** The most complete replica that can lead now, for a forced election. Undefined if the logs cannot be compared. */
   bestAvailable(state: MetadataImage, topicId: string, partition: PartitionRegistration): number | undefined {
     if (!this.#canCompare(partition)) return undefined;
-    const candidates = this.#candidates(state, topicId, partition);
-    return mostComplete(candidates.filter(({ brokerId }) => canLead(state, brokerId, partition)))[0];
+    const available = this.#candidates(state, topicId, partition).filter(({ brokerId }) =>
+      canLead(state, brokerId, partition),
+    );
+    return mostComplete(available, partition)[0];
   }
 
   #choose(
@@ -75,7 +77,7 @@ export class UncleanRecovery {
     if (!this.#canCompare(partition)) return partition.lastKnownElr[0];
     // Any replica may have the only copy of a record. Unregistering its broker declares that copy lost.
     if (candidates.length < partition.replicas.filter((id) => state.brokers.has(id)).length) return undefined;
-    return mostComplete(candidates).find((id) => canLead(state, id, partition));
+    return mostComplete(candidates, partition).find((id) => canLead(state, id, partition));
   }
 
   #canCompare({ replicas }: PartitionRegistration): boolean {
@@ -90,7 +92,7 @@ export class UncleanRecovery {
       const report = this.#reports.get(brokerId);
       const end = report?.ends?.get(partitionKey({ topicId, partition: partition.partition }));
       if (end?.leaderEpoch !== leaderEpoch || report?.brokerEpoch !== state.brokers.get(brokerId)?.epoch) return [];
-      return [{ brokerId, lastEpoch: end.lastEpoch, endOffset: end.endOffset }];
+      return [{ brokerId, lastEpoch: end.lastEpoch, endOffset: end.endOffset, epochs: end.epochs }];
     });
   }
 }
@@ -99,8 +101,18 @@ function canLead(state: MetadataImage, brokerId: number, partition: PartitionReg
   return isActive(state, brokerId) && hasDirectory(state, brokerId, partition);
 }
 
+/**
+ * Whether the log has a later epoch at an offset where the last leader has an earlier one. That leader had all committed
+ * records, so nothing from there on was committed.
+ */
+function hasDiverged({ epochs }: Candidate, { lastEpoch, endOffset }: Candidate): boolean {
+  return lastEpoch >= 0 && epochs.some(({ epoch, startOffset }) => epoch > lastEpoch && startOffset < endOffset);
+}
+
 /** The brokers whose logs end in the latest epoch, and at the highest offset in that epoch. */
-function mostComplete(candidates: readonly Candidate[]): number[] {
+function mostComplete(all: readonly Candidate[], { lastKnownElr }: PartitionRegistration): number[] {
+  const lastLeader = all.find(({ brokerId }) => brokerId === lastKnownElr[0]);
+  const candidates = all.filter((each) => lastLeader === undefined || !hasDiverged(each, lastLeader));
   // A log that retention has emptied has no epoch, but proves that all offsets before its end were committed.
   const committed = Math.max(0, ...candidates.map(({ lastEpoch, endOffset }) => (lastEpoch < 0 ? endOffset : 0)));
   const compare = (a: Candidate, b: Candidate): number => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset;

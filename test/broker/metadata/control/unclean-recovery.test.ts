@@ -5,7 +5,8 @@ import { decodeLogEnds, encodeLogEnds } from '../../../../src/broker/metadata/lo
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { TestCluster, uuid } from './test-cluster.ts';
 
-type End = readonly [lastEpoch: number, endOffset: number];
+/** `starts` maps epochs to their start offsets. */
+type End = readonly [lastEpoch: number, endOffset: number, starts?: Record<number, number>];
 
 /** Brokers 1, 2 and 3 are back after unclean shutdowns. Broker 3 was the last leader. */
 class Crashed extends TestCluster {
@@ -24,8 +25,12 @@ class Crashed extends TestCluster {
   report(brokerId: number, end?: End, { brokerEpoch = 100 + brokerId, epochsBehind = 0 } = {}): number {
     const topicId = this.state.topicsByName.get('foo')!.id;
     const leaderEpoch = this.partition('foo').leaderEpoch - epochsBehind;
+    const epochs = Object.entries(end?.[2] ?? {}).map(([epoch, startOffset]) => ({
+      epoch: Number(epoch),
+      startOffset,
+    }));
     const fields = end && [
-      encodeLogEnds([{ topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1] }]),
+      encodeLogEnds([{ topicId, partition: 0, leaderEpoch, lastEpoch: end[0], endOffset: end[1], epochs }]),
     ];
     const records = this.#recovery.heartbeat(this.state, this.config, {
       ...{ brokerId, brokerEpoch, currentMetadataOffset: 0, wantFence: false, wantShutDown: false },
@@ -39,7 +44,10 @@ class Crashed extends TestCluster {
 describe('unclean recovery', () => {
   it.each<[string, number, End, End, End]>([
     ['the longest log', 2, [1, 10], [1, 2 ** 40], [1, 20]],
-    ['a later epoch over a longer log', 1, [2, 10], [1, 30], [1, 20]],
+    ['a later epoch over a longer log', 1, [2, 25, { 2: 20 }], [1, 30], [1, 20]],
+    ['the last known leader over a later epoch that it had rejected', 3, [2, 30, { 2: 19 }], [1, 5], [1, 20]],
+    ['the last known leader over two such epochs', 3, [3, 30, { 2: 19, 3: 25 }], [1, 5], [1, 20]],
+    ['a log that extends that of the last known leader over such an epoch', 2, [2, 40, { 2: 5 }], [1, 30], [1, 20]],
     ['the last known leader in case of a tie', 3, [1, 10], [1, 10], [1, 10]],
     ['a non-empty log over a new, empty one', 1, [0, 1], [-1, 0], [-1, 0]],
     ['a log emptied by retention over one with a lower end offset', 2, [1, 10], [-1, 50], [1, 20]],
