@@ -87,10 +87,19 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
     if (clientId !== undefined) form.set('client_id', clientId);
   }
   const tls = await identityProviderTls(url, source);
-  const response = JSON.parse(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
-  const token = response?.access_token ?? response?.id_token;
-  if (typeof token !== 'string') throw new Error(`the response from ${url} has no access_token`);
+  const token = tokenIn(await readUrl(url, { timeoutMs: TIMEOUT_MS, form, headers, tls }));
+  if (typeof token !== 'string') throw new Error('the response from the token endpoint has no access_token');
   return token;
+}
+
+/** Ignores a syntax error, whose message would quote the response. */
+function tokenIn(text: string): unknown {
+  try {
+    const response = JSON.parse(text);
+    return response?.access_token ?? response?.id_token;
+  } catch {
+    return undefined;
+  }
 }
 
 /**

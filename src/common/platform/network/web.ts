@@ -17,8 +17,10 @@ export interface WebRequest {
 }
 
 const MAX_BYTES = 1024 * 1024;
-/** How much of an error response body is included in the message. */
+/** How much of the error response to a GET is included in the message. */
 const SHOWN_CHARS = 200;
+/** All that is shown of the error response to a POST, whose URL may come from a client (RFC 6749, section 5.2). */
+const OAUTH_ERROR = /\b(?:invalid_(?:request|client|grant|scope)|unauthorized_client|unsupported_grant_type)\b/;
 /** Java's `http.maxRedirects`. */
 const MAX_REDIRECTS = 20;
 
@@ -48,7 +50,10 @@ async function download(firstUrl: URL, request: WebRequest): Promise<string> {
     if (status >= 200 && status < 300) return text;
     const isRedirect = status >= 300 && status < 400 && request.form === undefined && redirects < MAX_REDIRECTS;
     const next = isRedirect && headers.location !== undefined ? new URL(headers.location, url) : undefined;
-    if (next?.protocol !== url.protocol) throw new Error(`status ${status} ${text.slice(0, SHOWN_CHARS)}`.trim());
+    if (next?.protocol !== url.protocol) {
+      const shown = request.form === undefined ? text.slice(0, SHOWN_CHARS) : (OAUTH_ERROR.exec(text)?.[0] ?? '');
+      throw new Error(`status ${status} ${shown}`.trim());
+    }
     url = next;
   }
 }
