@@ -65,6 +65,8 @@ export interface MirrorReport {
   readonly name: string;
   /** The bootstrap servers of the source. */
   readonly source: string;
+  /** Why this broker cannot use the source at all, such as a missing credentials file. */
+  readonly problem: string | null;
   /** The number of partitions that this broker copies, and their total lag. */
   readonly partitions: number;
   readonly lag: number | null;

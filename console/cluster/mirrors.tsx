@@ -8,13 +8,18 @@ const EVERY_MS = 5000;
 /** The topics of each mirror. Renders nothing in a cluster without mirrors. */
 export function Mirrors() {
   const { data = [] } = useLoaded('mirrors', listMirrors, EVERY_MS);
-  return data.map(({ name, source, state, topics, waitingFor }) => (
+  return data.map(({ name, source, state, topics, waitingFor, problems, notes }) => (
     <section key={name} className="part">
       <h2>Mirror {name}</h2>
       <p className="muted">
         {source === null ? 'State' : `From ${source}`}: {state}
         {waitingFor !== null && `, waiting for ${waitingFor}`}. Its topics are read-only until it is promoted.
       </p>
+      {[...new Set([...problems, ...notes])].map((text) => (
+        <p key={text} className="note">
+          {text}
+        </p>
+      ))}
       <DataTable label={`Topics of mirror ${name}`} columns={columns} rows={topics} keyOf={({ topic }) => topic} />
     </section>
   ));

@@ -1,34 +1,11 @@
 /** Executes the commands of docs/mirroring.md against two brokers. */
 import { readFileSync } from 'node:fs';
-import { Readable } from 'node:stream';
-import { Command } from 'commander';
 import { expect, it } from 'vitest';
-import { addClientCommands } from '../../src/cli/commands/commands.ts';
 import { startTestBroker } from '../support/test-broker.ts';
+import { samsa } from './mirror-support.ts';
 
 const guide = readFileSync(new URL('../../docs/mirroring.md', import.meta.url), 'utf8');
 const [start, status, promote, force] = guide.match(/^samsa mirror .*$/gm)!;
-
-async function samsa(port: number, line: string, input = '') {
-  let [output, exitCode] = ['', -1];
-  const write = (text: string | Uint8Array, done?: () => void) => {
-    output += text;
-    done?.();
-  };
-  const signal = () => new AbortController().signal;
-  const env = { SAMSA_BOOTSTRAP_SERVER: `127.0.0.1:${port}` };
-  const stdin = Readable.from([Buffer.from(input)]);
-  const program = new Command().exitOverride();
-  addClientCommands(program, {
-    environment: () => ({ env, stdin, stdout: { write }, stderr: { write }, signal, printSignal: signal }),
-    done: (code) => {
-      exitCode = code;
-    },
-  });
-  await program.parseAsync(line.replaceAll("'", '').split(' ').slice(1), { from: 'user' });
-  expect(exitCode, `${line}: ${output}`).toBe(0);
-  return output;
-}
 
 it.each([
   ['moves a topic and its group', promote!],
@@ -38,9 +15,26 @@ it.each([
   await samsa(source.port, 'samsa produce orders', 'a\nb\n');
   await samsa(source.port, 'samsa topic create other');
   await samsa(source.port, 'samsa group reset readers --to 1 --topic orders');
-  await samsa(port, start!.replace('kafka.example.com:9092', `127.0.0.1:${source.port}`));
+  const from = `127.0.0.1:${source.port}`;
+  const starting = start!.replace('kafka.example.com:9092', from);
+  const json = async (line: string) => JSON.parse(await samsa(port, `${line} --json`));
+  const topics = [{ topic: 'orders', partitions: 1 }];
+  expect(await json(`${starting} --dry-run`)).toEqual({
+    mirror: 'old',
+    source: from,
+    topics,
+    warnings: [],
+    dryRun: true,
+  });
+  expect(await json('samsa mirror status')).toEqual([]);
+  await samsa(port, starting);
   if (promotion === force) {
     await expect.poll(() => samsa(port, status!)).toMatch(/^orders +1 +mirroring +0$/m);
+    for (const line of [promotion, 'samsa mirror stop old']) {
+      expect(await json(`${line} --dry-run`)).toMatchObject({ mirror: 'old', topics: ['orders'], dryRun: true });
+    }
+    await expect.poll(() => json(status!)).toMatchObject({ state: 'mirroring', lag: 0, topics });
+    expect(await samsa(port, 'samsa cluster')).toContain(`mirror old is copying 1 topic from ${from}`);
     await source.stop();
   }
   expect(await samsa(port, promotion)).toContain('promoted mirror old, making 1 topic writable');

@@ -31,7 +31,7 @@ it('asks for the region if the address does not name one', () => {
 it("a mirror sends the brokers' IAM tokens only to Amazon MSK, over verified TLS", () => {
   const msk = 'b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com';
   const iam = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'AWS_MSK_IAM', 'aws.region': 'eu-west-1' };
-  const rest = { topics: [], excludedTopics: [], copiesAcls: false, schemasTopic: null, bytesPerSecond: null };
+  const rest = { topics: [], excludedTopics: [], acls: 'none' as const, schemasTopic: null, bytesPerSecond: null };
   const configOf = (changes: Record<string, string>) =>
     sourceConfig({ ...rest, properties: { ...iam, 'bootstrap.servers': msk, ...changes } });
   expect(configOf({}).sasl?.mechanism).toBe('OAUTHBEARER');

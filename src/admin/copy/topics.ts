@@ -21,6 +21,7 @@ export interface TopicDefinition {
 const INHERITED_KEYS: ReadonlySet<string> = new Set([
   'cleanup.policy',
   'delete.retention.ms',
+  'max.compaction.lag.ms',
   'max.message.bytes',
   'message.timestamp.type',
   'min.compaction.lag.ms',
@@ -39,11 +40,13 @@ export function topicMatcher(patterns: readonly string[]): (name: string) => boo
 /**
  * The matching topics that the user may describe, sorted by name. Rejects if the user may not describe their configs.
  * @param systemTopics the system topics to consider; all others are left out
+ * @param withDefaults includes the `INHERITED_KEYS` that have Kafka's default, too
  */
 export function readTopics(
   cluster: Cluster,
   matches: (name: string) => boolean,
   systemTopics: readonly string[] = [],
+  { withDefaults = false } = {},
 ): Promise<TopicDefinition[]> {
   const system = new SystemTopics(SCHEMAS_TOPIC);
   return cluster.retrying(async () => {
@@ -62,7 +65,10 @@ export function readTopics(
         // The topic has just been deleted.
         if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
         throwIfFailed({ errorCode: result.errorCode }, `DescribeConfigs for topic ${result.resourceName}`);
-        configs.set(result.resourceName, valuesOf(result.configs.filter(isCopied)));
+        const copied = result.configs.filter(
+          (each) => isCopied(each) || (withDefaults && INHERITED_KEYS.has(each.name)),
+        );
+        configs.set(result.resourceName, valuesOf(copied));
       }
     }
     return topics.flatMap(({ name, topicId, partitions }) => {

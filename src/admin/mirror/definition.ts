@@ -3,7 +3,7 @@ import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.t
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
-import { MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
+import { MIRROR_CLIENT_ID, MIRROR_FIELDS, type MirrorField, mirrorKey } from '../../common/config/mirror-keys.ts';
 import { topicMatcher } from '../copy/topics.ts';
 
 export interface MirrorDefinition {
@@ -12,7 +12,8 @@ export interface MirrorDefinition {
   /** Names or patterns. Empty selects all topics. */
   readonly topics: readonly string[];
   readonly excludedTopics: readonly string[];
-  readonly copiesAcls: boolean;
+  /** `mirrored` limits the copies to the mirrored topics and groups; `all` keeps wildcards and prefixes. */
+  readonly acls: 'none' | 'mirrored' | 'all';
   /** The schema registry topic of the source; null to leave schemas alone. */
   readonly schemasTopic: string | null;
   /** The most that each broker fetches; null for no limit. */
@@ -26,12 +27,12 @@ export const CLUSTER_DEFAULTS = { type: ConfigResourceType.BROKER, name: '' };
 /** Throws `ClientConfigError`, whose message never quotes the text, since that contains credentials. */
 export function parseDefinition(text: string): MirrorDefinition {
   try {
-    const { properties, topics, excludedTopics, copiesAcls, schemasTopic, bytesPerSecond } = JSON.parse(text);
+    const { properties, topics, excludedTopics, acls, schemasTopic, bytesPerSecond } = JSON.parse(text);
     return {
       properties: Object.fromEntries(Object.entries(properties).map(([key, value]) => [key, String(value)])),
       topics: topics.map(String),
       excludedTopics: excludedTopics.map(String),
-      copiesAcls: copiesAcls === true,
+      acls: acls === 'mirrored' || acls === 'all' ? acls : 'none',
       schemasTopic: typeof schemasTopic === 'string' ? schemasTopic : null,
       bytesPerSecond: bytesPerSecond > 0 ? Number(bytesPerSecond) : null,
     };
@@ -54,7 +55,7 @@ export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
   const refuseFile = (setting: string): never => {
     throw new ClientConfigError(`a mirror cannot read files on the brokers, as ${setting} requires`);
   };
-  const config = clientConfig(new Map([['client.id', 'samsa-mirror'], ...Object.entries(properties)]), refuseFile);
+  const config = clientConfig(new Map([['client.id', MIRROR_CLIENT_ID], ...Object.entries(properties)]), refuseFile);
   const token = config.sasl?.mechanism === 'OAUTHBEARER' ? config.sasl.token : undefined;
   for (const [key, value] of typeof token === 'object' ? token : []) {
     if (/\.(?:file|location)$/.test(key) || (key.endsWith('.url') && !/^https?:/.test(value))) refuseFile(key);
@@ -67,6 +68,19 @@ export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
     );
   }
   return config;
+}
+
+/**
+ * Throws `ClientConfigError` if the brokers would send HTTP requests or use their own AWS identity. Without an authorizer,
+ * any client can define a mirror, and must not reach other systems through it.
+ */
+export function checkUnprivileged({ sasl }: ClientConfig): void {
+  const token = sasl?.mechanism === 'OAUTHBEARER' ? sasl.token : '';
+  if (typeof token === 'string') return;
+  if (typeof token === 'object' && !token.has('sasl.oauthbearer.token.endpoint.url')) return;
+  throw new ClientConfigError(
+    'without an authorizer, a mirror can use an OAuth token endpoint or AWS IAM only through a file in samsa.mirror.config.dir',
+  );
 }
 
 /** Sets fields of a mirror; null removes a field. */

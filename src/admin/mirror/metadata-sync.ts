@@ -1,20 +1,28 @@
 /** Copies everything but the records from a mirror's source: topics, configs, group offsets, ACLs and schemas. */
-import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs } from '../../client/configs.ts';
 import { existing, listOffsets, listOffsetsOnce } from '../../client/offsets.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
-import { deleteAcls } from '../acls.ts';
-import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
+import { ConnectionError } from '../../common/net/client-socket.ts';
 import { type GroupOffset, readGroupOffsets, writeGroupOffsets } from '../copy/group-offsets.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
 import { readTopics, type TopicDefinition } from '../copy/topics.ts';
+import { count } from '../health/finding.ts';
 import { addPartitions } from '../partitions.ts';
+import { AclSync } from './acl-sync.ts';
 import { type MirrorDefinition, selectsTopic } from './definition.ts';
+import { delayedMessageWarnings } from './delayed-messages.ts';
 import { createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
+
+/**
+ * How long the source must appear to have lost records or a topic before that is believed. A broker with stale metadata
+ * can report an unknown topic, an old topic ID or a shorter log.
+ */
+export const DOUBT_MS = 30_000;
 
 /** A topic of the destination, with its config overrides. */
 export interface LocalTopic {
@@ -28,6 +36,7 @@ export interface MetadataSyncOptions {
   readonly source: Cluster;
   readonly destination: Cluster;
   readonly localTopic: (name: string) => LocalTopic | undefined;
+  readonly localTopicNames: () => string[];
   readonly localSchemasTopic: string;
 }
 
@@ -40,29 +49,78 @@ export interface SyncResult {
 
 export class MetadataSync {
   readonly #options: MetadataSyncOptions;
+  readonly #acls: AclSync;
   /** The source's group offsets as of the last sync, by `offsetKey`. */
   #sourceOffsets = new Map<string, number>();
-  #sourceAcls: readonly Acl[] = [];
+  /** The mirrored topics that no broker of the source knew at `#checkedAtMs`, and since when. */
+  #missingSinceMs = new Map<string, number>();
+  #checkedAtMs = 0;
   #schemasEndOffset: number | undefined;
 
   constructor(options: MetadataSyncOptions) {
     this.#options = options;
+    this.#acls = new AclSync(options.source, options.destination, options.definition.acls);
   }
 
   /** Rejects if the source's topics cannot be read. Other failures do not hold up the remaining steps. */
   async run(): Promise<SyncResult> {
-    const { source, definition } = this.#options;
+    const { source, definition, localTopic } = this.#options;
     const result: SyncResult = { problems: [], notes: [] };
-    const attempt = (what: string, step: Promise<void>) =>
+    const attempt = <T>(what: string, step: Promise<T>) =>
       step.catch((failure) => void result.problems.push(`${what}: ${reasonOf(failure)}`));
-    const topics = await readTopics(source, selectsTopic(definition));
+    const topics = await readTopics(source, selectsTopic(definition), [], { withDefaults: true });
+    const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
+    result.notes.push(...(await delayedMessageWarnings(source, names(topics))));
     // ACLs and schemas go first, so that no record is readable without them.
-    if (definition.copiesAcls) await attempt('ACLs', this.#syncAcls(topics, result));
+    const added = names(topics).filter((name) => localTopic(name) === undefined);
+    await attempt('ACLs', this.#acls.read(result.notes));
+    await attempt('ACLs', this.#acls.copy(ResourceType.TOPIC, [...this.#ownTopics(), ...added]));
+    await attempt('ACLs', this.#acls.copy(ResourceType.TRANSACTIONAL_ID, []));
     if (definition.schemasTopic !== null) await attempt('schemas', this.#syncSchemas(definition.schemasTopic));
     for (const topic of topics) await attempt(`topic ${topic.name}`, this.#syncTopic(topic));
-    const mirrored = topics.filter((topic) => this.#copyOf(topic) !== undefined).map(({ name }) => name);
-    await attempt('group offsets', this.#syncGroups(new Set(mirrored), result));
+    const mirrored = names(topics.filter((topic) => this.#copyOf(topic) !== undefined));
+    const groups = await attempt('group offsets', this.#syncGroups(new Set(mirrored), result));
+    await attempt('ACLs', this.#acls.copy(ResourceType.GROUP, groups ?? []));
+    const listed = new Set(names(topics));
+    await attempt('deleted topics', this.#findDeleted(this.#ownTopics().filter((name) => !listed.has(name))));
+    const deleted = [...this.#missingSinceMs.keys()].filter((name) => this.isDeleted(name));
+    for (const name of this.#missingSinceMs.keys()) {
+      if (this.isDeleted(name)) continue;
+      result.problems.push(
+        `topic ${name} is missing in the source, and counts as deleted after ${DOUBT_MS / 1000} seconds`,
+      );
+    }
+    if (deleted.length > 0) {
+      result.notes.push(`the source has deleted ${count(deleted.length, 'topic')}, kept here: ${deleted.join(', ')}`);
+    }
     return result;
+  }
+
+  /** Whether the source has deleted a mirrored topic, so that there is nothing left to copy. */
+  isDeleted(topic: string): boolean {
+    const sinceMs = this.#missingSinceMs.get(topic);
+    return sinceMs !== undefined && this.#checkedAtMs - sinceMs >= DOUBT_MS;
+  }
+
+  /** A topic that is only hidden by ACLs, or that any broker still knows, may have records that are not copied yet. */
+  async #findDeleted(unlisted: readonly string[]): Promise<void> {
+    const { source } = this.#options;
+    const previous = this.#missingSinceMs;
+    this.#missingSinceMs = new Map();
+    if (unlisted.length === 0) return;
+    const missing = new Set(unlisted);
+    for (const { nodeId } of (await source.metadata([])).brokers) {
+      for (const { name, errorCode } of (await source.metadata(unlisted, false, nodeId)).topics) {
+        if (errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) missing.delete(name!);
+      }
+    }
+    this.#checkedAtMs = source.ports.clock.monotonic();
+    for (const name of missing) this.#missingSinceMs.set(name, previous.get(name) ?? this.#checkedAtMs);
+  }
+
+  #ownTopics(): string[] {
+    const { mirror, localTopic, localTopicNames } = this.#options;
+    return localTopicNames().filter((name) => mirrorTopicState(localTopic(name)!.configs)?.mirror === mirror);
   }
 
   #copyOf({ name, topicId }: TopicDefinition): LocalTopic | undefined {
@@ -96,12 +154,17 @@ export class MetadataSync {
   /**
    * An offset never points beyond the mirrored records. It moves backwards only when the source has changed it, so that
    * a group that already consumes from this cluster is not rewound while it is empty.
+   * @returns the groups that belong to the mirror, which are those that are not also in use for something else here
    */
-  async #syncGroups(topics: ReadonlySet<string>, { notes }: SyncResult): Promise<void> {
-    const { source, destination } = this.#options;
+  async #syncGroups(topics: ReadonlySet<string>, { notes }: SyncResult): Promise<string[]> {
+    const { source, destination, localTopicNames } = this.#options;
     const offsets = await readGroupOffsets(source, topics);
-    if (offsets.length === 0) return;
-    const local = new Map((await readGroupOffsets(destination, topics)).map((each) => [offsetKey(each), each]));
+    if (offsets.length === 0) return [];
+    const localOffsets = await readGroupOffsets(destination, new Set(localTopicNames()));
+    const local = new Map(localOffsets.map((each) => [offsetKey(each), each]));
+    const groups = new Set(offsets.map(({ group }) => group));
+    const ownTopics = new Set(this.#ownTopics());
+    for (const { group, topic } of localOffsets) if (!ownTopics.has(topic)) groups.delete(group);
     const partitions = new Map<string, TopicPartition>(offsets.map((each) => [partitionName(each), each]));
     const ends = await listOffsetsOnce(destination, [...partitions.values()], LATEST_TIMESTAMP);
     const changes = offsets.flatMap((wanted) => {
@@ -113,27 +176,12 @@ export class MetadataSync {
       return offset > current || (hasMoved && offset < current) ? [{ ...wanted, offset }] : [];
     });
     for (const { group, reason } of await writeGroupOffsets(destination, changes)) {
+      groups.delete(group);
       notes.push(`the offsets of group ${group} are not copied, because ${reason} in this cluster`);
     }
     if (ends.failure !== undefined) throw ends.failure;
     this.#sourceOffsets = new Map(offsets.map((each) => [offsetKey(each), each.offset]));
-  }
-
-  async #syncAcls(topics: readonly TopicDefinition[], { notes }: SyncResult): Promise<void> {
-    const { source, destination, definition } = this.#options;
-    const all = await readAcls(source);
-    if (all === null) return;
-    const acls = all.filter((acl) => concernsClients(acl, topics, definition));
-    const kept = new Set(all.map(aclKey));
-    const revoked = this.#sourceAcls.filter((acl) => !kept.has(aclKey(acl)));
-    try {
-      await addAcls(destination, acls);
-      if (revoked.length > 0) await deleteAcls(destination, revoked.map(filterFor));
-      this.#sourceAcls = acls;
-    } catch (failure) {
-      if (!(failure instanceof KafkaError && failure.error === 'SECURITY_DISABLED')) throw failure;
-      notes.push('the ACLs of the source are not copied, because this cluster has no authorizer');
-    }
+    return [...groups];
   }
 
   async #syncSchemas(topic: string): Promise<void> {
@@ -147,27 +195,6 @@ export class MetadataSync {
   }
 }
 
-/** ACLs on the cluster, on users and on tokens are left out: the source's administrators do not own this cluster. */
-function concernsClients(acl: Acl, topics: readonly TopicDefinition[], definition: MirrorDefinition): boolean {
-  const { resourceType, resourceName, patternType } = acl;
-  if (resourceType === ResourceType.GROUP || resourceType === ResourceType.TRANSACTIONAL_ID) return true;
-  if (resourceType !== ResourceType.TOPIC) return false;
-  if (resourceName === '*' || selectsTopic(definition)(resourceName)) return true;
-  return patternType === PatternType.PREFIXED && topics.some(({ name }) => name.startsWith(resourceName));
-}
-
-function filterFor(acl: Acl) {
-  return {
-    resourceTypeFilter: acl.resourceType,
-    resourceNameFilter: acl.resourceName,
-    patternTypeFilter: acl.patternType,
-    principalFilter: acl.principal,
-    hostFilter: acl.host,
-    operation: acl.operation,
-    permissionType: acl.permissionType,
-  };
-}
-
 function offsetKey(offset: GroupOffset): string {
   return `${partitionName(offset)} ${offset.group}`;
 }
@@ -176,5 +203,7 @@ function offsetKey(offset: GroupOffset): string {
 export function reasonOf(failure: unknown): string {
   if (!(failure instanceof Error)) return String(failure);
   const { message, cause } = failure;
+  // The cause describes what a server other than Kafka has sent.
+  if (failure instanceof ConnectionError && failure.received !== undefined) return message;
   return cause instanceof Error && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
 }

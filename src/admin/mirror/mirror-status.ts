@@ -28,6 +28,7 @@ export interface MirrorStatus {
   readonly topics: readonly MirrorTopicStatus[];
   /** What keeps topics, configs, group offsets, ACLs or schemas from being copied. */
   readonly problems: readonly string[];
+  /** What is left out by design or for lack of permission. */
   readonly notes: readonly string[];
   /** What a promotion is waiting for. */
   readonly waitingFor: string | null;
@@ -86,12 +87,12 @@ function statusOf(
   const promotion = (['stopping', 'promoting'] as const).find((field) => fields?.has(field));
   return {
     name,
-    source: reports[0]?.source ?? null,
+    source: reports.find((report) => report.source !== '')?.source ?? null,
     state: isRunning ? (promotion ?? 'mirroring') : 'paused',
     lag:
       isComplete && sync !== undefined && active.length === topics.length ? sum(reports.map(({ lag }) => lag)) : null,
     topics: topicStatuses,
-    problems: sync?.problems ?? [],
+    problems: [...reports.flatMap(({ problem }) => problem ?? []), ...(sync?.problems ?? [])],
     notes: sync?.notes ?? [],
     waitingFor: sync?.waitingFor ?? null,
   };

@@ -1,10 +1,20 @@
 /** Starts, stops and promotes mirrors. The brokers do the work, so none of this has to keep running (ADR 0094). */
+import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
+import { describeConfigs } from '../../client/configs.ts';
 import { sleep } from '../../common/async/sleep.ts';
 import { MIRROR_NAME } from '../../common/config/mirror-keys.ts';
-import { readTopics, type TopicDefinition } from '../copy/topics.ts';
-import { type MirrorDefinition, removeMirror, selectsTopic, setMirrorFields, sourceConfig } from './definition.ts';
+import { readTopics, type TopicDefinition, valuesOf } from '../copy/topics.ts';
+import {
+  checkUnprivileged,
+  type MirrorDefinition,
+  removeMirror,
+  selectsTopic,
+  setMirrorFields,
+  sourceConfig,
+} from './definition.ts';
+import { delayedMessageWarnings } from './delayed-messages.ts';
 import { describeMirrors, type MirrorStatus, readMirrorFields } from './mirror-status.ts';
 import { checkMirrorSupport, listMirrorTopics, promoteTopics } from './mirror-topics.ts';
 
@@ -17,29 +27,57 @@ export interface StartOptions {
   readonly dryRun?: boolean | undefined;
 }
 
+export interface StartResult {
+  /** The topics that the mirror selects at present. Null if the source was not checked. */
+  readonly topics: readonly TopicDefinition[] | null;
+  readonly warnings: readonly string[];
+}
+
 /**
- * Creates a mirror, or resumes a stopped one. Returns the topics that it selects at present; null without a `source`.
- * Rejects if one of them exists in the destination, unless this mirror has created it.
+ * Creates a mirror, or resumes a stopped one. Rejects if a selected topic exists in the destination, unless this mirror
+ * has created it.
  */
 export async function startMirror(
   cluster: Cluster,
   name: string,
   definition: MirrorDefinition,
   { source, dryRun = false }: StartOptions = {},
-): Promise<TopicDefinition[] | null> {
+): Promise<StartResult> {
   if (!MIRROR_NAME.test(name)) {
     throw new KafkaError('INVALID_REQUEST', `invalid mirror name '${name}': use up to 64 letters, digits, - and _`);
   }
-  sourceConfig(definition);
+  const config = sourceConfig(definition);
   await checkMirrorSupport(cluster);
   if ((await readMirrorFields(cluster)).get(name)?.has('definition') === true) {
     const advice = `To change it, run \`samsa mirror stop ${name}\` and start it again`;
     throw new KafkaError('INVALID_REQUEST', `mirror ${name} is already running. ${advice}`);
   }
-  const topics = source === undefined ? null : await checkSource(cluster, name, definition, source);
-  const fields = { definition: JSON.stringify(definition), promoting: null, stopping: null };
+  const { hasConfigDir, hasAuthorizer } = await readBrokerPolicy(cluster);
+  if (!hasConfigDir && !hasAuthorizer) checkUnprivileged(config);
+  // Such brokers have their own credentials, and any others serve only to check the source.
+  const { 'bootstrap.servers': servers = '', ...credentials } = definition.properties;
+  const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
+  const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
+  const topics = canCheck ? await checkSource(cluster, name, definition, source) : null;
+  const warnings = canCheck ? await delayedMessageWarnings(source, topics?.map((topic) => topic.name) ?? []) : [];
+  const fields = { definition: JSON.stringify(stored), promoting: null, stopping: null };
   await setMirrorFields(cluster, name, fields, { validateOnly: dryRun });
-  return topics;
+  return { topics, warnings };
+}
+
+/** The brokers enforce these settings themselves. They are read here to fail early, and to store no unused credentials. */
+function readBrokerPolicy(cluster: Cluster): Promise<{ hasConfigDir: boolean; hasAuthorizer: boolean }> {
+  return cluster.retrying(async () => {
+    const [configDir, authorizer] = ['samsa.mirror.config.dir', 'authorizer.class.name'];
+    const policy = { hasConfigDir: false, hasAuthorizer: true };
+    for (const { nodeId } of (await cluster.metadata([])).brokers) {
+      const broker = { type: ConfigResourceType.BROKER, name: String(nodeId) };
+      const values = valuesOf(await describeConfigs(cluster, broker, { keys: [configDir, authorizer] }));
+      policy.hasConfigDir ||= Boolean(values[configDir]);
+      policy.hasAuthorizer &&= Boolean(values[authorizer]);
+    }
+    return policy;
+  });
 }
 
 async function checkSource(cluster: Cluster, name: string, definition: MirrorDefinition, source: Cluster) {
@@ -78,6 +116,7 @@ export interface PromoteOptions {
   readonly dryRun?: boolean | undefined;
   /** Cancels the promotion, unless the mirror has caught up by then. */
   readonly signal?: AbortSignal | undefined;
+  /** Called before anything changes, and then while the promotion waits. */
   readonly onProgress?: (status: MirrorStatus) => void;
 }
 
@@ -87,6 +126,7 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
   const status = await describeMirror(cluster, name);
   const topics = new Set(status.topics.map(({ topic }) => topic));
   if (!force) checkCanCatchUp(status);
+  options.onProgress?.(status);
   if (status.state !== 'paused' || dryRun) {
     await setMirrorFields(cluster, name, { [force ? 'stopping' : 'promoting']: 'true' }, { validateOnly: dryRun });
   }

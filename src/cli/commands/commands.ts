@@ -252,6 +252,7 @@ function addMirrorCommands(program: Command, run: Run): void {
     .option('--exclude-topics <patterns>', 'topics to leave out', collect)
     .option('--throttle <size>', 'maximum fetch rate per broker in bytes per second, such as 20MB')
     .option('--no-acls', 'do not copy ACLs')
+    .option('--all-acls', 'copy ACLs unchanged, even if they also cover topics and groups that are not mirrored')
     .option('--no-schemas', 'do not copy schemas')
     .option(...SCHEMAS_TOPIC)
     .option('--no-check', 'do not contact the source from this machine')

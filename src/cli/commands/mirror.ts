@@ -17,6 +17,7 @@ interface StartFlags {
   readonly excludeTopics?: readonly string[];
   readonly throttle?: string;
   readonly acls: boolean;
+  readonly allAcls?: boolean;
   readonly schemas: boolean;
   readonly schemasTopic?: string;
   readonly check: boolean;
@@ -30,19 +31,20 @@ export async function startMirror({ cluster, output }: Session, name: string, fl
     properties: { ...Object.fromEntries(await portableProperties(fromConfig)), 'bootstrap.servers': from },
     topics: patterns(flags.topics),
     excludedTopics: patterns(flags.excludeTopics),
-    copiesAcls: flags.acls,
+    acls: !flags.acls ? 'none' : flags.allAcls === true ? 'all' : 'mirrored',
     schemasTopic: flags.schemas ? (flags.schemasTopic ?? SCHEMAS_TOPIC) : null,
     bytesPerSecond: throttle === undefined ? null : rateOf({ throttle }),
   };
   const source = flags.check ? new Cluster(sourceConfig(definition), cluster.ports) : undefined;
-  const topics = await mirrors
+  const { topics, warnings } = await mirrors
     .startMirror(cluster, name, definition, { source, dryRun })
     .finally(() => source?.close());
   const rows = topics?.map(({ name: topic, partitions }) => ({ topic, partitions })) ?? null;
-  output.json({ mirror: name, source: from, topics: rows, dryRun });
+  output.json({ mirror: name, source: from, topics: rows, warnings, dryRun });
   if (output.isJson) return;
   if (rows?.length === 0) output.line('no topic of the source matches yet');
   else if (rows !== null) output.table(rows, ['topic', 'partitions']);
+  for (const text of warnings) output.finding({ status: 'warning', text });
   output.line(
     dryRun ? `would start mirror ${name}` : `started mirror ${name}; follow it with \`samsa mirror status ${name}\``,
   );
@@ -106,9 +108,13 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   if (dryRun && !output.isJson) printStatus(output, await mirrors.describeMirror(cluster, name));
   const reported = new Set<string>();
   let mostLag = 0;
-  const onProgress = ({ lag, waitingFor, problems }: MirrorStatus): void => {
-    const line = problems[0] ?? (waitingFor && `waiting for ${waitingFor}`);
-    if (line !== null && !reported.has(line)) {
+  let warnings: readonly string[] = [];
+  const onProgress = ({ state, lag, waitingFor, problems, notes }: MirrorStatus): void => {
+    // Brokers stop reporting notes once the promotion is decided.
+    if (state !== 'stopping') warnings = notes;
+    if (dryRun) return;
+    for (const line of [...notes, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {
+      if (line === null || reported.has(line)) continue;
       reported.add(line);
       stderr.write(`${line}\n`);
     }
@@ -120,7 +126,7 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
     const topics = await mirrors
       .promoteMirror(cluster, name, { force, dryRun, signal, onProgress })
       .finally(() => bar.clear());
-    output.json({ mirror: name, topics, dryRun });
+    output.json({ mirror: name, topics, warnings, dryRun });
     output.line(
       `${dryRun ? 'would promote' : 'promoted'} mirror ${name}, making ${count(topics.length, 'topic')} writable`,
     );

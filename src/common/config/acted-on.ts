@@ -252,6 +252,7 @@ export const ACTED_ON = [
   'samsa.log.max.open.files',
   'samsa.log.scrub.bytes.per.second',
   'samsa.log.scrub.interval.ms',
+  'samsa.mirror.config.dir',
   'samsa.remote.storage',
   'samsa.remote.storage.cache.bytes',
   'samsa.remote.storage.delete.grace.ms',

@@ -40,6 +40,8 @@ export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTo
   };
 }
 
+export const MIRROR_CLIENT_ID = 'samsa-mirror';
+
 export const MIRROR_NAME = /^[\w-]{1,64}$/;
 
 /**

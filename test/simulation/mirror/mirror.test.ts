@@ -1,21 +1,27 @@
 import { describe, expect, it } from 'vitest';
-import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
 import { deleteAcls } from '../../../src/admin/acls.ts';
 import { addAcls, readAcls } from '../../../src/admin/copy/acls.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
-import { sourceConfig } from '../../../src/admin/mirror/definition.ts';
+import { type MirrorDefinition, setMirrorFields, sourceConfig } from '../../../src/admin/mirror/definition.ts';
 import { describeMirror, promoteMirror, startMirror, stopMirror } from '../../../src/admin/mirror/mirrors.ts';
 import { addPartitions } from '../../../src/admin/partitions.ts';
 import { alterConfigs, describeConfigs } from '../../../src/client/configs.ts';
+import { commitOffsets } from '../../../src/client/groups/committed-offsets.ts';
 import { Producer } from '../../../src/client/producer.ts';
+import { ensureTopic } from '../../../src/client/topics.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedMirrorBugs, runMirror, TwoClusters } from './run-mirror.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
+const AUTHORIZER = {
+  'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+};
 
 async function start(bytesPerSecond: number | null = null) {
   const { world, source, destination, definition } = await TwoClusters.start(1, 1);
@@ -66,13 +72,64 @@ describe('a mirror', () => {
     expect(() => sourceConfig({ ...definition, properties })).toThrow('cannot read files');
   });
 
+  it("keeps records for as long as its source, whatever this cluster's defaults", async () => {
+    const { world, destination, log } = await start();
+    const changes = Object.entries({
+      'log.retention.ms': '1000',
+      'log.retention.bytes': '1',
+      'message.max.bytes': '99',
+    });
+    const defaults = { type: ConfigResourceType.BROKER, name: '' };
+    const set = (name: string, value: string) =>
+      world.finish(alterConfigs(destination, defaults, [{ name, value, configOperation: AlterConfigOp.SET }]));
+    for (const [name, value] of changes) await set(name, value);
+    await world.run(1000);
+    await world.finish(log().deleteOldSegments());
+    expect([log().logStartOffset, log().logEndOffset]).toEqual([0, 2]);
+    await set('log.cleanup.policy', 'compact');
+    await world.run(1000);
+    expect([[...log().config.cleanupPolicy], log().config.maxMessageBytes]).toEqual([['delete'], 1048588]);
+  });
+
+  it('keeps a topic that the source has deleted, and promotes it without force', async () => {
+    const { world, source, destination, status, log } = await start();
+    const link = await world.finish(source.any());
+    await world.finish(link.send(DELETE_TOPICS, { timeoutMs: 1000, topics: [{ name: 'orders' }] }));
+    await world.run(10_000);
+    // The source's broker might only have stale metadata.
+    expect(await status()).toMatchObject({ lag: null, problems: [expect.stringContaining('orders is missing')] });
+    expect(await world.metric('samsa_mirror_stalled')).toBe(1);
+    await world.run(30_000);
+    expect(await world.metric('samsa_mirror_stalled')).toBe(0);
+    expect(await status()).toMatchObject({
+      ...{ lag: 0, problems: [], notes: ['the source has deleted 1 topic, kept here: orders'] },
+      topics: [{ problem: null }],
+    });
+    expect(await world.finish(promoteMirror(destination, 'old'))).toEqual(['orders']);
+    expect([log().logEndOffset, log().config.mirror]).toEqual([2, null]);
+  });
+
+  it('warns of delayed messages until the source has delivered them', async () => {
+    const { world, source, destination, resume, status, log } = await start();
+    await world.finish(stopMirror(destination, 'old'));
+    await world.finish(new Producer(source).send('orders', [{ partition: 0, value: 'c', delayMs: 15_000 }]));
+    const warnings = [expect.stringContaining('the source has 1 delayed message waiting')];
+    expect(await resume()).toMatchObject({ warnings });
+    await world.run(3000);
+    expect((await status()).notes).toEqual(warnings);
+    await world.run(20_000);
+    expect([(await status()).notes, log().logEndOffset]).toEqual([[], 3]);
+  });
+
   it('is throttled', async () => {
     const { world, produce, log } = await start(10_000);
     await produce(...Array(10).fill('x'.repeat(10_000)));
     await world.run(4000);
     expect(log().logEndOffset).toBeLessThan(9);
+    expect(await world.metric('samsa_mirror_lag')).toBeGreaterThan(0);
     await world.run(10_000);
-    expect(log().logEndOffset).toBe(12);
+    expect([log().logEndOffset, await world.metric('samsa_mirror_lag')]).toEqual([12, 0]);
+    expect(await world.metric('samsa_mirror_metadata_age_seconds')).toBeLessThan(6);
   });
 
   it('fails if the source has replaced records that were copied, and can then only be promoted by force', async () => {
@@ -86,6 +143,10 @@ describe('a mirror', () => {
       state: 'failed',
       problem: expect.stringMatching('has truncated orders-0'),
     });
+    expect(await world.metric('samsa_mirror_failed_topics')).toBe(1);
+    expect((await world.finish(clusterHealth(destination, 5000))).findings).toContainEqual(
+      expect.objectContaining({ status: 'problem', text: expect.stringMatching('mirror old has stopped copying') }),
+    );
     await expect(world.finish(promoteMirror(destination, 'old'))).rejects.toThrow('use --force');
     world.machines[0]!.kill();
     expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual(['orders']);
@@ -108,10 +169,7 @@ describe('a mirror', () => {
 });
 
 it('a mirror copies schemas with their IDs and the ACLs of clients, and revokes what the source revokes', async () => {
-  const { world, source, destination, definition } = await TwoClusters.start(1, 1, {
-    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-    'super.users': 'User:ANONYMOUS',
-  });
+  const { world, source, destination, definition } = await TwoClusters.start(1, 1, AUTHORIZER);
   const rule = { principal: 'User:alice', host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW };
   const patternType = PatternType.LITERAL;
   const onTopic = { ...rule, patternType, resourceType: ResourceType.TOPIC, resourceName: 'orders' };
@@ -120,6 +178,7 @@ it('a mirror copies schemas with their IDs and the ACLs of clients, and revokes 
     key: '{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1}',
     value: '{"subject":"orders-value","version":1,"id":41,"schema":"\\"string\\""}',
   };
+  await world.finish(ensureTopic(source, { name: 'orders' }));
   await world.finish(addAcls(source, [onTopic, onCluster]));
   await world.finish(addSchemas(source, [schema]));
   await world.finish(startMirror(destination, 'old', definition));
@@ -133,4 +192,50 @@ it('a mirror copies schemas with their IDs and the ACLs of clients, and revokes 
   );
   await world.run(6000);
   expect(await world.finish(readAcls(destination))).toEqual([]);
+});
+
+it.each<[MirrorDefinition['acls'], string[]]>([
+  ['mirrored', ['group readers', 'topic orders', 'topic orders-eu']],
+  ['all', ['group *', 'topic *', 'topic orders-local', 'topic orders…', 'transactional ID shop']],
+])('a mirror that copies %s ACLs creates %j', async (acls, expected) => {
+  const { world, source, destination, definition } = await TwoClusters.start(1, 1, AUTHORIZER);
+  const { TOPIC, GROUP, TRANSACTIONAL_ID } = ResourceType;
+  const allow = (resourceType: number, resourceName: string, patternType: number = PatternType.LITERAL): Acl => ({
+    ...{ principal: 'User:alice', host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW },
+    ...{ resourceType, resourceName, patternType },
+  });
+  for (const name of ['orders', 'orders-local']) await world.finish(ensureTopic(source, { name }));
+  await world.finish(ensureTopic(destination, { name: 'orders-local' }));
+  for (const group of ['readers', 'local', '*']) {
+    await world.finish(commitOffsets(source, group, [{ ...ORDERS, offset: 0 }]));
+  }
+  await world.finish(commitOffsets(destination, 'local', [{ topic: 'orders-local', partition: 0, offset: 0 }]));
+  const onTopics = [allow(TOPIC, '*'), allow(TOPIC, 'orders', PatternType.PREFIXED), allow(TOPIC, 'orders-local')];
+  await world.finish(addAcls(source, [...onTopics, allow(GROUP, '*'), allow(TRANSACTIONAL_ID, 'shop')]));
+  await world.finish(startMirror(destination, 'old', { ...definition, acls }));
+  await world.run(3000);
+  await world.finish(ensureTopic(source, { name: 'orders-eu' }));
+  await world.run(10_000);
+  const types: Record<number, string> = { [TOPIC]: 'topic', [GROUP]: 'group', [TRANSACTIONAL_ID]: 'transactional ID' };
+  const copies = (await world.finish(readAcls(destination)))!.map(
+    (acl) => `${types[acl.resourceType]} ${acl.resourceName}${acl.patternType === PatternType.PREFIXED ? '…' : ''}`,
+  );
+  expect(copies.sort()).toEqual(expected);
+  const { notes } = await world.finish(describeMirror(destination, 'old'));
+  expect(notes).toEqual(acls === 'all' ? [] : [expect.stringContaining('--all-acls')]);
+});
+
+it.each<Record<string, string>>([
+  { 'sasl.mechanism': 'OAUTHBEARER', 'sasl.oauthbearer.token.endpoint.url': 'http://127.0.0.1:1/' },
+  { 'sasl.mechanism': 'AWS_MSK_IAM', 'bootstrap.servers': 'b-1.shop.kafka.eu-west-1.amazonaws.com' },
+])('a broker without an authorizer refuses a mirror with %j', async (sasl) => {
+  const { world, destination, definition: plain } = await TwoClusters.start(1, 1);
+  const definition = { ...plain, properties: { ...plain.properties, 'security.protocol': 'SASL_SSL', ...sasl } };
+  await expect(world.finish(startMirror(destination, 'old', definition))).rejects.toThrow('without an authorizer');
+  // A client can skip that check.
+  await world.finish(setMirrorFields(destination, 'old', { definition: JSON.stringify(definition) }));
+  await world.run(1000);
+  const { problems } = await world.finish(describeMirror(destination, 'old'));
+  expect(problems).toEqual([expect.stringContaining('broker 4 cannot run the mirror: without an authorizer')]);
+  expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual([]);
 });

@@ -66,6 +66,7 @@ export class MirrorCoordinator {
       source: cluster,
       destination: this.#destination,
       localTopic,
+      localTopicNames: () => [...metadata.image().topicsByName.keys()],
       localSchemasTopic: config.schemaRegistryTopic,
     });
     return { cluster, sync };
@@ -120,7 +121,8 @@ export class MirrorCoordinator {
 
   async #step(): Promise<void> {
     if (this.#has('stopping')) return this.#promote();
-    if (this.#source instanceof Error) throw this.#source;
+    // Each broker reports this error itself.
+    if (this.#source instanceof Error) return;
     if (!this.#has('promoting')) {
       this.#idle = undefined;
       this.#waitingFor = null;
@@ -138,15 +140,16 @@ export class MirrorCoordinator {
    * offsets, so that group offsets are not clamped, and no topic or partition has been added unnoticed.
    */
   async #catchUp(source: Cluster, sync: MetadataSync): Promise<string | null> {
-    const before = await this.#compareEndOffsets(source).catch(reasonOf);
+    const before = await this.#compareEndOffsets(source, sync).catch(reasonOf);
     this.#setResult(await sync.run());
     const waitingFor = this.#result!.problems[0] ?? before;
     if (waitingFor !== null) return waitingFor.slice(0, MAX_REPORTED_CHARS);
-    return this.#compareEndOffsets(source);
+    return this.#compareEndOffsets(source, sync);
   }
 
-  async #compareEndOffsets(source: Cluster): Promise<string | null> {
-    const partitions = this.#topics().flatMap(({ name: topic, partitions: all }) =>
+  async #compareEndOffsets(source: Cluster, sync: MetadataSync): Promise<string | null> {
+    const topics = this.#topics().filter(({ name }) => !sync.isDeleted(name));
+    const partitions = topics.flatMap(({ name: topic, partitions: all }) =>
       Array.from(all.keys(), (partition) => ({ topic, partition })),
     );
     const local = await endOffsets(this.#destination, partitions);

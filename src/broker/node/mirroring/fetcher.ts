@@ -230,7 +230,9 @@ function assignLeader(copy: PartitionCopy, topic: TopicMetadata): void {
   const { name, topicPartition } = copy.partition;
   const error = errorOf(topic, `topic ${topic.name} of the source`);
   const found = topic.partitions.find(({ partitionIndex }) => partitionIndex === topicPartition.partition);
-  if (error !== null) {
+  if (error?.error === 'UNKNOWN_TOPIC_OR_PARTITION') {
+    copy.missing(error.message);
+  } else if (error !== null) {
     copy.interrupt(error.message);
   } else if (topic.topicId !== copy.sourceTopicId) {
     copy.doubt(`the source has recreated topic ${topic.name}: its ID is ${topic.topicId}, not ${copy.sourceTopicId}`);

@@ -1,14 +1,15 @@
 /** One mirror on one broker: fetches for the partitions that the broker leads, and perhaps coordinates the mirror. */
 import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
-import { parseDefinition, sourceConfig } from '../../../admin/mirror/definition.ts';
-import { reasonOf } from '../../../admin/mirror/metadata-sync.ts';
-import { Cluster } from '../../../client/cluster.ts';
+import type { Cluster } from '../../../client/cluster.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import { adminBrokerOf, openAdminClient } from '../peers/admin-client.ts';
 import { MirrorCoordinator } from './coordinator.ts';
 import { MirrorFetcher } from './fetcher.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
+import { openSource } from './source.ts';
+
+const MAX_PROBLEM_CHARS = 400;
 
 interface MirrorSettings {
   /** As stored in the metadata. */
@@ -19,21 +20,42 @@ interface MirrorSettings {
 export class Mirror {
   readonly name: string;
   readonly settings: MirrorSettings;
-  /** Undefined if the mirror is stopping, or its definition is invalid. */
-  readonly fetcher: MirrorFetcher | undefined;
   readonly #ports: MirrorPorts;
-  readonly #source: MirrorSource | Error;
   readonly #destination: Cluster;
+  /** Undefined while it is being opened. */
+  #source: MirrorSource | Error | undefined;
+  #fetcher: MirrorFetcher | undefined;
   #coordinator: MirrorCoordinator | undefined;
 
   constructor(ports: MirrorPorts, name: string, settings: MirrorSettings) {
     this.name = name;
     this.settings = settings;
     this.#ports = ports;
-    this.#source = openSource(ports, settings.definition);
     this.#destination = openAdminClient(ports, ports.metadata.image(), 'mirror');
-    if (this.#source instanceof Error || settings.isStopping) return;
-    this.fetcher = new MirrorFetcher(ports, name, this.#source, this.#destination);
+    void this.#open();
+  }
+
+  async #open(): Promise<void> {
+    const source = await openSource(this.#ports, this.name, this.settings.definition);
+    this.#source = source;
+    if (this.#destination.isClosed) return this.close();
+    if (source instanceof Error) {
+      this.#ports.loggers
+        .named('samsa.replication')
+        .error({ mirror: this.name }, `mirror ${this.name}: ${source.message}`);
+    } else if (!this.settings.isStopping) {
+      this.#fetcher = new MirrorFetcher(this.#ports, this.name, source, this.#destination);
+    }
+    this.update(this.#ports.metadata.image(), true);
+  }
+
+  /** Undefined if the mirror is stopping, or this broker cannot use its source. */
+  get fetcher(): MirrorFetcher | undefined {
+    return this.#fetcher;
+  }
+
+  get #sourceCluster(): Cluster | undefined {
+    return this.#source instanceof Error ? undefined : this.#source?.cluster;
   }
 
   /** Undefined unless this broker coordinates the mirror. */
@@ -42,6 +64,7 @@ export class Mirror {
   }
 
   update(image: MetadataImage, havePartitionsChanged: boolean): void {
+    if (this.#source === undefined) return;
     if (havePartitionsChanged) this.fetcher?.assignPartitions();
     if (adminBrokerOf(image) === this.#ports.config.nodeId) {
       this.#coordinator ??= new MirrorCoordinator(this.#ports, this.name, this.#source, this.#destination);
@@ -63,10 +86,11 @@ export class Mirror {
       bytes += Buffer.byteLength(JSON.stringify(topic));
       return bytes <= maxBytes;
     });
-    const servers = this.#source instanceof Error ? [] : this.#source.cluster.config.bootstrapServers;
+    const servers = this.#sourceCluster?.config.bootstrapServers ?? [];
     return {
       name: this.name,
       source: servers.map(({ host, port }) => hostAndPort(host, port)).join(),
+      problem: this.#source instanceof Error ? this.#source.message.slice(0, MAX_PROBLEM_CHARS) : null,
       partitions: topics.reduce((sum, { partitions }) => sum + partitions, 0),
       lag: behind.some(({ lag }) => lag === null) ? null : behind.reduce((sum, { lag }) => sum + (lag ?? 0), 0),
       topics: listed,
@@ -79,15 +103,6 @@ export class Mirror {
     this.fetcher?.close();
     this.#coordinator?.close();
     this.#destination.close();
-    if (!(this.#source instanceof Error)) this.#source.cluster.close();
-  }
-}
-
-function openSource({ clock, random, network }: MirrorPorts, text: string): MirrorSource | Error {
-  try {
-    const definition = parseDefinition(text);
-    return { definition, cluster: new Cluster(sourceConfig(definition), { clock, random, network }) };
-  } catch (cause) {
-    return new Error(`invalid definition: ${reasonOf(cause)}`);
+    this.#sourceCluster?.close();
   }
 }

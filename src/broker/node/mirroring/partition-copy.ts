@@ -6,17 +6,12 @@
 import { mirrorAppends } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import { verifiedBatches } from '../../../../protocol/records/verified-batches.ts';
+import { DOUBT_MS } from '../../../admin/mirror/metadata-sync.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { abortMarkers, adoptBatch } from '../../log/appends/mirror-batches.ts';
 import type { Partition } from '../../replication/partition.ts';
 import type { BrokerPorts } from '../ports.ts';
-
-/**
- * How long the source must appear to have lost records before that is believed. A broker with stale metadata can
- * report an old topic ID or a shorter log.
- */
-const DOUBT_MS = 30_000;
 
 export interface SourceLeader {
   readonly id: number;
@@ -50,6 +45,7 @@ export class PartitionCopy {
   /** Whether the source's current leader is known to have the last batch that was copied. */
   #isVerified = false;
   #doubtSinceMs: number | undefined;
+  #missingSinceMs: number | undefined;
 
   constructor(partition: Partition, sourceTopicId: string, { clock, loggers, buffers }: BrokerPorts) {
     this.partition = partition;
@@ -83,6 +79,7 @@ export class PartitionCopy {
 
   follow(leader: SourceLeader): void {
     this.#leader = leader;
+    this.#missingSinceMs = undefined;
   }
 
   /** After any error, the source may have another leader with another log. */
@@ -99,6 +96,16 @@ export class PartitionCopy {
     this.#doubtSinceMs ??= nowMs;
     this.interrupt(reason);
     if (nowMs - this.#doubtSinceMs >= DOUBT_MS) this.failure = reason;
+  }
+
+  /** Like `interrupt`, but once the topic has been missing for long enough, there is nothing left to copy. */
+  missing(reason: string): void {
+    const nowMs = this.#clock.monotonic();
+    this.#missingSinceMs ??= nowMs;
+    this.interrupt(reason);
+    if (nowMs - this.#missingSinceMs < DOUBT_MS) return;
+    this.problem = null;
+    this.#sourceEndOffset = 0;
   }
 
   /** Handles a fetch offset that the source has rejected, given the source's log start offset. */

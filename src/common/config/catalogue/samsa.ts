@@ -111,6 +111,7 @@ export const samsaKeys = {
   'samsa.log.max.open.files': { type: 'INT', default: '4096', importance: 'LOW', valid: '[1,...]' },
   'samsa.log.scrub.bytes.per.second': { type: 'INT', default: '4194304', importance: 'LOW', valid: '[0,...]' },
   'samsa.log.scrub.interval.ms': { type: 'LONG', default: '604800000', importance: 'LOW', valid: '[1000,...]' },
+  'samsa.mirror.config.dir': { type: 'STRING', default: null, importance: 'LOW' },
   'samsa.remote.storage': { type: 'STRING', default: null, importance: 'MEDIUM' },
   'samsa.remote.storage.cache.bytes': { type: 'LONG', default: '268435456', importance: 'LOW', valid: '[0,...]' },
   'samsa.remote.storage.delete.grace.ms': {

@@ -84,6 +84,7 @@ export const mirrorList = objectOf({
     lag,
     waitingFor: { type: ['string', 'null'], description: 'What a promotion is waiting for' },
     problems: { type: 'array', items: { type: 'string' } },
+    notes: { type: 'array', items: { type: 'string' }, description: 'What is not copied, and why' },
     topics: listOf({
       topic: { type: 'string' },
       partitions: { type: 'integer' },

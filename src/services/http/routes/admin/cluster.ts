@@ -71,8 +71,7 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     }),
     async (request): Promise<FromSchema<typeof mirrorList>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
-      const mirrors = await describeMirrors(context.clientOf(request).cluster, TIMEOUT.timeoutMs);
-      return { mirrors: mirrors.map(({ notes: _, ...mirror }) => mirror) };
+      return { mirrors: await describeMirrors(context.clientOf(request).cluster, TIMEOUT.timeoutMs) };
     },
   );
 

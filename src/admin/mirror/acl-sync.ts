@@ -1,0 +1,96 @@
+/** Copies the ACLs of a mirror's source, so that they cover only what is mirrored (ADR 0103). */
+import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { deleteAcls } from '../acls.ts';
+import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
+import type { MirrorDefinition } from './definition.ts';
+
+const WILDCARD = '*';
+/** ACLs on the cluster, on users and on tokens are never copied: the source's administrators do not own this cluster. */
+const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID];
+
+export class AclSync {
+  readonly #source: Cluster;
+  readonly #destination: Cluster;
+  readonly #scope: MirrorDefinition['acls'];
+  /** The source's ACLs as of the last `read`. Null if there is nothing to follow. */
+  #sourceAcls: readonly Acl[] | null = null;
+  /** The copies that the source still had at the last `copy`, by resource type. */
+  readonly #copies = new Map<number, readonly Acl[]>();
+
+  constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls']) {
+    this.#source = source;
+    this.#destination = destination;
+    this.#scope = scope;
+  }
+
+  /** Reads the source's ACLs, and adds a note if some or all of them will be left out. */
+  async read(notes: string[]): Promise<void> {
+    this.#sourceAcls = null;
+    if (this.#scope === 'none') return;
+    const all = await readAcls(this.#source, { isPermissionRequired: true }).catch((failure) => {
+      if (!(failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED')) throw failure;
+      notes.push("ACLs are not copied, because the source's user lacks DESCRIBE on the cluster");
+      return null;
+    });
+    const acls = all?.filter(({ resourceType }) => CLIENT_TYPES.includes(resourceType)) ?? null;
+    if (acls !== null && acls.length > 0) {
+      if ((await readAcls(this.#destination, { isPermissionRequired: true })) === null) {
+        notes.push('the ACLs of the source are not copied, because this cluster has no authorizer');
+        return;
+      }
+      const isNarrowed = (acl: Acl) => isPattern(acl) || acl.resourceType === ResourceType.TRANSACTIONAL_ID;
+      if (this.#scope === 'mirrored' && acls.some(isNarrowed)) {
+        notes.push(
+          'wildcard and prefixed ACLs are copied only for the mirrored topics and groups, and ACLs on transactional IDs are not copied; --all-acls copies them unchanged',
+        );
+      }
+    }
+    this.#sourceAcls = acls;
+  }
+
+  /**
+   * Applies the source's ACLs on one resource type, and deletes the copies of those that the source has revoked.
+   * @param mirrored the resources of this type that belong to the mirror
+   */
+  async copy(resourceType: number, mirrored: readonly string[]): Promise<void> {
+    const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
+    if (acls === undefined) return;
+    const previous = this.#copies.get(resourceType) ?? [];
+    // A group keeps its ACLs when its offsets expire in the source.
+    const names = new Set([...mirrored, ...previous.map(({ resourceName }) => resourceName)]);
+    const copies = this.#scope === 'all' ? acls : acls.flatMap((acl) => narrow(acl, names));
+    const kept = new Set(copies.map(aclKey));
+    const revoked = previous.filter((acl) => !kept.has(aclKey(acl)));
+    await addAcls(this.#destination, copies);
+    if (revoked.length > 0) await deleteAcls(this.#destination, revoked.map(filterFor));
+    this.#copies.set(resourceType, copies);
+  }
+}
+
+function isPattern({ patternType, resourceName }: Acl): boolean {
+  return patternType === PatternType.PREFIXED || resourceName === WILDCARD;
+}
+
+/** One literal ACL for each of the names that `acl` matches. */
+function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
+  if (!isPattern(acl)) return names.has(acl.resourceName) ? [acl] : [];
+  const prefix = acl.patternType === PatternType.PREFIXED ? acl.resourceName : '';
+  // A group can be named `*`, and its literal ACL would be the wildcard.
+  return [...names]
+    .filter((name) => name !== WILDCARD && name.startsWith(prefix))
+    .map((resourceName) => ({ ...acl, resourceName, patternType: PatternType.LITERAL }));
+}
+
+function filterFor(acl: Acl) {
+  return {
+    resourceTypeFilter: acl.resourceType,
+    resourceNameFilter: acl.resourceName,
+    patternTypeFilter: acl.patternType,
+    principalFilter: acl.principal,
+    hostFilter: acl.host,
+    operation: acl.operation,
+    permissionType: acl.permissionType,
+  };
+}

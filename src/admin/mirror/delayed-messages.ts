@@ -1,0 +1,22 @@
+/** Delayed messages are not in their topic until they are due, so a mirror cannot copy them before then (ADR 0103). */
+import { listOffsetsRequest } from '../../../protocol/schema/02-list-offsets.ts';
+import type { Cluster } from '../../client/cluster.ts';
+import { scheduledCount } from '../../client/scheduling.ts';
+import { count } from '../health/finding.ts';
+
+/** Before Kafka 3.9, brokers look up an unknown special timestamp like any other, and return an offset. */
+const FIRST_STRICT_LIST_OFFSETS_VERSION = 9;
+
+/** A warning if delayed messages for these topics are waiting in the source, or might be. */
+export async function delayedMessageWarnings(source: Cluster, topics: readonly string[]): Promise<string[]> {
+  try {
+    const version = (await source.any()).versionOf(listOffsetsRequest) ?? 0;
+    const waiting = version < FIRST_STRICT_LIST_OFFSETS_VERSION ? 0 : await scheduledCount(source, topics);
+    if (waiting === 0) return [];
+    return [
+      `the source has ${count(waiting, 'delayed message')} waiting; a delayed message is copied only if it is delivered before the promotion`,
+    ];
+  } catch (failure) {
+    return [`the source may have delayed messages, which are copied only once they are delivered: ${failure}`];
+  }
+}
