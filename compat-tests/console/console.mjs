@@ -4,7 +4,11 @@
  * violations, and on any request to another host. Prints `ok …` or `not ok …` for each.
  */
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { root } from '../../scripts/bootstrap.mjs';
 import { startSamsaWithHttp } from '../support/http-broker.mjs';
 import { runScenarios } from '../support/scenarios.mjs';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
@@ -86,6 +90,28 @@ await runScenarios({
     );
     const { messages } = await (await fetch(`${empty.url}/consume?topic=trips&format=base64`)).json();
     assert.deepEqual(messages[1].value, messages[0].value);
+  },
+
+  'the cluster page shows a mirror with its lag, and what it does not copy': async () => {
+    const broker = await startSamsaWithHttp();
+    try {
+      await post(`${empty.url}/produce`, {
+        topic: 'invoices',
+        records: [{ value: 1 }, { value: 2, delayMs: 3_600_000 }],
+      });
+      const start = ['mirror', 'start', 'old', '--from', empty.address, '--topics', 'invoices', '-b', broker.address];
+      await promisify(execFile)(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...start]);
+      await onPage(`${broker.url}/#/cluster`, async (page) => {
+        await page.getByText(`From ${empty.address}: mirroring`).waitFor();
+        await page.getByRole('row', { name: 'invoices mirroring 1 0' }).waitFor();
+        await page.getByText('the source has 1 delayed message waiting').waitFor();
+        await seriousOn(page, 'a mirror');
+        await page.setViewportSize({ width: 360, height: 700 });
+        await fitsWindow(page, 'a mirror');
+      });
+    } finally {
+      await broker.kill();
+    }
   },
 
   'every page fits a narrow window': () => onEveryPage({ viewport: { width: 360, height: 700 } }, fitsWindow),
