@@ -15,7 +15,7 @@ import { Producer } from '../../../src/client/producer.ts';
 import { ensureTopic } from '../../../src/client/topics.ts';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';
-import { plantedMirrorBugs, runMirror, TwoClusters } from './run-mirror.ts';
+import { contentOf, plantedMirrorBugs, runMirror, TwoClusters } from './run-mirror.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const AUTHORIZER = {
@@ -238,4 +238,19 @@ it.each<Record<string, string>>([
   const { problems } = await world.finish(describeMirror(destination, 'old'));
   expect(problems).toEqual([expect.stringContaining('broker 4 cannot run the mirror: without an authorizer')]);
   expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual([]);
+});
+
+it('a mirror copies a compacted topic with its gaps', async () => {
+  const { world, source, destination, definition } = await TwoClusters.start(1, 1, { 'log.cleaner.backoff.ms': '500' });
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' };
+  await world.finish(world.createTopic(world.nodes[0]!, 'orders', 1, configs, 1));
+  for (const keys of ['aab', 'aba', 'c']) {
+    const messages = Array.from(keys, (key) => ({ partition: 0, key, value: key }));
+    await world.finish(new Producer(source).send('orders', messages));
+    await world.run(2000);
+  }
+  await world.finish(startMirror(destination, 'old', definition));
+  await world.run(3000);
+  const lines = await world.finish(contentOf(world.logs('destination', ORDERS)[0]!));
+  expect(lines.map((line) => line.replace(/ \d+/, ''))).toEqual(['4 b', '5 a', '6 c']);
 });

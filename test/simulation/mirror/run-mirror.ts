@@ -120,7 +120,7 @@ async function transact(world: TwoClusters, source: Cluster, id: string, isRunni
   }
 }
 
-async function contentOf(log: Log): Promise<string[]> {
+export async function contentOf(log: Log): Promise<string[]> {
   const lines: string[] = [];
   for (let offset = log.logStartOffset; offset < log.logEndOffset; ) {
     const read = await log.read(offset, { maxBytes: 2 ** 20, minOneMessage: true, isolation: 'logEnd' });
