@@ -26,11 +26,12 @@ const SCRIPT_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_EXTRA_FLAGS',
   'KAFKA_SKIP_KRAFT_STORAGE_INIT',
 ]);
-/** Variables that are not configs: `samsa start`, the client commands and the single-file executable read them. */
+/** Variables that are not configs: `samsa start`, the client commands, the executable and test wrappers read them. */
 const CLI_VARIABLES: ReadonlySet<string> = new Set([
   'SAMSA_BOOTSTRAP_SERVER',
   'SAMSA_PASSWORD',
   'SAMSA_CACHE_DIR',
+  'SAMSA_EXECUTABLE',
   'KAFKA_CREATE_TOPICS',
   'KAFKA_CREATE_TOPICS_SEPARATOR',
 ]);

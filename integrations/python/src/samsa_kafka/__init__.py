@@ -1,0 +1,27 @@
+"""A Kafka broker for tests. Use the `samsa` fixture of pytest, or `start_broker` and `start_cluster`."""
+
+from ._broker import Broker, Clock, Cluster, Node, PartitionInfo, QueueCounts, Transaction, start_broker, start_cluster
+from ._errors import SamsaError, SamsaTimeoutError
+from ._faults import Fault, Faults
+from ._process import find_executable
+from ._records import NewRecord, Record, RecordMetadata
+
+__all__ = [
+    "Broker",
+    "Clock",
+    "Cluster",
+    "Fault",
+    "Faults",
+    "NewRecord",
+    "Node",
+    "PartitionInfo",
+    "QueueCounts",
+    "Record",
+    "RecordMetadata",
+    "SamsaError",
+    "SamsaTimeoutError",
+    "Transaction",
+    "find_executable",
+    "start_broker",
+    "start_cluster",
+]

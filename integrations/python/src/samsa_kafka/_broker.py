@@ -1,0 +1,378 @@
+"""Brokers and clusters. Each method is a request to the control interface (docs/test-mode.md)."""
+
+import os
+import time
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from datetime import datetime, timezone
+from typing import Any, Literal, TypeVar
+
+from ._errors import SamsaError, SamsaTimeoutError
+from ._faults import Faults
+from ._process import Duration, Process, milliseconds
+from ._records import Data, Headers, NewRecord, Record, RecordMetadata, decode_metadata, decode_records, encode_record
+
+Configs = Mapping[str, str | int | float | bool]
+Offsets = dict[tuple[str, int], int]
+"""Offsets by topic and partition."""
+_Self = TypeVar("_Self", bound="Broker")
+
+DEFAULT_TIMEOUT_S = 10.0
+
+
+def start_broker(
+    *,
+    configs: Configs | None = None,
+    init: str | os.PathLike[str] | None = None,
+    storage: Literal["memory", "temporary"] = "memory",
+    timeout: Duration = DEFAULT_TIMEOUT_S,
+) -> "Broker":
+    """Starts a broker on free ports. It stops at the end of a `with` block, on `close()`, or when this process exits.
+
+    Args:
+        configs: Broker configs, such as `{"num.partitions": 3}`.
+        init: A YAML or JSON file that declares the topics, records and schemas to create at startup and on each reset.
+        storage: `temporary` stores the data in a temporary directory.
+        timeout: The default timeout of the methods that wait.
+    """
+    return Broker(Process([*_arguments(configs, init), "--storage", storage], timeout))
+
+
+def start_cluster(
+    brokers: int = 3,
+    *,
+    configs: Configs | None = None,
+    init: str | os.PathLike[str] | None = None,
+    loses_writes: bool = False,
+    timeout: Duration = DEFAULT_TIMEOUT_S,
+) -> "Cluster":
+    """Like `start_broker`, for a cluster. With `loses_writes`, a killed broker loses some of its unflushed writes."""
+    arguments = [*_arguments(configs, init), "--brokers", str(brokers), *(["--loses-writes"] if loses_writes else [])]
+    return Cluster(Process(arguments, timeout))
+
+
+@dataclass(frozen=True)
+class PartitionInfo:
+    """A partition's metadata. Brokers are identified by node ID; `leader` is -1 if there is none."""
+
+    partition: int
+    leader: int
+    leader_epoch: int
+    replicas: list[int]
+    isr: list[int]
+
+
+@dataclass(frozen=True)
+class QueueCounts:
+    """The number of a queue's messages in each state."""
+
+    waiting: int
+    active: int
+    delayed: int
+    dead: int
+
+
+@dataclass(frozen=True)
+class Node:
+    """One of the brokers. Its address stays the same across restarts."""
+
+    node_id: int
+    address: str
+    _process: Process = field(repr=False)
+
+    @property
+    def faults(self) -> Faults:
+        return Faults(self._process, self.node_id)
+
+    @property
+    def is_running(self) -> bool:
+        return bool(self._status()["isRunning"])
+
+    @property
+    def http_url(self) -> str:
+        return _url(self._status(), "httpUrl")
+
+    @property
+    def schema_registry_url(self) -> str:
+        return _url(self._status(), "schemaRegistryUrl")
+
+    def _status(self) -> Any:
+        return next(each for each in self._process.call("GET")["brokers"] if each["nodeId"] == self.node_id)
+
+
+class Clock:
+    """The brokers' clock. A reset does not move it back."""
+
+    def __init__(self, process: Process) -> None:
+        self._process = process
+
+    def now(self) -> datetime:
+        return datetime.fromtimestamp(self._process.call("GET", "clock")["now"] / 1000, timezone.utc)
+
+    def advance(self, duration: Duration) -> None:
+        """Moves time forward, and fires the timers that become due: retention, session timeouts and delays."""
+        self._process.call("POST", "clock", "advance", ms=milliseconds(duration))
+
+
+class Transaction:
+    """Collects the records and offsets of `Broker.transaction`."""
+
+    def __init__(self) -> None:
+        self._records: list[dict[str, Any]] = []
+        self._offsets: list[dict[str, Any]] = []
+
+    def produce(
+        self,
+        topic: str,
+        value: Data,
+        *,
+        key: Data = None,
+        headers: Headers = (),
+        partition: int | None = None,
+        timestamp: int | None = None,
+    ) -> None:
+        self._records.append({"topic": topic, **encode_record(NewRecord(value, key, headers, partition, timestamp))})
+
+    def commit_offset(self, group: str, topic: str, partition: int, offset: int) -> None:
+        """`offset` is that of the next record for the group to read."""
+        self._offsets.append({"group": group, "topic": topic, "partition": partition, "offset": offset})
+
+
+class Broker:
+    """A running broker. Methods raise `SamsaError` on failure, and `SamsaTimeoutError` if a wait times out."""
+
+    bootstrap_servers: str
+    """The addresses of all brokers, separated by commas. They stay the same across resets."""
+    brokers: list[Node]
+    faults: Faults
+    clock: Clock
+    pid: int
+
+    def __init__(self, process: Process) -> None:
+        self._process = process
+        self._call = process.call
+        self.bootstrap_servers = process.ready["bootstrapServers"]
+        self.brokers = [self._node(each) for each in process.ready["brokers"]]
+        self.faults = Faults(process)
+        self.clock = Clock(process)
+        self.pid = process.ready["pid"]
+
+    @property
+    def http_url(self) -> str:
+        """The URL of the HTTP API and the web console."""
+        return _url(self._call("GET"), "httpUrl")
+
+    @property
+    def schema_registry_url(self) -> str:
+        """The URL of the Confluent-compatible schema registry."""
+        return _url(self._call("GET"), "schemaRegistryUrl")
+
+    @property
+    def log(self) -> str:
+        """The latest lines that Samsa has logged since the last reset."""
+        return "".join(self._process.log)
+
+    def reset(self) -> None:
+        """Removes all data and faults, restarts and reconnects all brokers, and applies the `init` file again."""
+        self._call("POST", "reset")
+        self._process.log.clear()
+
+    def close(self) -> None:
+        """Shuts down gracefully, and removes all data. Idempotent."""
+        self._process.close()
+
+    def create_topic(
+        self,
+        name: str,
+        partitions: int | None = None,
+        *,
+        replication_factor: int | None = None,
+        configs: Configs | None = None,
+    ) -> None:
+        """Creates a topic. Clients and `produce` also create topics automatically, with the broker's defaults."""
+        fields = {"numPartitions": partitions, "replicationFactor": replication_factor, "configs": _texts(configs)}
+        self._call("POST", "topics", name=name, **fields)
+
+    def delete_topic(self, name: str) -> None:
+        self._call("DELETE", "topics", name)
+
+    def topics(self) -> list[str]:
+        """The sorted names of all topics except system topics."""
+        return list(self._call("GET", "topics")["topics"])
+
+    def partitions(self, topic: str) -> list[PartitionInfo]:
+        return [
+            PartitionInfo(each["partition"], each["leader"], each["leaderEpoch"], each["replicas"], each["isr"])
+            for each in self._call("GET", "topics", topic)["partitions"]
+        ]
+
+    def produce(
+        self,
+        topic: str,
+        value: Data,
+        *,
+        key: Data = None,
+        headers: Headers = (),
+        partition: int | None = None,
+        timestamp: int | None = None,
+    ) -> RecordMetadata:
+        """Writes a record. Text is encoded as UTF-8, a dict or list as JSON, and a value of None is a tombstone."""
+        return self.produce_many(topic, [NewRecord(value, key, headers, partition, timestamp)])[0]
+
+    def produce_many(
+        self,
+        topic: str,
+        records: Iterable[NewRecord | Data],
+        *,
+        compression: Literal["none", "gzip", "snappy", "lz4", "zstd"] = "none",
+    ) -> list[RecordMetadata]:
+        """Writes several records, each given as a `NewRecord` or only as its value."""
+        encoded = [encode_record(each if isinstance(each, NewRecord) else NewRecord(each)) for each in records]
+        return decode_metadata(self._call("POST", "topics", topic, "records", records=encoded, compression=compression))
+
+    @contextmanager
+    def transaction(self, *, abort: bool = False) -> Iterator[Transaction]:
+        """Writes records and offsets atomically at the end of a `with` block, or nothing if the block raises.
+
+        With `abort`, the records are written and then aborted, so only `read_uncommitted` consumers see them.
+        """
+        transaction = Transaction()
+        yield transaction
+        self._call("POST", "transactions", records=transaction._records, offsets=transaction._offsets, abort=abort)
+
+    def records(self, topic: str) -> list[Record]:
+        """All committed records, partition by partition. Empty if the topic does not exist."""
+        return decode_records(self._call("GET", "topics", topic, "records", format="base64"))
+
+    def consume(
+        self,
+        topic: str,
+        partition: int = 0,
+        offset: int | Literal["earliest", "latest"] = "earliest",
+        *,
+        max_records: int = 500,
+        max_wait: Duration = 0,
+        isolation: Literal["read_committed", "read_uncommitted"] = "read_committed",
+    ) -> list[Record]:
+        """Reads one partition from an offset. Waits up to `max_wait` for the first record."""
+        limits = {"maxMessages": max_records, "maxWaitMs": milliseconds(max_wait)}
+        fields = {"partition": partition, "offset": offset, "isolation": isolation, **limits}
+        return decode_records(self._call("POST", "topics", topic, "consume", format="base64", **fields))
+
+    def wait_for(
+        self, topic: str, where: Callable[[Record], object] | None = None, *, timeout: Duration | None = None
+    ) -> Record:
+        """Waits for a record, and returns the first in `records(topic)`, or the first for which `where` is true."""
+        __tracebackhide__ = True
+        deadline = time.monotonic() + self._process.timeout_ms(timeout) / 1000
+        records = self.wait_for_records(topic, timeout=timeout)
+        while (found := next(filter(where, records), None)) is None:
+            try:
+                records = self.wait_for_records(topic, len(records) + 1, timeout=max(0, deadline - time.monotonic()))
+            except SamsaTimeoutError as late:
+                message = f"none of the {len(records)} records in {topic} matches; the last is {records[-1]}"
+                raise SamsaTimeoutError(message, late.error) from None
+        return found
+
+    def wait_for_records(self, topic: str, count: int = 1, *, timeout: Duration | None = None) -> list[Record]:
+        """Waits until the topic has at least `count` committed records, and returns all of them."""
+        __tracebackhide__ = True
+        return decode_records(self._wait("topics", topic, count=count, format="base64", timeout=timeout))
+
+    def committed_offsets(self, group: str) -> Offsets:
+        """The group's committed offsets by `(topic, partition)`. Empty if the group does not exist."""
+        return _offsets(self._call("GET", "groups", group, "offsets"))
+
+    def wait_for_group(self, group: str, *, timeout: Duration | None = None) -> Offsets:
+        """Waits until a consumer group has consumed and committed everything, and returns its offsets."""
+        __tracebackhide__ = True
+        return _offsets(self._wait("groups", group, timeout=timeout))
+
+    def wait_for_queue(self, queue: str, *, timeout: Duration | None = None) -> QueueCounts:
+        """Waits until a queue (a share group) has no waiting, active or delayed messages."""
+        __tracebackhide__ = True
+        counts = self._wait("queues", queue, timeout=timeout)
+        return QueueCounts(counts["waiting"], counts["active"], counts["delayed"], counts["dead"])
+
+    def leader_of(self, topic: str, partition: int = 0, *, timeout: Duration | None = None) -> Node:
+        """The partition leader. Waits for an election if there is no reachable leader."""
+        path = ("topics", topic, "partitions", partition, "leader")
+        return self._node(self._call("GET", *path, timeoutMs=self._process.timeout_ms(timeout)))
+
+    def active_controller(self, *, timeout: Duration | None = None) -> Node:
+        """The node whose controller is active. Waits for an election if there is none."""
+        return self._node(self._call("GET", "controller", timeoutMs=self._process.timeout_ms(timeout)))
+
+    def request(
+        self, api: str, version: int, body: dict[str, Any] | None = None, *, node: Node | int | None = None
+    ) -> Any:
+        """Sends any Kafka request. Field names are in camel case, 64-bit integers are strings, and bytes are base64."""
+        node_id = None if node is None else _node_id(node)
+        return self._call("POST", "requests", api=api, version=version, body=body, nodeId=node_id)
+
+    def __enter__(self: _Self) -> _Self:
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<{type(self).__name__} {self.bootstrap_servers}>"
+
+    def _wait(self, kind: str, name: str, *, timeout: Duration | None, **fields: Any) -> Any:
+        __tracebackhide__ = True
+        return self._call("POST", kind, name, "wait", timeoutMs=self._process.timeout_ms(timeout), **fields)
+
+    def _node(self, status: Any) -> Node:
+        return Node(status["nodeId"], status["address"], self._process)
+
+
+class Cluster(Broker):
+    """Several brokers that can be killed, restarted and isolated. Methods take a `Node` or a node ID."""
+
+    def kill(self, node: Node | int) -> None:
+        """Like `kill -9`. The broker keeps its disk."""
+        self._call("POST", "brokers", _node_id(node), "kill")
+
+    def stop(self, node: Node | int) -> None:
+        """Shuts the broker down gracefully."""
+        self._call("POST", "brokers", _node_id(node), "stop")
+
+    def start(self, node: Node | int) -> None:
+        """Starts a stopped or killed broker with the same disk and ports, and waits until it is ready."""
+        self._call("POST", "brokers", _node_id(node), "start")
+
+    def restart(self, node: Node | int) -> None:
+        self._call("POST", "brokers", _node_id(node), "restart")
+
+    def isolate(self, node: Node | int, *, from_clients: bool = False) -> None:
+        """Cuts the broker off from the other brokers, and optionally from clients."""
+        self._call("POST", "brokers", _node_id(node), "isolate", fromClients=from_clients)
+
+    def heal(self, node: Node | int | None = None) -> None:
+        """Reconnects an isolated broker, or all of them."""
+        self._call("POST", *(() if node is None else ("brokers", _node_id(node))), "heal")
+
+
+def _arguments(configs: Configs | None, init: str | os.PathLike[str] | None) -> list[str]:
+    settings = [f"--set={key}={value}" for key, value in _texts(configs).items()]
+    return settings if init is None else [*settings, f"--init={os.fspath(init)}"]
+
+
+def _texts(configs: Configs | None) -> dict[str, str]:
+    return {key: str(each).lower() if isinstance(each, bool) else str(each) for key, each in (configs or {}).items()}
+
+
+def _node_id(node: Node | int) -> int:
+    return node.node_id if isinstance(node, Node) else node
+
+
+def _offsets(response: Any) -> Offsets:
+    return {(each["topic"], each["partition"]): each["offset"] for each in response["offsets"]}
+
+
+def _url(status: Any, name: str) -> str:
+    if status[name] is None:
+        raise SamsaError(f"there is no {name}: the broker is down, or its configs disable the service")
+    return str(status[name])

@@ -1,0 +1,67 @@
+"""The pytest fixtures. Each process, including each xdist worker, starts its own brokers when a test needs them."""
+
+from collections.abc import Generator, Iterator
+from typing import Any
+
+import pytest
+
+from ._broker import DEFAULT_TIMEOUT_S, Broker, Cluster, start_broker, start_cluster
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    parser.addini("samsa_init", "a file that declares the topics and records that each test starts with")
+    parser.addini("samsa_configs", "broker configs, one key=value per line", type="linelist")
+    parser.addini("samsa_brokers", "the number of brokers in samsa_cluster (default: 3)")
+    parser.addini("samsa_timeout", f"the default timeout of waits, in seconds (default: {DEFAULT_TIMEOUT_S:g})")
+
+
+@pytest.fixture
+def samsa(samsa_session: Broker) -> Broker:
+    """A Kafka broker, reset before each test. Connect to `samsa.bootstrap_servers`."""
+    samsa_session.reset()
+    return samsa_session
+
+
+@pytest.fixture
+def samsa_cluster(samsa_cluster_session: Cluster) -> Cluster:
+    """A Kafka cluster whose brokers can be killed and isolated, reset before each test."""
+    samsa_cluster_session.reset()
+    return samsa_cluster_session
+
+
+@pytest.fixture(scope="session")
+def samsa_session(pytestconfig: pytest.Config) -> Iterator[Broker]:
+    """The broker behind `samsa`, for fixtures with a wider scope. Override it to use other options."""
+    with start_broker(**_options(pytestconfig)) as broker:
+        yield broker
+
+
+@pytest.fixture(scope="session")
+def samsa_cluster_session(pytestconfig: pytest.Config) -> Iterator[Cluster]:
+    """The cluster behind `samsa_cluster`, for fixtures with a wider scope. Override it to use other options."""
+    with start_cluster(int(pytestconfig.getini("samsa_brokers") or 3), **_options(pytestconfig)) as cluster:
+        yield cluster
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+    """Adds the broker's log to the report of a failed test."""
+    report = (yield).get_result()
+    if report.failed:
+        brokers = {each for each in (getattr(item, "funcargs", None) or {}).values() if isinstance(each, Broker)}
+        report.sections.extend(("Captured Samsa log", broker.log) for broker in brokers if broker.log)
+
+
+def _options(config: pytest.Config) -> dict[str, Any]:
+    configs = {}
+    for line in config.getini("samsa_configs"):
+        key, separator, value = line.partition("=")
+        if not separator:
+            raise pytest.UsageError(f"invalid line in samsa_configs: expected key=value, found {line!r}")
+        configs[key.strip()] = value.strip()
+    init = config.getini("samsa_init")
+    return {
+        "configs": configs,
+        "init": (config.inipath.parent if config.inipath else config.rootpath) / init if init else None,
+        "timeout": float(config.getini("samsa_timeout") or DEFAULT_TIMEOUT_S),
+    }

@@ -1,0 +1,57 @@
+import pytest
+
+pytest_plugins = ["pytester"]
+
+
+def test_options_apply_to_both_fixtures_and_each_test_returns_to_the_init_file(pytester, monkeypatch):
+    pytester.makeini("""
+        [pytest]
+        samsa_init = kafka state.yaml
+        samsa_configs = num.partitions = 2
+        samsa_brokers = 1
+        samsa_timeout = 0.01
+    """)
+    pytester.path.joinpath("kafka state.yaml").write_text("topics: [{name: orders, records: [{value: tea}]}]")
+    test_file = pytester.makepyfile("""
+        import pytest
+
+        @pytest.mark.parametrize("fixture", ["samsa", "samsa_cluster"] * 2)
+        def test_state(fixture, request):
+            broker = request.getfixturevalue(fixture)
+            assert (len(broker.brokers), len(broker.partitions("orders"))) == (1, 2)
+            assert [record.text() for record in broker.records("orders")] == ["tea"]
+            broker.produce("orders", "milk")
+            assert broker._process.timeout == 0.01
+    """)
+    monkeypatch.chdir(pytester.mkdir("elsewhere"))
+    pytester.runpytest(test_file).assert_outcomes(passed=4)
+
+
+def test_a_failed_test_shows_the_broker_log(pytester):
+    pytester.makepyfile("""
+        import time
+
+        def test_fails(samsa):
+            samsa.produce("logged-topic", "tea")
+            samsa.delete_topic("logged-topic")
+            deadline = time.monotonic() + 60
+            while "logged-topic" not in samsa.log and time.monotonic() < deadline:
+                time.sleep(0.01)
+            assert False
+    """)
+    result = pytester.runpytest("-o", "samsa_configs=samsa.log.level=info")
+    result.stdout.fnmatch_lines(["*Captured Samsa log*", "{*logged-topic*"])
+
+
+@pytest.mark.parametrize(
+    ("option", "message"),
+    [
+        ("samsa_configs=oops", "*expected key=value, found 'oops'*"),
+        ("samsa_init=missing.yaml", "*samsa: *missing.yaml*"),
+    ],
+)
+def test_an_invalid_option_fails_only_the_tests_that_need_a_broker(pytester, option, message):
+    pytester.makepyfile("def test_with(samsa): pass\ndef test_without(): pass")
+    result = pytester.runpytest("-o", option)
+    result.assert_outcomes(passed=1, errors=1)
+    result.stdout.fnmatch_lines([message])
