@@ -1,8 +1,8 @@
 /**
  * `npm run release`: builds the artefacts into `release/`, with their SBOMs and `SHA256SUMS`. It publishes nothing.
  *
- *   PART …           any of: package, chart, a target such as linux-x64, image, image-root (only the image's files),
- *   sums
+ *   PART …           any of: package, chart, a target such as linux-x64, python (all wheels), python-TARGET, image,
+ *                    image-root (only the image's files), sums
  *   --out DIRECTORY
  *   --tag NAME       the image tag (`samsa:VERSION`)
  */
@@ -34,9 +34,14 @@ const parts = {
   package: buildPackage,
   chart: buildChart,
   ...Object.fromEntries(Object.keys(targets).map((target) => [target, () => singleFile(target)])),
+  python: buildWheels,
   image: buildImage,
 };
-const otherParts = { 'image-root': buildRoot, sums() {} };
+const otherParts = {
+  ...Object.fromEntries(Object.keys(targets).map((target) => [`python-${target}`, () => buildWheel(target)])),
+  'image-root': buildRoot,
+  sums() {},
+};
 const all = { ...parts, ...otherParts };
 
 const unknown = positionals.find((name) => !Object.hasOwn(all, name));
@@ -73,6 +78,24 @@ async function singleFile(target) {
   writeSbom(fileNameOf(target), components);
   singleFiles.set(target, { program, path, components });
   return singleFiles.get(target);
+}
+
+async function buildWheels() {
+  for (const target of Object.keys(targets)) await buildWheel(target);
+}
+
+/** Builds `samsa-kafka` with the target's executable inside. integrations/python/hatch_build.py reads the variables. */
+async function buildWheel(target) {
+  const python = toolOf('Python package', ['python3', 'python']);
+  const { path, components } = await singleFile(target);
+  const { wheel } = targets[target];
+  const options = ['--quiet', '--disable-pip-version-check', '--no-deps', '--wheel-dir', out];
+  execFileSync(python, ['-m', 'pip', 'wheel', ...options, join(root, 'integrations', 'python')], {
+    env: { ...process.env, WHEEL_EXECUTABLE: path, WHEEL_PLATFORM: wheel, PYTHONDONTWRITEBYTECODE: '1' },
+    stdio: ['ignore', 'inherit', 'inherit'],
+  });
+  // Python spells prerelease versions differently, so the name is not derived from `version`.
+  for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);
 }
 
 /** Returns the components of the image. */

@@ -1,4 +1,4 @@
-# When a person publishes the draft of a release: publishes its package to npm, with provenance (CONTRIBUTING.md).
+# When a person publishes the draft of a release: publishes its packages to npm and PyPI, with provenance (CONTRIBUTING.md).
 name: Publish
 on:
   release:
@@ -22,3 +22,18 @@ jobs:
       - run: gh release download "$GITHUB_REF_NAME" --pattern "samsa-${GITHUB_REF_NAME#v}.tgz"
       - run: gh attestation verify "samsa-${GITHUB_REF_NAME#v}.tgz" --repo "$GH_REPO" --source-digest "$GITHUB_SHA"
       - run: npm publish "./samsa-${GITHUB_REF_NAME#v}.tgz" --provenance --access public
+
+  pypi:
+    runs-on: ubuntu-24.04
+    permissions:
+      contents: read
+      attestations: read
+      # PyPI's trusted publishing.
+      id-token: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      GH_REPO: ${{ github.repository }}
+    steps:
+      - run: gh release download "$GITHUB_REF_NAME" --pattern '*.whl' --dir dist
+      - run: for wheel in dist/*; do gh attestation verify "$wheel" --repo "$GH_REPO" --source-digest "$GITHUB_SHA"; done
+      - uses: pypa/gh-action-pypi-publish@release/v1

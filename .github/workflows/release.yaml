@@ -9,15 +9,15 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yaml
 
-  # Each single file is built and tried on its own system. macOS signs its file there.
+  # Each single file and its wheel are built and tested on their own system. macOS signs its file there.
   build:
     strategy:
       matrix:
         include:
-          - { runner: ubuntu-24.04, file: samsa-linux-x64, parts: package chart image }
-          - { runner: ubuntu-24.04-arm, file: samsa-linux-arm64, parts: image }
-          - { runner: macos-15, file: samsa-macos-arm64, parts: macos-arm64 }
-          - { runner: windows-2025, file: samsa-windows-x64.exe, parts: windows-x64 }
+          - { runner: ubuntu-24.04, file: samsa-linux-x64, parts: package chart image python-linux-x64 }
+          - { runner: ubuntu-24.04-arm, file: samsa-linux-arm64, parts: image python-linux-arm64 }
+          - { runner: macos-15, file: samsa-macos-arm64, parts: python-macos-arm64 }
+          - { runner: windows-2025, file: samsa-windows-x64.exe, parts: python-windows-x64 }
     runs-on: ${{ matrix.runner }}
     defaults:
       run: { shell: bash }
@@ -25,14 +25,18 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24 }
+      - uses: actions/setup-python@v6
+        with: { python-version: '3.13' }
       - name: The tag, package.json and the changelog have the same version
         run: |
           test "$GITHUB_REF_NAME" = "v$(node -p "require('./package.json').version")"
           grep "^## ${GITHUB_REF_NAME#v}" CHANGELOG.md
       - run: npm run release -- ${{ matrix.parts }}
       - run: node scripts/release/try.mjs release/${{ matrix.file }}
+      - run: python -m pip install release/*.whl -r compat-tests/python/requirements.txt
+      - run: python -m pytest -o samsa_timeout=120 integrations/python/tests/test_broker.py integrations/python/tests/test_plugin.py
       - uses: actions/upload-artifact@v4
-        with: { name: '${{ matrix.file }}', path: release/samsa-* }
+        with: { name: '${{ matrix.file }}', path: release/samsa* }
 
   draft:
     needs: [ci, build]
@@ -45,7 +49,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v5
         with: { path: release, merge-multiple: true }
-      - run: cd release && sha256sum samsa-* > SHA256SUMS
+      - run: cd release && sha256sum samsa* > SHA256SUMS
       # Signed provenance: which commit and workflow built each file. Users check it with `gh attestation verify`.
       - uses: actions/attest-build-provenance@v3
         with: { subject-checksums: release/SHA256SUMS }
