@@ -47,7 +47,7 @@ export const suites = {
     short: '--short',
   },
   artefacts: {
-    does: 'release artefacts: the package with npx, the single files, the image and the Helm chart; needs root',
+    does: 'release artefacts: the package with npx, the single files, the Python wheel, the image and the Helm chart; needs root',
     programs: ['artefacts/artefacts.mjs'],
     short: '--short',
   },
@@ -264,6 +264,11 @@ export const suites = {
   quotas: {
     does: 'throttle times, and Java client rates under quotas, compared with Apache Kafka; throttling affects no other client',
     programs: ['quotas/quotas.mjs'],
+    isAlone: true,
+  },
+  python: {
+    does: 'the Python wheels and the pytest plugin, without Node; prints startup and reset times; `artefacts` runs its short form',
+    programs: ['python/python.mjs'],
     isAlone: true,
   },
   recipes: {

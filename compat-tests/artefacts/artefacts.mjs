@@ -1,6 +1,6 @@
 /**
  * `npm run test:compat -- artefacts`: builds and runs the release artefacts: the package with npx, the single
- * executable on a system without Node, the image, and the pods of the Helm chart.
+ * executable on a system without Node, the Python wheel, the image, and the pods of the Helm chart.
  *
  *   --short   only this machine's platform, only tools that install quickly, and no pods
  */
@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { version } from '../../scripts/release/program.mjs';
 import { fileNameOf, ownTarget, targets } from '../../scripts/release/targets.mjs';
+import { wheelScenarios } from '../python/wheel.mjs';
 import { aptInstall } from '../support/chromium.mjs';
 import { release, runIsolated, withContainers } from '../support/containers.mjs';
 import { freePort } from '../support/ports.mjs';
@@ -28,13 +29,14 @@ await withContainers(async (home) => {
   const out = join(home, 'release');
   await scenario('release: builds the artefacts', () => {
     const parts = short ? ['package', 'chart', 'image'] : ['package', 'chart', ...Object.keys(targets), 'image'];
-    return release(out, ...parts, 'image-root')
+    return release(out, ...parts, 'image-root', `python-${ownTarget()}`)
       .trim()
       .replaceAll('\n', ', ');
   });
   if (process.exitCode === 1) return;
   await scenario('release: checksums and SBOMs', () => checkLists(out));
   await scenario('npx: runs the tarball in an empty directory', () => npx(out, join(home, 'empty')));
+  await wheelScenarios(out, join(home, 'python'), !short);
   await scenario('chart: passes helm lint and rejects invalid values', () => lintChart(out));
   if (!short) {
     await scenario('chart: kubeconform', () => checkSchemas(out, home));

@@ -1,0 +1,149 @@
+/** Installs this machine's wheel in a new virtual environment, and uses it with nothing else on the PATH. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { root } from '../../scripts/bootstrap.mjs';
+import { output, scenario, started } from '../artefacts/support.mjs';
+import { freePort } from '../support/ports.mjs';
+import { until } from '../support/scenarios.mjs';
+import { folder, pythonWith, run } from '../support/tools.mjs';
+
+export const PACKAGE = join(root, 'integrations', 'python');
+/** The suites whose installed clients are reused. */
+const CLIENTS = ['librdkafka', 'kafka-python', 'aiokafka'];
+const MAX_FAILOVER_LINES = 20;
+/** Only ends hangs. */
+const TIMEOUT_S = 120;
+
+export function pip(...args) {
+  const env = { ...process.env, PIP_QUIET: '1', PIP_DISABLE_PIP_VERSION_CHECK: '1' };
+  return run(pythonWith(CLIENTS[0]), ['-m', 'pip', ...args], { env });
+}
+
+/**
+ * @param out the directory with the wheels
+ * @param home a directory to create
+ * @param isFull adds the plugin's options, SIGKILL under xdist, and the times
+ * @returns the path of the environment's interpreter
+ */
+export async function wheelScenarios(out, home, isFull) {
+  const bin = join(home, 'venv', 'bin');
+  const python = join(bin, 'python');
+  // The wrapper must ignore the proxy, and the broker must ignore the options for Node.
+  const hostile = { http_proxy: 'http://127.0.0.1:1', NODE_OPTIONS: '--require=missing' };
+  const plain = { PATH: bin, HOME: home };
+  const env = { ...plain, ...hostile, PYTEST_ADDOPTS: `-o samsa_timeout=${TIMEOUT_S}` };
+  const project = (name, files = {}) => {
+    const cwd = join(home, name);
+    mkdirSync(cwd);
+    for (const [file, text] of Object.entries(files)) writeFileSync(join(cwd, file), text);
+    return { cwd, env };
+  };
+
+  await scenario('python: the wheel installs without dependencies', () => install(out, python));
+  await Promise.all([
+    scenario('python: 20 tests with three clients and -n 2 are isolated, also from a development broker', () =>
+      isolation(project('clients'), plain),
+    ),
+    scenario('python: the API', () => ownTests(project('api'), 'test_broker.py')),
+    scenario("python: the README's examples", () => readme(project)),
+    scenario('python: SIGKILL of pytest leaves no broker', () => killRunner(project('killed'), 0)),
+  ]);
+  if (!isFull) return python;
+  await scenario("python: the plugin's options", () => ownTests(project('plugin'), 'test_plugin.py'));
+  await scenario('python: SIGKILL of pytest -n 2 leaves no broker', () => killRunner(project('killed-xdist'), 2));
+  await scenario('python: startup and reset times', async () =>
+    (await output(['python', folder('python', 'times.py')], { env })).trim(),
+  );
+  return python;
+}
+
+function install(out, python) {
+  run('python3', ['-m', 'venv', '--without-pip', dirname(dirname(python))]);
+  const add = (...args) => pip('--python', python, 'install', '--no-compile', ...args);
+  add('--no-index', '--find-links', out, 'samsa-kafka');
+  add('-r', folder('python', 'requirements.txt'));
+  const sitePackagesOf = (each) => run(each, ['-c', 'import sysconfig; print(sysconfig.get_path("purelib"))']).trim();
+  const clients = CLIENTS.map((name) => sitePackagesOf(pythonWith(name)));
+  writeFileSync(join(sitePackagesOf(python), 'clients.pth'), clients.join('\n'));
+  assert.ok(!existsSync(join(dirname(python), 'node')));
+}
+
+/** The development broker is started by the wheel's `samsa` command, and has a topic with the name that the tests use. */
+async function isolation({ cwd, env }, plain) {
+  cpSync(join(PACKAGE, 'tests', 'test_clients.py'), join(cwd, 'test_clients.py'));
+  const address = `127.0.0.1:${await freePort({ from: 9092, below: 9093 }).catch(() => freePort())}`;
+  const configured = { KAFKA_LISTENERS: `PLAINTEXT://${address}`, SAMSA_BOOTSTRAP_SERVER: address };
+  const development = { cwd, env: { ...plain, ...configured } };
+  const broker = await started(['samsa', 'start'], /ready after/, development);
+  try {
+    await output(['samsa', 'produce', 'orders'], { ...development, input: 'development\n' });
+    const report = await output(['pytest', '-n', '2', '--junitxml=report.xml'], {
+      cwd,
+      env: { ...env, ...configured },
+    });
+    assert.equal(passedIn(report), '20 passed');
+    const used = new Set(readFileSync(join(cwd, 'report.xml'), 'utf8').match(/127\.0\.0\.1:\d+/g));
+    assert.equal(used.size, 2);
+    assert.ok(!used.has(address));
+    assert.equal(await output(['samsa', 'consume', 'orders', '-e', '-f', '%s'], development), 'development');
+  } finally {
+    await broker.stop();
+  }
+  return `development broker on ${address}`;
+}
+
+async function ownTests(options, file) {
+  cpSync(join(PACKAGE, 'tests'), options.cwd, { recursive: true });
+  return passedIn(await output(['pytest', '-W', 'error', '--tb=short', file], options));
+}
+
+/** Each example starts with a comment that names its file. */
+async function readme(project) {
+  const blocks = [...readFileSync(join(PACKAGE, 'README.md'), 'utf8').matchAll(/^```(?!sh)\w+\n(.*?)^```$/gms)];
+  const files = Object.fromEntries(blocks.map(([, text]) => [/^# (\S+)\n/.exec(text)[1], text]));
+  const failoverLines = files['test_failover.py'].trim().split('\n').length;
+  assert.ok(failoverLines <= MAX_FAILOVER_LINES, `the failover test has ${failoverLines} lines`);
+  const options = project('readme', files);
+  const names = Object.keys(files).filter((name) => name.endsWith('.py'));
+  const scripts = names.filter((name) => !name.startsWith('test_'));
+  assert.equal(passedIn(await output(['pytest'], options)), `${names.length - scripts.length} passed`);
+  for (const script of scripts) await output(['python', script], options);
+  return `${names.length} examples; the failover test has ${failoverLines} lines`;
+}
+
+/** Kills only the process that the user started, while each worker is in a test. */
+async function killRunner({ cwd, env }, workers) {
+  cpSync(folder('python', 'test_hangs.py'), join(cwd, 'test_hangs.py'));
+  const runner = spawn('pytest', ['-n', String(workers)], { cwd, env, stdio: 'ignore' });
+  const brokers = () => readdirSync(cwd).flatMap((name) => /^(\d+)\.pid$/.exec(name)?.[1] ?? []);
+  try {
+    const areStarted = () => brokers().length === Math.max(1, workers) || runner.exitCode !== null;
+    await until('the tests to start', areStarted, TIMEOUT_S * 1000);
+    assert.equal(brokers().filter(isRunning).length, Math.max(1, workers));
+  } finally {
+    runner.kill('SIGKILL');
+  }
+  const killedAt = Date.now();
+  try {
+    await until('the brokers to exit', () => !brokers().some(isRunning), TIMEOUT_S * 1000);
+  } finally {
+    for (const pid of brokers().filter(isRunning)) process.kill(Number(pid), 'SIGKILL');
+  }
+  return `gone after ${Date.now() - killedAt} ms`;
+}
+
+/** An orphan that has exited remains a zombie in a container whose first process does not reap. */
+function isRunning(pid) {
+  try {
+    return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));
+  } catch {
+    return false;
+  }
+}
+
+/** The summary of a pytest run in which nothing failed or was skipped. */
+function passedIn(report) {
+  return /^=+ (\d+ passed)(, \d+ warnings?)? in /m.exec(report)?.[1] ?? assert.fail(report);
+}
