@@ -1,7 +1,7 @@
 /**
  * `npm run test:compat -- hostile-input`: attacks every Kafka API and HTTP route on loopback with long values, huge
  * arrays and inputs that expand when processed. Each attack runs as a user without ACLs and as one with all
- * permissions. docs/hostile-input.md describes the attacks and the limits. Requires Linux, for /proc.
+ * permissions. README.md describes the attacks and the limits. Requires Linux, for /proc.
  *
  * Arguments: words that select rows by name; `--attack TEXT` selects attacks by name; `--table FILE` writes the table
  * as Markdown; `--verbose` prints each attack.
@@ -12,7 +12,7 @@ import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { importBundled } from '../support/bundle.mjs';
 
 const waitLimitMs = 250;
-/** The same memory limit as for the fuzzers; see docs/security.md. */
+/** The same memory limit as for the fuzzers; see test/README.md. */
 const memoryLimitMib = 1024;
 /**
  * The broker is restarted above this memory usage, so that earlier tests do not inflate the peak measured for later

@@ -1,5 +1,5 @@
 /**
- * Runs the certificate and inter-node TLS instructions in docs/network.md verbatim. Only hosts, ports and directories
+ * Runs the certificate and inter-node TLS instructions in docs/tls.md verbatim. Only hosts, ports and directories
  * differ.
  */
 import { spawnSync } from 'node:child_process';
@@ -16,7 +16,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 
-const page = readFileSync(join(import.meta.dirname, '../../../docs/network.md'), 'utf8');
+const page = readFileSync(join(import.meta.dirname, '../../../docs/tls.md'), 'utf8');
 const blockWith = (language: string, text: string): string => {
   const blocks = [...page.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)].filter(([, each]) => each === language);
   return blocks.find(([, , block]) => block!.includes(text))![2]!;
