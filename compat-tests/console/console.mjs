@@ -97,7 +97,7 @@ await runScenarios({
     try {
       await post(`${empty.url}/produce`, {
         topic: 'invoices',
-        records: [{ value: 1 }, { value: 2, delayMs: 3_600_000 }],
+        records: [{ value: 'now' }, { value: 'later', delayMs: 3_600_000 }],
       });
       const start = ['mirror', 'start', 'old', '--from', empty.address, '--topics', 'invoices', '-b', broker.address];
       await promisify(execFile)(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...start]);
