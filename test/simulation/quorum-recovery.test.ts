@@ -1,6 +1,6 @@
 /** `samsa cluster recover` after two of three machines are permanently lost (ADR 0100). */
 import { Readable } from 'node:stream';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
 import { readMetaProperties } from '../../src/broker/metadata/directories/meta-properties.ts';
 import { Broker } from '../../src/broker/node/broker.ts';
@@ -218,6 +218,25 @@ test('nothing changes while a peer is reachable, in a dry run, without confirmat
   expect(await world.recover('a', { dryRun: true }, fs)).toMatchObject({ code: 0 });
   await fs.writeFile(segment, Buffer.from(fs.startup.readFile(segment)!).fill(0xff, 62, 66));
   expect((await world.recover('a', { yes: true }, fs)).stderr).toContain('is damaged');
+});
+
+test('files that Samsa did not create stay in the metadata log directory, and progress is shown', async () => {
+  const world = await threeNodes(VOTERS);
+  for (const name of ['a', 'b', 'c']) world.machine(name).kill();
+  const fs = world.diskOf('a');
+  const directory = '/data/__cluster_metadata-0';
+  const foreign = ['notes.txt', `${'0'.repeat(20)}.log.bak`, 'quorum-state.orig'];
+  for (const name of foreign) await fs.writeFile(`${directory}/${name}`, 'mine');
+  let nowMs = 0;
+  vi.spyOn(world.time, 'monotonic').mockImplementation(() => (nowMs += 10_000));
+  const { report, stderr } = await world.recover('a', { yes: true }, fs);
+  const namesIn = (path: string) => fs.startup.list(path).map(({ name }) => name);
+  expect(namesIn(directory).filter((name) => !/^before-|\.checkpoint$|^quorum-state$/.test(name))).toEqual(
+    expect.arrayContaining(foreign),
+  );
+  expect(namesIn(directory)).toHaveLength(foreign.length + 3);
+  expect(namesIn(report.copies[0]).filter((name) => foreign.includes(name))).toEqual([]);
+  expect(stderr).toMatch(/reading metadata \[#+-*\] \d+%.*copying metadata \[#+\] 100%/s);
 });
 
 test('after a power failure at any step, the node is unchanged or cannot start, and a rerun completes', async () => {

@@ -9,7 +9,7 @@ import type { OffsetAndEpoch } from './messages.ts';
 import { QUORUM_STATE_FILE } from './quorum-state.ts';
 
 /** Keeps the restriction across restarts, because a partly copied log looks like a complete one. */
-const MARKER_FILE = '.catching-up';
+export const CATCH_UP_MARKER = '.catching-up';
 
 export class CatchUp {
   readonly markerPath: string;
@@ -21,7 +21,7 @@ export class CatchUp {
   #isPending = true;
 
   private constructor(fs: FileSystem, directory: string, otherVoters: readonly number[]) {
-    this.markerPath = join(directory, MARKER_FILE);
+    this.markerPath = join(directory, CATCH_UP_MARKER);
     this.#fs = fs;
     this.#directory = directory;
     this.#otherVoters = otherVoters;

@@ -30,6 +30,11 @@ const PARTIAL = /^\d{20}-\d{10}-?\d*\.checkpoint\.part$/;
 /** Kafka renames a snapshot before it deletes it. */
 const DELETED = /^\d{20}-\d{10}\.checkpoint\.deleted$/;
 
+/** Matches a snapshot, even while it is being written or deleted. */
+export function isSnapshotFile(name: string): boolean {
+  return [NAME, PARTIAL, DELETED].some((pattern) => pattern.test(name));
+}
+
 export function sameSnapshot(a: OffsetAndEpoch, b: OffsetAndEpoch): boolean {
   return a.endOffset === b.endOffset && a.epoch === b.epoch;
 }

@@ -22,8 +22,16 @@ export interface StoredMetadata {
   readonly timestamp: number;
 }
 
-/** Ignores a torn tail. Throws `DirectoryError` if records are missing before a valid batch. */
-export function readMetadata(fs: FileSystem, directory: string, clusterId: string): StoredMetadata {
+/**
+ * Ignores a torn tail. Throws `DirectoryError` if records are missing before a valid batch.
+ * @param advance receives the size of each snapshot or batch that has been read
+ */
+export function readMetadata(
+  fs: FileSystem,
+  directory: string,
+  clusterId: string,
+  advance: (bytes: number) => void,
+): StoredMetadata {
   const names = fs.startup.list(directory).map(({ name }) => name);
   names.sort();
   const loader = new MetadataLoader({ clusterId, logger: silentLogger, onFailure() {} });
@@ -38,10 +46,12 @@ export function readMetadata(fs: FileSystem, directory: string, clusterId: strin
     // The records of the first checkpoint are repeated in the log.
     if (nextOffset > 0) loader.loadSnapshot(content, { endOffset: nextOffset, epoch: Number(snapshot.slice(21, 31)) });
     if (controls[0]?.type === 'snapshotHeader') timestamp = controls[0].lastContainedLogTimestamp;
+    advance(fs.startup.stat(join(directory, snapshot)).size);
   }
   for (const name of names.filter((each) => /^\d{20}\.log$/.test(each))) {
     const path = join(directory, name);
     for (const view of validBatches(fs.startup.readFile(path)!)) {
+      advance(view.sizeInBytes);
       if (view.lastOffset < nextOffset) continue;
       if (view.baseOffset > nextOffset) {
         throw new DirectoryError(

@@ -25,10 +25,12 @@ import {
   type Marker,
   metadataCopy,
   type NodeDirectories,
+  type OnProgress,
   originalProperties,
   pathsOf,
   readMarker,
   replaceMetadata,
+  trackProgress,
   writeClusterId,
   writeMarker,
 } from './recovery-files.ts';
@@ -45,6 +47,7 @@ export interface RecoveryOptions {
   readonly staticVoters: Voters;
   /** The configured controller listener, for a node that has not been a controller before. */
   readonly controllerEndpoint: VoterEndpoint | undefined;
+  readonly onProgress?: OnProgress;
 }
 
 export interface RecoveryReport {
@@ -73,7 +76,9 @@ export interface RecoveryPlan {
 export function planRecovery(fs: FileSystem, options: RecoveryOptions): RecoveryPlan | undefined {
   const interrupted = readMarker(fs, options.nodes);
   const keep = interrupted?.keep ?? options.keep;
-  const nodes = options.nodes.map((node) => readNode(fs, node, interrupted));
+  const directories = options.nodes.map((node) => originalLog(node, interrupted));
+  const read = trackProgress(fs, 'reading metadata', directories, options.onProgress);
+  const nodes = options.nodes.map((node) => readNode(fs, node, interrupted, read));
   const endOf = ({ image }: StoredNode) => ({ endOffset: image.offset, epoch: image.epoch });
   const newest = nodes.reduce((best, node) => (isUpToDate(endOf(best), endOf(node)) ? best : node));
   const { image: before } = newest;
@@ -124,7 +129,10 @@ export function planRecovery(fs: FileSystem, options: RecoveryOptions): Recovery
       localIds.includes(id) ? [] : endpoints.map(({ name, host, port }) => ({ nodeId: id, name, host, port })),
     ),
     async apply(nowMs) {
-      if (interrupted === undefined) for (const node of nodes) await copyOriginals(fs, node, marker.clusterId);
+      if (interrupted === undefined) {
+        const copied = trackProgress(fs, 'copying metadata', directories, options.onProgress);
+        for (const node of nodes) await copyOriginals(fs, node, marker.clusterId, copied);
+      }
       for (const node of nodes) await writeMarker(fs, node, marker);
       for (const node of nodes) await replaceMetadata(fs, node, { image, voters: [voter] }, nowMs);
       for (const { state, replicas, topic, partition } of partitions) {
@@ -151,15 +159,24 @@ export async function rejoin(fs: FileSystem, node: NodeDirectories, clusterId: s
 
 type StoredNode = ReturnType<typeof readNode>;
 
-function readNode(fs: FileSystem, node: NodeDirectories, interrupted: Marker | undefined) {
+/** The directory with the node's metadata log from before the recovery. */
+function originalLog(node: NodeDirectories, interrupted: Marker | undefined): string {
+  return interrupted === undefined
+    ? join(node.metadataLogDir, METADATA_DIRECTORY)
+    : metadataCopy(node, interrupted.clusterId);
+}
+
+function readNode(
+  fs: FileSystem,
+  node: NodeDirectories,
+  interrupted: Marker | undefined,
+  advance: (bytes: number) => void,
+) {
   const { clusterId, nodeId, directoryId = NO_DIRECTORY } = originalProperties(fs, node.metadataLogDir, interrupted);
   for (const path of node.logDirs) originalProperties(fs, path, interrupted);
-  const directory =
-    interrupted === undefined
-      ? join(node.metadataLogDir, METADATA_DIRECTORY)
-      : metadataCopy(node, interrupted.clusterId);
+  const directory = originalLog(node, interrupted);
   const logs = new Set(node.logDirs.flatMap((path) => findLogs(fs, path).map((log) => basename(log.directory))));
-  return { ...node, id: nodeId, directoryId, directory, logs, ...readMetadata(fs, directory, clusterId) };
+  return { ...node, id: nodeId, directoryId, directory, logs, ...readMetadata(fs, directory, clusterId, advance) };
 }
 
 function checkSurvivors(

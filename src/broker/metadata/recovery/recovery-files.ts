@@ -4,12 +4,16 @@
  * `meta.properties`. While a marker exists, a rerun reads the copies and repeats the later steps.
  */
 import { join } from 'node:path';
-import type { FileSystem } from '../../../common/platform/files/file-system.ts';
+import { type FileSystem, replacedBy } from '../../../common/platform/files/file-system.ts';
+import { DISK_SESSION } from '../../log/directories/disk-session.ts';
 import { formatPartitionMetadata, PARTITION_METADATA } from '../../log/directories/file-names.ts';
+import { isLogFile } from '../../log/directories/log-files.ts';
+import { CATCH_UP_MARKER } from '../../raft/catch-up.ts';
 import { CheckpointBuilder, checkpointName } from '../../raft/checkpoint.ts';
 import type { Voters } from '../../raft/logged-batch.ts';
 import { initialQuorumState, quorumStateFile } from '../../raft/quorum-state.ts';
 import { METADATA_DIRECTORY } from '../../raft/raft-log.ts';
+import { isSnapshotFile } from '../../raft/snapshot-store.ts';
 import {
   DirectoryError,
   META_PROPERTIES,
@@ -70,11 +74,18 @@ export function originalProperties(fs: FileSystem, path: string, marker: Marker 
   );
 }
 
-export async function copyOriginals(fs: FileSystem, node: NodeDirectories, clusterId: string): Promise<void> {
+export async function copyOriginals(
+  fs: FileSystem,
+  node: NodeDirectories,
+  clusterId: string,
+  advance?: (bytes: number) => void,
+): Promise<void> {
   const [directory, copy] = [join(node.metadataLogDir, METADATA_DIRECTORY), metadataCopy(node, clusterId)];
   await fs.makeDirectory(copy);
   for (const name of filesIn(fs, directory)) {
-    await fs.writeFile(join(copy, name), fs.startup.readFile(join(directory, name))!, { sync: true });
+    const bytes = fs.startup.readFile(join(directory, name))!;
+    await fs.writeFile(join(copy, name), bytes, { sync: true });
+    advance?.(bytes.length);
   }
   await fs.syncDirectory(copy);
   await fs.syncDirectory(directory);
@@ -143,6 +154,32 @@ export async function writeClusterId(
   }
 }
 
+/** The files of a metadata log. All other files are left where they are (ADR 0068). */
 function filesIn(fs: FileSystem, directory: string): string[] {
-  return fs.startup.list(directory).flatMap(({ name, isDirectory }) => (isDirectory || name === '.lock' ? [] : [name]));
+  const isOwn = (name: string): boolean =>
+    isLogFile(name) || isSnapshotFile(name) || [CATCH_UP_MARKER, DISK_SESSION].includes(name);
+  return fs.startup
+    .list(directory)
+    .filter(({ name, isDirectory }) => !isDirectory && (isOwn(name) || isOwn(replacedBy(name) ?? name)))
+    .map(({ name }) => name);
+}
+
+export type OnProgress = (progress: { label: string; done: number; total: number; bytes: number }) => void;
+
+/** Starts to report a pass over these metadata logs. Call the result with the number of bytes that are newly done. */
+export function trackProgress(
+  fs: FileSystem,
+  label: string,
+  directories: readonly string[],
+  onProgress: OnProgress | undefined,
+): (bytes: number) => void {
+  const paths = directories.flatMap((directory) => filesIn(fs, directory).map((name) => join(directory, name)));
+  const total = paths.reduce((sum, path) => sum + fs.startup.stat(path).size, 0);
+  let done = 0;
+  const advance = (bytes: number): void => {
+    done += bytes;
+    onProgress?.({ label, done, total, bytes: done });
+  };
+  advance(0);
+  return advance;
 }

@@ -27,6 +27,7 @@ import { printable } from '../../../common/platform/printable.ts';
 import { ExitCode } from '../../exit-code.ts';
 import { namesIn } from '../../nodes/node-directories.ts';
 import { directoryOf, nodeIdOf } from '../../nodes/node-settings.ts';
+import { ProgressBar } from '../../progress.ts';
 import { sentence } from '../../sentence.ts';
 import { isConfirmed } from '../confirm.ts';
 import { Output } from '../output.ts';
@@ -54,6 +55,7 @@ type Environment = Pick<ClientEnvironment, 'env' | 'stdin' | 'stdout' | 'stderr'
 interface Run extends Environment, Ports {
   readonly flags: RecoverFlags;
   readonly output: Output;
+  readonly progress: ProgressBar;
   readonly config: BrokerConfig;
   readonly nodes: readonly NodeDirectories[];
 }
@@ -65,6 +67,7 @@ export async function recover(
   environment: Environment,
   ports: Ports = { fs: new NodeFileSystem(), clock: new SystemClock(), network: nodeNetwork },
 ): Promise<number> {
+  const progress = new ProgressBar(environment.stderr, ports.clock);
   try {
     const { env, stdout } = environment;
     const { config } = loadBrokerConfig({ files: file === undefined ? [] : [file], set: flags.set ?? [], env });
@@ -72,9 +75,18 @@ export async function recover(
     const locks = await lockDirectories(nodes.flatMap(pathsOf), ports.fs, silentLogger);
     try {
       for (const failure of locks.failed.values()) throw failure;
-      const run = { ...environment, ...ports, flags, config, nodes, output: new Output(stdout, flags.json === true) };
+      const run = {
+        ...environment,
+        ...ports,
+        flags,
+        config,
+        nodes,
+        progress,
+        output: new Output(stdout, flags.json === true),
+      };
       return await (flags.rejoin === undefined ? recoverQuorum(run) : rejoinNodes(run, flags.rejoin));
     } finally {
+      progress.clear();
       await locks.release();
     }
   } catch (failure) {
@@ -102,7 +114,7 @@ function localNodes(fs: FileSystem, { logDirs, metadataLogDir }: BrokerConfig): 
 }
 
 async function recoverQuorum(run: Run): Promise<number> {
-  const { fs, config, nodes, flags, output } = run;
+  const { fs, config, nodes, flags, output, progress } = run;
   const name = config.controllerListenerNames[0] ?? 'CONTROLLER';
   const isConfiguredNode = nodes[0]!.metadataLogDir === config.metadataLogDir;
   const plan = planRecovery(fs, {
@@ -112,7 +124,9 @@ async function recoverQuorum(run: Run): Promise<number> {
       voterAt({ id, directoryId: NO_DIRECTORY }, { name, host, port }),
     ),
     controllerEndpoint: isConfiguredNode && config.roles.controller ? config.controllerEndpoints[0] : undefined,
+    onProgress: progress.update,
   });
+  progress.clear();
   if (plan === undefined) {
     output.json({ changed: false });
     output.line('nothing to recover: the surviving nodes are a majority of the voters. Start them');
@@ -129,6 +143,7 @@ async function recoverQuorum(run: Run): Promise<number> {
     // A node may have come back during the prompt.
     if (flags.yes !== true && !isResumed) await refuseRunningPeers(run, plan);
     await plan.apply(run.clock.now());
+    progress.clear();
   }
   const steps = nextSteps(report, config, nodes.length);
   output.json({ ...report, nextSteps: steps, changed });
@@ -201,6 +216,7 @@ function nextSteps({ clusterId, survivors, lostNodes }: RecoveryReport, config: 
     ...(kept.length === 0 ? [] : [`For nodes ${kept.join(', ')}, run: samsa cluster recover --rejoin ${clusterId}`]),
     'Start the surviving nodes, and restart the clients.',
     "Add new machines with empty directories, and restore the replicas: samsa topic alter '*' -r 3",
+    'Back up to a new location, because the existing backups belong to the old cluster ID.',
   ];
 }
 
