@@ -1,7 +1,7 @@
 /** A store backed by a directory, such as an NFS share mounted by all brokers. Each object is a file. */
 import { dirname, join } from 'node:path';
 import { codeOf } from '../platform/failure.ts';
-import { type FileSystem, isFileSystemError } from '../platform/files/file-system.ts';
+import { type FileSystem, isFileSystemError, replacedBy } from '../platform/files/file-system.ts';
 import {
   type ByteRange,
   fill,
@@ -49,6 +49,7 @@ export class DirectoryStore implements Store {
     const writing = <T>(step: Promise<T>): Promise<T> => this.#explained(`write ${key}`, step);
     const written = new WrittenContent();
     await writing(fs.makeDirectory(dirname(path)));
+    if (options?.isShared === true) return writing(fs.replaceFile(path, await source.read(0, source.sizeBytes)));
     const file = await writing(fs.open(unfinished, { create: true }));
     try {
       try {
@@ -113,7 +114,7 @@ export class DirectoryStore implements Store {
         const key = folder + name;
         if (!key.startsWith(prefix)) continue;
         if (isDirectory) folders.push(`${key}/`);
-        if (isDirectory || name.endsWith(UNFINISHED)) continue;
+        if (isDirectory || name.endsWith(UNFINISHED) || replacedBy(name) !== undefined) continue;
         const stat = await listing(this.#fs.stat(this.#pathOf(key)));
         if (stat !== undefined) yield { key, sizeBytes: stat.size };
       }

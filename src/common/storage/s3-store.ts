@@ -107,6 +107,7 @@ export class S3Store implements Store {
     const written = new WrittenContent();
     const upload: Upload = { key, signal, parts: partsOf(source, options), written, isVerified: true };
     const etag = await (source.sizeBytes > PART_BYTES ? this.#putInParts(upload) : this.#putWhole(upload));
+    if (options.isShared === true) return;
     const stored = await this.#send(`confirm ${key}`, signal, (client, sending) =>
       client.send(new HeadObjectCommand(this.#objectOf(key)), sending),
     );
