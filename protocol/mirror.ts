@@ -13,6 +13,14 @@ export interface MirrorTopicState {
   readonly error: string | null;
 }
 
+/** The mirror name of the topics that `samsa restore` fills. */
+export const RESTORE_MIRROR = 'restore';
+
+/** Whether a restore has not copied all its records yet. Consumers could then see part of a transaction (ADR 0104). */
+export function isBeingRestored(state: MirrorTopicState | null): boolean {
+  return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;
+}
+
 export type MirrorOperation = 'append' | 'stop';
 
 /**

@@ -1,5 +1,6 @@
 /** The state and lag of all mirrors, assembled from the topic configs and the brokers' reports. */
 import type { Finding, MirrorReport } from '../../../protocol/broker-reports.ts';
+import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { fromBrokers, readReport } from '../../client/reports.ts';
@@ -7,6 +8,8 @@ import { type MirrorField, mirrorFields } from '../../common/config/mirror-keys.
 import { count } from '../health/finding.ts';
 import { CLUSTER_DEFAULTS } from './definition.ts';
 import { listMirrorTopics, type MirrorTopic } from './mirror-topics.ts';
+
+export const UNFINISHED_RESTORE_ADVICE = 'Run the same samsa restore command again to finish it, or delete its topics';
 
 export interface MirrorTopicStatus {
   readonly topic: string;
@@ -111,6 +114,14 @@ export async function mirrorFindings(
 ): Promise<Finding[]> {
   const mirrors = await describeMirrors(cluster, timeoutMs, brokers).catch(() => []);
   return mirrors.map(({ name, source, state, lag, topics, problems }): Finding => {
+    if (name === RESTORE_MIRROR) {
+      return {
+        status: 'warning',
+        text: `a restore of ${count(topics.length, 'topic')} is running or was interrupted; clients cannot use them yet`,
+        advice: `${UNFINISHED_RESTORE_ADVICE}.`,
+        topics: topics.map(({ topic }) => topic),
+      };
+    }
     const advice = `See \`samsa mirror status ${name}\`.`;
     const failed = topics.filter((each) => each.state === 'failed');
     if (failed.length > 0) {
@@ -121,7 +132,7 @@ export async function mirrorFindings(
       return {
         status: 'warning',
         text: `mirror ${name} is not running, and has ${count(topics.length, 'read-only topic')}`,
-        advice: `Start it or its restore again, or make the topics writable with \`samsa mirror promote ${name} --force\`.`,
+        advice: `Start it again, or make the topics writable with \`samsa mirror promote ${name} --force\`.`,
       };
     }
     const [problem] = [...problems, ...topics.flatMap((each) => each.problem ?? [])];

@@ -1,6 +1,7 @@
 /** Starts, stops and promotes mirrors. The brokers do the work, so none of this has to keep running (ADR 0094). */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
+import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { sleep } from '../../common/async/sleep.ts';
@@ -15,7 +16,7 @@ import {
   sourceConfig,
 } from './definition.ts';
 import { delayedMessageWarnings } from './delayed-messages.ts';
-import { describeMirrors, type MirrorStatus, readMirrorFields } from './mirror-status.ts';
+import { describeMirrors, type MirrorStatus, readMirrorFields, UNFINISHED_RESTORE_ADVICE } from './mirror-status.ts';
 import { checkMirrorSupport, listMirrorTopics, promoteTopics } from './mirror-topics.ts';
 
 export const REPORT_TIMEOUT_MS = 5_000;
@@ -45,6 +46,9 @@ export async function startMirror(
 ): Promise<StartResult> {
   if (!MIRROR_NAME.test(name)) {
     throw new KafkaError('INVALID_REQUEST', `invalid mirror name '${name}': use up to 64 letters, digits, - and _`);
+  }
+  if (name === RESTORE_MIRROR) {
+    throw new KafkaError('INVALID_REQUEST', `the mirror name ${name} is reserved for samsa restore; choose another`);
   }
   const config = sourceConfig(definition);
   await checkMirrorSupport(cluster);
@@ -124,6 +128,10 @@ export interface PromoteOptions {
 export async function promoteMirror(cluster: Cluster, name: string, options: PromoteOptions = {}): Promise<string[]> {
   const { force = false, dryRun = false } = options;
   const status = await describeMirror(cluster, name);
+  if (name === RESTORE_MIRROR) {
+    const reason = 'an unfinished restore cannot be promoted, because it may have only part of a transaction';
+    throw new KafkaError('INVALID_REQUEST', `${reason}. ${UNFINISHED_RESTORE_ADVICE}`);
+  }
   const topics = new Set(status.topics.map(({ topic }) => topic));
   if (!force) checkCanCatchUp(status);
   options.onProgress?.(status);

@@ -1,5 +1,5 @@
 import { KafkaError } from '../../../protocol/errors.ts';
-import type { MirrorOperation } from '../../../protocol/mirror.ts';
+import { isBeingRestored, type MirrorOperation } from '../../../protocol/mirror.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type {
   AppendInfo,
@@ -407,9 +407,15 @@ export class Partition {
     this.#leader?.shrinkIsr();
   }
 
+  /** Whether the partition looks empty to a reader at this isolation level, because its restore is unfinished. */
+  isHiddenFrom(isolation: Isolation): boolean {
+    return isolation !== 'logEnd' && isBeingRestored(this.log.config.mirror);
+  }
+
   /** The end offset visible to a reader at this isolation level. */
   endOffset(isolation: Isolation): number {
     if (isolation === 'logEnd') return this.log.logEndOffset;
+    if (this.isHiddenFrom(isolation)) return this.log.logStartOffset;
     return isolation === 'lastStable' ? this.log.lastStableOffset : this.log.highWatermark;
   }
 

@@ -39,7 +39,7 @@ export async function firstOffsetOf(
   const { log } = partition;
   if (offsetReset === 'earliest') return log.logStartOffset;
   partition.leader.checkEpochCommitted();
-  const { highWatermark } = log;
+  const highWatermark = partition.endOffset('highWatermark');
   if (offsetReset === 'latest') return highWatermark;
   const found = await log.offsetForTimestamp(nowMs - offsetReset);
   return Math.min(found?.offset ?? highWatermark, highWatermark);

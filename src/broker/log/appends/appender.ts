@@ -4,7 +4,7 @@
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
-import type { MirrorOperation } from '../../../../protocol/mirror.ts';
+import { type MirrorOperation, RESTORE_MIRROR } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { DiskSpace } from '../directories/disk-space.ts';
@@ -180,10 +180,12 @@ export class Appender {
     const { config, name } = this.#log;
     const { origin } = leader;
     if (config.mirror !== null) {
-      throw new KafkaError(
-        'POLICY_VIOLATION',
-        `${name} is read-only until its mirror is promoted: samsa mirror promote ${config.mirror.mirror}`,
-      );
+      const { mirror } = config.mirror;
+      const until =
+        mirror === RESTORE_MIRROR
+          ? 'samsa restore has finished'
+          : `its mirror is promoted: samsa mirror promote ${mirror}`;
+      throw new KafkaError('POLICY_VIOLATION', `${name} is read-only until ${until}`);
     }
     const sent = validateForLeader(pending.records, origin, config, name);
     let records =
