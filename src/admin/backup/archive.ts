@@ -5,6 +5,7 @@
  *     index.json.gz              the cluster ID, and the backups that should exist
  *     backups/ID.json.gz         one complete backup: its metadata and the segments that it needs
  *     checkpoint.json.gz         the progress of an unfinished backup
+ *     pruning.json.gz            the segments that are being deleted
  *     segments/TOPIC-ID/N/….log  record batches, named as in tiered storage
  */
 import { createHash } from 'node:crypto';
@@ -63,6 +64,8 @@ export interface Backup extends ClusterState {
   readonly id: string;
   readonly clusterId: string;
   readonly topics: readonly ArchivedTopic[];
+  /** The number of delayed messages that were waiting, which are not archived. */
+  readonly delayedMessages?: number;
 }
 
 export interface Checkpoint {
@@ -108,6 +111,7 @@ const VERSION = 1;
 const MISSING = 'is missing';
 const INDEX_KEY = 'index.json.gz';
 const CHECKPOINT_KEY = 'checkpoint.json.gz';
+const PRUNING_KEY = 'pruning.json.gz';
 const BACKUPS = 'backups/';
 const SEGMENTS = 'segments/';
 const BACKUP_KEY = /^backups\/(\d{8}T\d{6}\.\d{3}Z)\.json\.gz$/;
@@ -218,6 +222,24 @@ export class Archive {
     return this.store.delete(CHECKPOINT_KEY);
   }
 
+  /** Announces that these segments will be deleted, so that no backup commits with them (ADR 0104). */
+  beginPruning(keys: readonly string[]): Promise<void> {
+    return this.#write(PRUNING_KEY, { keys });
+  }
+
+  endPruning(): Promise<void> {
+    return this.store.delete(PRUNING_KEY);
+  }
+
+  /** The stored segments that a new backup may refer to. */
+  async usableSegments(): Promise<Map<string, { readonly sizeBytes: number }>> {
+    // In this order, a segment that is being pruned is either still announced or no longer listed.
+    const pruning = await this.#read<{ keys: readonly string[] }>(PRUNING_KEY).catch(damage);
+    const stored = await this.listSegments();
+    for (const key of pruning instanceof DamagedObject ? [] : pruning.keys) stored.delete(key);
+    return stored;
+  }
+
   /** The stored segments by key. Objects with other names are not Samsa's, and are left out. */
   async listSegments(): Promise<Map<string, { readonly sizeBytes: number; readonly createdMs: number }>> {
     const found = new Map<string, { sizeBytes: number; createdMs: number }>();
@@ -258,7 +280,8 @@ export class Archive {
   }
 
   #write(key: string, content: object): Promise<void> {
-    return this.store.put(key, bytesSource(gzipSync(JSON.stringify({ version: VERSION, ...content }))));
+    const source = bytesSource(gzipSync(JSON.stringify({ version: VERSION, ...content })));
+    return this.store.put(key, source, { isShared: !key.startsWith(BACKUPS) });
   }
 
   async #read<T>(key: string): Promise<T> {

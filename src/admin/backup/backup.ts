@@ -1,14 +1,18 @@
 /** Takes an incremental backup of a running cluster (ADR 0095). */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
-import { KafkaError } from '../../../protocol/errors.ts';
+import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { isBeingRestored } from '../../../protocol/mirror.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
+import { scheduledCount } from '../../client/scheduling.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { readTopics, type TopicDefinition, topicMatcher } from '../copy/topics.ts';
+import { count } from '../health/finding.ts';
 import { recordBackup } from '../health/last-backup.ts';
 import {
   Archive,
@@ -67,6 +71,8 @@ const SEGMENT_BYTES = 32 * 1024 ** 2;
 const CHECKPOINT_INTERVAL_MS = 5000;
 const PARALLEL_CHECKS = 16;
 
+const GRANT_ADVICE = 'Grant it Read and DescribeConfigs on the topics';
+
 const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
   [GROUP_METADATA_TOPIC]: 'a restore knows group offsets only as of the start of each backup',
   [TRANSACTION_STATE_TOPIC]: 'a restore may have to estimate where a transaction ends',
@@ -81,9 +87,10 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   const previousId = ids.at(-1) ?? null;
   const topics = await selectTopics(cluster, options, warn);
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
-  const data = topics.filter(({ role }) => role === 'data');
+  const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
+  const delayedMessages = await countDelayedMessages(cluster, names, warn);
   // Group offsets are read before the end offsets, so they never point past the archived records.
-  const state = await readClusterState(cluster, new Set(data.map(({ name }) => name)), warn);
+  const state = await readClusterState(cluster, new Set(names), warn);
   const jobs = await captureOffsets(cluster, topics);
   const timeMs = Math.max(
     Math.floor(cluster.ports.clock.now()),
@@ -122,7 +129,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
     ...topic,
     partitions: partitionsOf(topic).map((partition) => logs.get(partitionKey(partition))!),
   }));
-  const backup = { id: backupId(timeMs), clusterId, topics: archived, ...state };
+  const backup = { id: backupId(timeMs), clusterId, topics: archived, delayedMessages, ...state };
   await commit(archive, backup);
   await unlessRefused(cluster, 'the cluster cannot show the time of this backup', warn, () =>
     recordBackup(cluster, timeMs),
@@ -148,14 +155,17 @@ async function openArchive(archive: Archive, clusterId: string, warn: Warn) {
   if (owner === undefined && damagedIndex !== undefined) {
     throw new BackupError(`${damagedIndex.message}. Choose an empty location`);
   }
-  if (owner !== undefined && owner !== clusterId) {
-    throw new BackupError(
-      `${store.name} has the backups of cluster ${owner}, not ${clusterId}. Give each cluster its own prefix`,
-    );
-  }
+  checkOwner(store, owner, clusterId);
   if (damagedIndex !== undefined) warn(`${damagedIndex.message}; this backup replaces it`);
   if (last instanceof DamagedObject) warn(`${last.message}, so all records are copied again`);
   return { ids, previous };
+}
+
+function checkOwner(store: Store, owner: string | undefined, clusterId: string): void {
+  if (owner === undefined || owner === clusterId) return;
+  throw new BackupError(
+    `${store.name} has the backups of cluster ${owner}, not ${clusterId}. Give each cluster its own prefix`,
+  );
 }
 
 async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn): Promise<Topic[]> {
@@ -164,7 +174,18 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
   const found = await readTopics(cluster, (name) => name === schemasTopic || matches(name), [schemasTopic]);
   const unmatched = patterns.find((pattern) => !found.some(({ name }) => topicMatcher([pattern])(name)));
   if (unmatched !== undefined) throw new BackupError(`no topic matches ${unmatched}`);
-  const topics = found.map((topic): Topic => ({ ...topic, role: topic.name === schemasTopic ? 'schemas' : 'data' }));
+  // To a user without permissions, a cluster looks empty.
+  if (found.length === 0 && (await forbiddenTopics(cluster, [GROUP_METADATA_TOPIC])).length > 0) {
+    throw new BackupError(`this user may not describe any topic. ${GRANT_ADVICE}`);
+  }
+  const topics: Topic[] = [];
+  for (const topic of found) {
+    if (isBeingRestored(mirrorTopicState(new Map(Object.entries(topic.configs))))) {
+      warn(`${topic.name} is not backed up, because its restore is unfinished`);
+    } else {
+      topics.push({ ...topic, role: topic.name === schemasTopic ? 'schemas' : 'data' });
+    }
+  }
   for (const [name, effect] of Object.entries(WITHOUT_HISTORY)) {
     const read = () => readTopics(cluster, (each) => each === name, [name]);
     for (const topic of (await unlessRefused(cluster, effect, warn, read)) ?? [])
@@ -176,15 +197,35 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
 /** A restore uses the latest backup and pruning deletes the others, so a topic must not be left out by accident. */
 async function checkSelection(cluster: Cluster, previous: Backup, patterns: readonly string[]): Promise<void> {
   const matches = topicMatcher(patterns);
-  const omitted = previous.topics.filter(({ name, role }) => role === 'data' && !matches(name));
-  if (omitted.length === 0) return;
   const topicIds = await currentTopicIds(cluster);
-  const existing = omitted.find(({ topicId }) => topicIds.has(topicId));
+  const topics = previous.topics.filter(({ role }) => role !== 'history');
+  const unseen = topics.filter(({ topicId }) => !topicIds.has(topicId)).map(({ name }) => name);
+  for (const name of await forbiddenTopics(cluster, unseen)) {
+    throw new BackupError(
+      `this user may not describe ${name}, which backup ${previous.id} has. ${GRANT_ADVICE}, or add --full to leave it out`,
+    );
+  }
+  const existing = topics.find(({ name, role, topicId }) => role === 'data' && !matches(name) && topicIds.has(topicId));
   if (existing === undefined) return;
   throw new BackupError(
     `--topics leaves out ${existing.name}, which backup ${previous.id} has. ` +
       'Use another location for these topics, or add --full to stop backing up the others',
   );
+}
+
+async function forbiddenTopics(cluster: Cluster, names: readonly string[]): Promise<string[]> {
+  const { topics } = await cluster.retrying(() => cluster.metadata(names));
+  return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name!);
+}
+
+/** An unavailable scheduler must not prevent a backup. */
+async function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
+  const found = await scheduledCount(cluster, topics).catch((failure: Error) => {
+    warn(`delayed messages are not backed up, and could not be counted: ${failure.message}`);
+    return 0;
+  });
+  if (found > 0) warn(`this backup leaves out ${count(found, 'delayed message')}; they are backed up once delivered`);
+  return found;
 }
 
 function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdPartition[] {
@@ -224,7 +265,7 @@ async function findArchivedLogs(
   { previous, checkpoint, timeMs }: { previous: Backup | undefined; checkpoint: Checkpoint; timeMs: number },
   warn: Warn,
 ): Promise<void> {
-  const stored = await archive.listSegments();
+  const stored = await archive.usableSegments();
   const previousTopics = new Map(previous?.topics.map((topic) => [topic.topicId, topic]));
   const isCurrent = async (job: Job, log: ArchivedLog, sinceMs: number): Promise<boolean> => {
     if (mayMissTombstones(job.definition.configs, timeMs - sinceMs)) return false;
@@ -311,13 +352,23 @@ async function currentTopicIds(cluster: Cluster): Promise<Set<string>> {
 
 /** Writing the backup's object makes it visible, so everything that it refers to must exist first. */
 async function commit(archive: Archive, backup: Backup): Promise<void> {
-  const stored = await archive.listSegments();
-  const lost = [...segmentsOf(backup).keys()].find((key) => !stored.has(key));
+  const { id, clusterId } = backup;
+  const findLost = async (): Promise<string | undefined> => {
+    const usable = await archive.usableSegments();
+    return [...segmentsOf(backup).keys()].find((key) => !usable.has(key));
+  };
+  checkOwner(archive.store, (await archive.contents()).clusterId, clusterId);
+  let lost = await findLost();
+  if (lost === undefined) {
+    await archive.writeBackup(backup);
+    // Pruning spares this backup's segments, unless it announced their deletion before the backup was visible.
+    lost = await findLost();
+    if (lost !== undefined) await archive.deleteBackup(id);
+    const others = (await archive.contents()).ids.filter((each) => each !== id);
+    await archive.writeIndex({ clusterId, backups: lost === undefined ? [...others, id] : others });
+  }
   if (lost !== undefined) {
     throw new BackupError(`${lost} was deleted from ${archive.store.name} during the backup; run the backup again`);
   }
-  await archive.writeBackup(backup);
-  const { ids } = await archive.contents();
-  await archive.writeIndex({ clusterId: backup.clusterId, backups: [...new Set([...ids, backup.id])] });
   await archive.deleteCheckpoint();
 }

@@ -2,6 +2,7 @@
  * Decides which records a restore includes. A transaction's markers are written at slightly different times, so a point
  * in time can fall between them. The transaction is then restored in all its partitions (ADR 0095).
  */
+import { partitionName } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { totalBytes } from './archive.ts';
 import { transactionEnds } from './history.ts';
@@ -22,28 +23,37 @@ export interface Cut {
   readonly warnings: readonly string[];
 }
 
+/** The time after which a partition may have records that were not uploaded. */
+interface Limit {
+  readonly timeMs: number;
+  readonly partition: SourcePartition;
+}
+
 /** Reads and verifies all segments of the partitions. Rejects with `DamagedObject`. */
 export async function findCut(partitions: readonly SourcePartition[], options: CutOptions): Promise<Cut> {
   const { atMs = Number.POSITIVE_INFINITY } = options;
   const warnings: string[] = [];
   const scans = new Map<SourcePartition, PartitionScan>();
-  const scan = async (label: string, some: readonly SourcePartition[], limits: ReadonlyMap<number, number>) => {
+  const scan = async (label: string, some: readonly SourcePartition[], limits: ReadonlyMap<number, Limit>) => {
     const total = totalBytes(some.flatMap(({ segments }) => segments));
     await transferEach(some, { ...options, label, total }, async (partition, advance, signal) => {
-      const found = new PartitionScan(partition, (producerId = -1) => Math.min(atMs, limits.get(producerId) ?? atMs));
+      const found = new PartitionScan(partition, (producerId = -1) =>
+        Math.min(atMs, limits.get(producerId)?.timeMs ?? atMs),
+      );
       for await (const chunk of readBatches(partition, 0, advance, signal)) for (const batch of chunk) found.add(batch);
       scans.set(partition, found);
     });
   };
   await scan('verifying', partitions, new Map());
-  const limits = options.hasUnevenEnds ? completeUntil([...scans.values()]) : new Map<number, number>();
+  const limits = options.hasUnevenEnds ? completeUntil([...scans.values()]) : new Map<number, Limit>();
   if (limits.size > 0) {
     const affected = partitions.filter((each) => [...scans.get(each)!.producers.keys()].some((id) => limits.has(id)));
     await scan('matching transactions', affected, limits);
-    const since = new Date([...limits.values()].reduce((a, b) => Math.min(a, b))).toISOString();
+    const { timeMs, partition } = [...limits.values()].reduce(earlier);
+    const what = timeMs < 0 ? 'all transactions' : `some transactions after ${new Date(timeMs).toISOString()}`;
     warnings.push(
-      `some transactions after ${since} are left out, because not all of their partitions were uploaded. ` +
-        'To restore what there is, add --partial-transactions',
+      `${what} are left out, because they may have records in ${partitionName(partition)} that were not uploaded. ` +
+        'Restore unrelated topics separately with --topics, or add --partial-transactions',
     );
   }
   const estimated = await completeTransactions([...scans.values()], options);
@@ -56,20 +66,28 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
   return { scans, warnings };
 }
 
-/** For each producer with transactions that may continue past the end of a partition, the time until which none does. */
-function completeUntil(scans: readonly PartitionScan[]): Map<number, number> {
-  const limits = new Map<number, number>();
+/**
+ * For each producer with transactions that may continue past the end of a partition, the time until which none does.
+ * Every partition counts, because the producer's first record in it may be one that was not uploaded.
+ */
+function completeUntil(scans: readonly PartitionScan[]): Map<number, Limit> {
+  // A transaction cannot be incomplete in the only partition.
+  if (scans.length < 2) return new Map();
+  const shared = scans.map((scan): Limit => ({ timeMs: scan.completeUntilMs, partition: scan.source })).reduce(earlier);
+  const limits = new Map<number, Limit>();
   const lastMs = new Map<number, number>();
-  for (const { producers, lastMarkerMs } of scans) {
+  for (const { producers, source: partition } of scans) {
     for (const [id, { open, before }] of producers) {
-      const limitMs = open?.appendedAfterMs ?? lastMarkerMs!;
-      limits.set(id, Math.min(limitMs, limits.get(id) ?? limitMs));
-      lastMs.set(id, Math.max(before?.timestampMs ?? 0, lastMs.get(id) ?? 0));
+      const limit = limits.get(id) ?? shared;
+      limits.set(id, open === undefined ? limit : earlier(limit, { timeMs: open.appendedAfterMs, partition }));
+      if (before !== undefined) lastMs.set(id, Math.max(before.timestampMs, lastMs.get(id) ?? 0));
     }
   }
-  // A producer that writes to one partition has no such transactions.
-  const isSpread = (id: number): boolean => scans.filter(({ producers }) => producers.has(id)).length > 1;
-  return new Map([...limits].filter(([id, limitMs]) => limitMs < lastMs.get(id)! && isSpread(id)));
+  return new Map([...limits].filter(([id, { timeMs }]) => lastMs.has(id) && timeMs < lastMs.get(id)!));
+}
+
+function earlier(a: Limit, b: Limit): Limit {
+  return b.timeMs < a.timeMs ? b : a;
 }
 
 /** Extends each producer's last transaction to all its partitions. Returns the producers for which that is a guess. */

@@ -80,11 +80,16 @@ function report({ key, fault }: DamagedObject, backups: readonly string[] = []):
 async function verifyBackups(archive: Archive, ids: readonly string[], options: TransferOptions) {
   const damaged: Verification['damaged'][number][] = [];
   const segments = new Map<string, ArchivedSegment & { backups: string[] }>();
+  const topicIds = new Set<string>();
   for (const id of ids) {
     options.signal.throwIfAborted();
     const backup = await archive.readBackup(id).catch(damage);
-    if (backup instanceof DamagedObject) damaged.push(report(backup, [id]));
-    for (const [key, segment] of backup instanceof DamagedObject ? [] : segmentsOf(backup)) {
+    if (backup instanceof DamagedObject) {
+      damaged.push(report(backup, [id]));
+      continue;
+    }
+    for (const { topicId } of backup.topics) topicIds.add(topicId);
+    for (const [key, segment] of segmentsOf(backup)) {
       getOrInsert(segments, key, () => ({ ...segment, backups: [] })).backups.push(id);
     }
   }
@@ -100,7 +105,7 @@ async function verifyBackups(archive: Archive, ids: readonly string[], options: 
     },
   );
   const result: Verification = { backups: ids, segments: segments.size, bytes: total, damaged, warnings: [] };
-  return { result, segments };
+  return { result, segments, topicIds };
 }
 
 async function verifyTier(store: Store, options: TransferOptions): Promise<Verification> {
@@ -137,6 +142,7 @@ export interface Pruned {
   readonly deleted: readonly string[];
   readonly deletedSegments: number;
   readonly freedBytes: number;
+  readonly warnings: readonly string[];
 }
 
 /** Deletes old backups and the segments that only they need, after verifying the backups that stay. */
@@ -151,32 +157,53 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     keepSinceMs === undefined ? ids.length : ids.findLastIndex((id) => backupTimeMs(id) <= keepSinceMs);
   const count = Math.max(0, Math.min(ids.length - Math.max(keep, 1), firstNeeded));
   const [deleted, kept] = [ids.slice(0, count), ids.slice(count)];
-  const { result, segments } = await verifyBackups(archive, kept, options);
+  const { result, segments, topicIds } = await verifyBackups(archive, kept, options);
   for (const { key, fault } of result.damaged) {
     const advice = 'Run samsa backup --full, and keep only the backups from then on';
     throw new BackupError(`nothing was pruned, because ${key} in ${store.name} ${fault}. ${advice}`);
   }
   // Newer segments may belong to a backup that is running, or that will be resumed.
   const latestMs = backupTimeMs(ids.at(-1)!);
-  const unneeded = [...(await archive.listSegments())].filter(
-    ([key, { createdMs }]) => !segments.has(key) && createdMs < latestMs,
+  const unneeded = new Map(
+    [...(await archive.listSegments())].filter(([key, { createdMs }]) => !segments.has(key) && createdMs < latestMs),
   );
-  const total = totalBytes(unneeded.map(([, segment]) => segment));
+  const warnings = await lastCopies(archive, deleted, topicIds);
   if (options.dryRun !== true) {
-    // In this order, an interruption never leaves a backup without its segments.
-    await archive.writeIndex({
-      clusterId,
-      backups: (await archive.contents()).ids.filter((id) => !deleted.includes(id)),
-    });
+    // In this order, neither an interruption nor a concurrent backup leaves a backup without its segments.
+    await archive.beginPruning([...unneeded.keys()]);
+    const remaining = (await archive.contents()).ids.filter((id) => !deleted.includes(id));
+    for (const id of remaining.filter((each) => !kept.includes(each))) {
+      for (const key of segmentsOf(await archive.readBackup(id)).keys()) unneeded.delete(key);
+    }
+    // A newer backup may still withdraw itself, so it is not added to the index.
+    await archive.writeIndex({ clusterId, backups: remaining.filter((id) => kept.includes(id)) });
     for (const id of deleted) await archive.deleteBackup(id);
+    // A backup that committed in between has put them back into the index.
+    const indexed = (await archive.contents()).ids;
+    const existing = indexed.filter((id) => !deleted.includes(id));
+    if (existing.length < indexed.length) await archive.writeIndex({ clusterId, backups: existing });
     await transferEach(
-      unneeded,
-      { ...options, label: 'deleting', total },
+      [...unneeded],
+      { ...options, label: 'deleting', total: totalBytes(unneeded.values()) },
       async ([key, { sizeBytes }], advance, signal) => {
         await store.delete(key, signal);
         advance(sizeBytes);
       },
     );
+    await archive.endPruning();
   }
-  return { kept, deleted, deletedSegments: unneeded.length, freedBytes: total };
+  return { kept, deleted, deletedSegments: unneeded.size, freedBytes: totalBytes(unneeded.values()), warnings };
+}
+
+/** A warning for each topic that is in one of the backups, but not among `keptTopicIds`. */
+async function lastCopies(archive: Archive, ids: readonly string[], keptTopicIds: ReadonlySet<string>) {
+  const warnings = new Map<string, string>();
+  for (const id of ids) {
+    const backup = await archive.readBackup(id).catch(damage);
+    for (const { name, topicId, role } of backup instanceof DamagedObject ? [] : backup.topics) {
+      if (role === 'history' || keptTopicIds.has(topicId)) continue;
+      warnings.set(topicId, `backup ${id} has the last copy of ${name} (topic ID ${topicId})`);
+    }
+  }
+  return [...warnings.values()];
 }

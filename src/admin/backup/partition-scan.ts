@@ -38,7 +38,6 @@ const MAX_MARKERS_AFTER = 64;
 export class PartitionScan {
   readonly source: SourcePartition;
   readonly producers = new Map<number, ProducerScan>();
-  lastMarkerMs: number | undefined;
   /** The largest timestamp of the first batch. */
   firstTimestampMs: number | undefined;
   readonly #timeMs: (producerId?: number) => number;
@@ -46,6 +45,8 @@ export class PartitionScan {
   #plainEnd = 0;
   #lastPlainEnd = 0;
   #isPast = false;
+  #lastMarkerMs: number | undefined;
+  #lastBatchMs = Number.NEGATIVE_INFINITY;
 
   /** @param timeMs the point in time, which may be earlier for the transactions of a producer */
   constructor(source: SourcePartition, timeMs: (producerId?: number) => number) {
@@ -57,6 +58,7 @@ export class PartitionScan {
   add(batch: BatchView): void {
     if (isEmpty(batch)) return;
     this.firstTimestampMs ??= batch.maxTimestamp;
+    this.#lastBatchMs = batch.maxTimestamp;
     if (!batch.isTransactional) {
       this.#addPlain(batch);
       return;
@@ -64,12 +66,12 @@ export class PartitionScan {
     const { producerId, producerEpoch: epoch, maxTimestamp: timestampMs, baseOffset: offset } = batch;
     const producer = getOrInsert(this.producers, producerId, () => new ProducerScan());
     if (!batch.isControl) {
-      producer.open = { epoch, timestampMs, appendedAfterMs: (this.lastMarkerMs ?? timestampMs) - 1 };
+      producer.open = { epoch, timestampMs, appendedAfterMs: this.completeUntilMs };
       return;
     }
     const marker = { offset, timestampMs, epoch, data: producer.open };
     producer.open = undefined;
-    this.lastMarkerMs = timestampMs;
+    this.#lastMarkerMs = timestampMs;
     const isEarlier = offset < this.source.earlierOffset;
     if (isEarlier || (offset < this.source.cutOffset && timestampMs <= this.#timeMs(producerId))) {
       Object.assign(producer, { before: marker, after: [], keptThrough: offset });
@@ -94,6 +96,14 @@ export class PartitionScan {
       if (timestamp > timeMs) return;
       this.#plainEnd = offset + 1;
     }
+  }
+
+  /**
+   * All batches that were appended up to this time have been added. A marker has the broker's time, so it is preferred
+   * to a producer's timestamp.
+   */
+  get completeUntilMs(): number {
+    return (this.#lastMarkerMs ?? this.#lastBatchMs) - 1;
   }
 
   /** The offset after the last restored record. */

@@ -1,6 +1,7 @@
 /** What a restore reads, and how it is assembled from the backups of an archive. */
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
+import { count } from '../health/finding.ts';
 import {
   type Archive,
   type ArchivedPartition,
@@ -100,7 +101,16 @@ export async function backupSource(
   const previousId = atMs === undefined || backupId !== undefined ? undefined : ids[ids.indexOf(id) - 1];
   const previous = previousId === undefined ? undefined : await archive.readBackup(previousId);
   const earlier = isAfter(id) ? previous : backup;
-  const isTooLate = atMs !== undefined && atMs > backupTimeMs(id);
+  const warnings: string[] = [];
+  if (atMs !== undefined && atMs > backupTimeMs(id)) {
+    warnings.push(`backup ${id} was taken before the requested time, and has no later records`);
+  }
+  const { delayedMessages = 0, id: stateId } = earlier ?? backup;
+  if (delayedMessages > 0) {
+    warnings.push(
+      `backup ${stateId} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`,
+    );
+  }
   return {
     backupId: id,
     clusterId: backup.clusterId,
@@ -108,7 +118,7 @@ export async function backupSource(
     state: earlier ?? backup,
     earlierOffsets: earlier?.offsets ?? [],
     laterOffsets: earlier === backup ? [] : backup.offsets,
-    warnings: isTooLate ? [`backup ${id} was taken before the requested time, and has no later records`] : [],
+    warnings,
   };
 }
 

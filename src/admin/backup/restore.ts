@@ -4,6 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { ErrorCode } from '../../../protocol/errors.ts';
+import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
 import { records } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -54,6 +55,8 @@ export interface RestoreOptions extends TransferOptions {
   readonly schemasTopic?: string | null | undefined;
   /** Restores transactions from a tiered storage bucket even if some of their partitions were not uploaded. */
   readonly partialTransactions?: boolean | undefined;
+  /** The partition counts by topic, which a tiered storage bucket does not record. */
+  readonly partitionCounts?: ReadonlyMap<string, number>;
   readonly dryRun?: boolean | undefined;
 }
 
@@ -76,14 +79,19 @@ interface Target {
   readonly topic: NewMirrorTopic;
 }
 
-const MIRROR_NAME = 'restore';
 const DEFAULT_RETENTION_MS = 7 * 86_400_000;
 
 export async function restore(cluster: Cluster, store: Store, options: RestoreOptions): Promise<RestoreResult> {
   const archive = new Archive(store);
   const contents = await archive.contents();
   const isBackup = isArchive(contents) || options.backupId !== undefined;
-  const source = await (isBackup ? backupSource(archive, contents, options) : tierSource(store, options.signal));
+  const { signal, partitionCounts = new Map<string, number>() } = options;
+  if (isBackup && partitionCounts.size > 0) {
+    throw new BackupError(`--partitions is only for a tiered storage bucket, and ${store.name} has backups`);
+  }
+  const source = await (isBackup
+    ? backupSource(archive, contents, options)
+    : tierSource(store, signal, partitionCounts));
   const warnings = [...source.warnings];
   const warn: Warn = (warning) => void warnings.push(warning);
   const targets = selectTargets(source, options, warn);
@@ -106,7 +114,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const groups = new Set(offsets.map(({ group }) => group));
   const schemaRecords = await addSchemas(cluster, schemas, schemasTopic, { validateOnly: options.dryRun === true });
   if (options.dryRun !== true) {
-    options.signal.throwIfAborted();
+    signal.throwIfAborted();
     if (!isPromoting) {
       // ACLs come first, so that no record is ever readable without them.
       await addAcls(cluster, acls);
@@ -136,8 +144,11 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
   const selects = (pattern: string, { name, topicId }: SourceTopic) =>
     pattern === topicId || topicMatcher([pattern])(name);
   for (const pattern of patterns) {
-    if (!data.some((topic) => selects(pattern, topic)))
-      throw new BackupError(`no topic in the source matches ${pattern}`);
+    if (data.some((topic) => selects(pattern, topic))) continue;
+    if (source.backupId === null) throw new BackupError(`no topic in the bucket matches ${pattern}`);
+    throw new BackupError(
+      `no topic in backup ${source.backupId} matches ${pattern}. If it was deleted earlier, add --at with a time before that`,
+    );
   }
   const matching = data.filter((topic) => patterns.length === 0 || patterns.some((pattern) => selects(pattern, topic)));
   const byName = new Map(matching.map((topic) => [topic.name, topic]));
@@ -164,7 +175,7 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
       name: renames.get(topic.name) ?? topic.name,
       partitions: topic.partitions.length,
       configs: new Map([...Object.entries(topic.configs), ...configs]),
-      mirror: MIRROR_NAME,
+      mirror: RESTORE_MIRROR,
       source: `${topic.name} from ${identity}`,
       replicationFactor: options.replicationFactor,
     },
@@ -183,7 +194,7 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
 async function findUnfinished(cluster: Cluster, targets: readonly Target[]) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
-  const restores = mirrors.filter(({ mirror }) => mirror === MIRROR_NAME);
+  const restores = mirrors.filter(({ mirror }) => mirror === RESTORE_MIRROR);
   for (const { name, source } of restores.filter((each) => each.source !== sources.get(each.name))) {
     throw new BackupError(
       `${name} is an unfinished restore of ${source}. Repeat that restore with the same --backup, --at and --topics, or delete the topic`,
@@ -222,11 +233,13 @@ async function planRestore(
     options.schemasTopic === null || (isSameCluster && (await readSchemas(cluster, schemasTopic)).length > 0);
   const schemaLog = skipsSchemas ? [] : partitionsOf(({ role }) => role === 'schemas');
   const groupLog = historyOf(GROUP_METADATA_TOPIC);
+  const hasUnevenEnds = source.backupId === null && options.partialTransactions !== true;
   const cut = await findCut([...targets.flatMap((target) => target.source.partitions), ...groupLog, ...schemaLog], {
     ...options,
     transactionLog: historyOf(TRANSACTION_STATE_TOPIC),
-    hasUnevenEnds: source.backupId === null && options.partialTransactions !== true,
+    hasUnevenEnds,
   });
+  if (hasUnevenEnds) checkPartitionCounts(cut, options);
   cut.warnings.forEach(warn);
   const scanOf = (partition: SourcePartition): PartitionScan => cut.scans.get(partition)!;
   const endOf = (partition: SourcePartition): number =>
@@ -260,6 +273,19 @@ async function planRestore(
     warn(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
   const schemas = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
   return { isWhole, cut, endOf, offsets, acls: existingAcls === null ? [] : acls, schemas, schemasTopic };
+}
+
+/** A partition without uploaded segments leaves no trace in the bucket, but a transaction may have written to it. */
+function checkPartitionCounts({ scans }: Cut, { partitionCounts }: RestoreOptions): void {
+  const transactional = [...scans.values()].filter(({ producers }) => producers.size > 0);
+  const unknown = new Set(
+    transactional.map(({ source }) => source.topic).filter((name) => !partitionCounts?.has(name)),
+  );
+  if (unknown.size === 0) return;
+  throw new BackupError(
+    'the bucket has transactions, and does not show how many partitions they may have written to. ' +
+      `Add ${[...unknown].map((name) => `--partitions ${name}=N`).join(' ')} with the original count, or --partial-transactions`,
+  );
 }
 
 function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly PartitionScan[], nowMs: number): boolean {

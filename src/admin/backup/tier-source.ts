@@ -29,7 +29,12 @@ interface Copy extends StoredSegment {
   readonly stem: string;
 }
 
-export async function tierSource(store: Store, signal: AbortSignal): Promise<RestoreSource> {
+/** @param partitionCounts by topic name. Default: up to the last partition that has a segment */
+export async function tierSource(
+  store: Store,
+  signal: AbortSignal,
+  partitionCounts: ReadonlyMap<string, number> = new Map(),
+): Promise<RestoreSource> {
   const found = new Map<string, Found>();
   for await (const { key } of store.list('', signal)) {
     const [, stem, topic = '', topicId = '', partition, offset, suffix] = OBJECT_KEY.exec(key) ?? [];
@@ -41,6 +46,13 @@ export async function tierSource(store: Store, signal: AbortSignal): Promise<Res
     throw new BackupError(`${store.name} has neither backups nor tiered segments; check the prefix`);
   const byTopic = new Map<string, Found[]>();
   for (const each of found.values()) getOrInsert(byTopic, each.topicId, () => []).push(each);
+  for (const [name, count] of partitionCounts) {
+    // Topics that had the same name may have had different counts.
+    const counts = [...byTopic.values()].filter(([first]) => first!.topic === name).map(uploadedPartitions);
+    if (counts.length === 0) throw new BackupError(`--partitions names ${name}, which is not in ${store.name}`);
+    const least = Math.min(...counts);
+    if (count < least) throw new BackupError(`${name} has at least ${least} partitions in ${store.name}, not ${count}`);
+  }
   await inParallel([...found.values()], PARALLEL_READS, async (each) => {
     if (each.hasManifest) each.description = await readManifest(store, each, signal).catch(damage);
   });
@@ -49,13 +61,15 @@ export async function tierSource(store: Store, signal: AbortSignal): Promise<Res
   return {
     backupId: null,
     clusterId: null,
-    topics: [...byTopic.values()].sort((a, b) => uploadedMs(a) - uploadedMs(b)).map((each) => topicOf(store, each)),
+    topics: [...byTopic.values()]
+      .sort((a, b) => uploadedMs(a) - uploadedMs(b))
+      .map((each) => topicOf(store, each, partitionCounts)),
     state: { offsets: [], groupConfigs: [], acls: [], quotas: [], users: [] },
     earlierOffsets: [],
     laterOffsets: [],
     warnings: [
       'a tiered storage bucket has only uploaded segments: the newest records, group offsets, ACLs and schemas are not in it',
-      'topic configs are unknown, so retention is off; partitions are counted up to the last one that has a segment',
+      'topic configs are unknown, so retention is off; without --partitions, a topic ends with the last partition that has a segment',
     ],
   };
 }
@@ -80,11 +94,15 @@ function copiesIn(segments: readonly Found[]): Copy[] {
   );
 }
 
-function topicOf(store: Store, segments: readonly Found[]): SourceTopic {
+function uploadedPartitions(segments: readonly Found[]): number {
+  return 1 + segments.reduce((last, { partition }) => Math.max(last, partition), 0);
+}
+
+function topicOf(store: Store, segments: readonly Found[], partitionCounts: ReadonlyMap<string, number>): SourceTopic {
   const { topic, topicId } = segments[0]!;
   const damaged = segments.flatMap(({ description }) => (description instanceof DamagedObject ? [description] : []));
   const warnings: string[] = [];
-  const count = 1 + segments.reduce((last, { partition }) => Math.max(last, partition), 0);
+  const count = Math.max(uploadedPartitions(segments), partitionCounts.get(topic) ?? 0);
   const partitions = Array.from({ length: count }, (_, partition): SourcePartition => {
     const own = segments.filter((each) => each.partition === partition);
     const spans = lineage(copiesIn(own));

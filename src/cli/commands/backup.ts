@@ -75,7 +75,7 @@ export function pruneBackups(
   const keepSinceMs = timeOf('--keep-since', keepSince);
   return withStore(session, url, async (store, transfer) => {
     const result = await prune(store, { ...transfer, keep: keep ?? 1, keepSinceMs, dryRun });
-    finish(session, { ...result, changed: !dryRun }, []);
+    finish(session, { ...result, changed: !dryRun }, result.warnings);
     const verb = dryRun ? 'would delete' : 'deleted';
     for (const id of result.deleted) session.output.line(`${verb} backup ${id}`);
     const segments = `${count(result.deletedSegments, 'segment')} (${size(result.freedBytes)})`;
@@ -92,6 +92,7 @@ interface RestoreFlags extends SharedFlags {
   readonly replicationFactor?: number;
   readonly schemas: boolean;
   readonly partialTransactions?: boolean;
+  readonly partitions?: readonly string[];
 }
 
 export function restore(session: Session, flags: RestoreFlags): Promise<number> {
@@ -106,6 +107,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     schemasTopic: flags.schemas ? flags.schemasTopic : null,
     replicationFactor,
     partialTransactions,
+    partitionCounts: new Map(flags.partitions?.map(partitionCountOf)),
     dryRun,
   };
   return withStore(session, flags.from, async (store, transfer) => {
@@ -164,6 +166,12 @@ function finish({ output, progress, stderr }: Session, result: object, warnings:
 
 function patternsOf({ topics }: SharedFlags): string[] | undefined {
   return topics?.flatMap((each) => each.split(','));
+}
+
+function partitionCountOf(text: string): [topic: string, count: number] {
+  const [topic, digits] = parseAssignment(text);
+  if (/^[1-9]\d{0,4}$/.test(digits)) return [topic, Number(digits)];
+  throw new UsageError(`--partitions must be a topic and a count, such as orders=6, not '${text}'`);
 }
 
 function timeOf(flag: string, text: string | undefined): number | undefined {

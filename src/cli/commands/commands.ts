@@ -313,6 +313,7 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
     .option('--no-schemas', 'leave the schema registry as it is')
     .option(...SCHEMAS_TOPIC)
+    .option('--partitions <topic=n>', 'from tiered storage: the number of partitions that a topic had', collect)
     .option('--partial-transactions', 'from tiered storage: also restore transactions that were only partly uploaded')
     .action(run((actions) => actions.restore));
 }

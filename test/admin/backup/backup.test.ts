@@ -10,6 +10,7 @@ import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
 import { fakeS3, listen } from '../../broker/tier/fake-s3.ts';
+import { authority } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { filesIn, startNode, temporaryDirectory } from './support.ts';
 
@@ -196,6 +197,108 @@ test('a tiered storage bucket alone brings back a deleted topic', async () => {
   }
   await runbook('Only tiered storage is left', { 's3://my-bucket/cluster-1': url });
   expect(await read('orders')).toEqual(values.slice(0, 3).map((value, offset) => `0:${offset}:${value}`));
+});
+
+test('a tiered storage bucket that lacks a whole partition exposes no part of a transaction', async () => {
+  const bucket = temporaryDirectory();
+  const url = pathToFileURL(bucket).href;
+  const configs = { 'samsa.remote.storage': url, 'rlmm.config.remote.log.metadata.topic.num.partitions': 1 };
+  const { broker, json, run, read } = await startNode({ storage: { directory: temporaryDirectory() }, configs });
+  await broker.createTopic('orders', { numPartitions: 2, configs: { 'internal.segment.bytes': 1024 } });
+  await broker.transaction((tx) =>
+    tx.send(
+      'orders',
+      [0, 1].map((partition) => ({ value: 'a', partition })),
+    ),
+  );
+  await eventually(async () => expect(await read('orders')).toHaveLength(2));
+  await broker.produce('orders', { value: 'b'.repeat(900), partition: 0 });
+  await eventually(() => expect(filesIn(bucket, '.rsm-manifest')).toHaveLength(1));
+  const restoring = (name: string) => ['restore', '--from', url, '--rename', `orders=${name}`];
+  expect(await run(...restoring('whole'))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('--partitions orders=N'),
+  });
+  expect((await json(...restoring('whole'), '--partitions', 'orders=2')).warnings).toContainEqual(
+    expect.stringContaining('orders-1'),
+  );
+  await json(...restoring('partial'), '--partial-transactions');
+  expect([await read('whole'), await read('partial')]).toEqual([[], ['0:0:a']]);
+});
+
+test('a backup and a restore work over TLS and SASL, and a backup needs only the documented ACLs', async () => {
+  const ca = authority();
+  const { cert, key } = ca.issue({ CN: 'broker' });
+  const { broker, run, read } = await startNode({
+    topics: { orders: 1 },
+    configs: {
+      ...SECURED,
+      listeners: 'SASL_SSL://localhost:0',
+      'sasl.enabled.mechanisms': 'PLAIN',
+      'listener.name.sasl_ssl.plain.sasl.jaas.config':
+        'org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret" user_backup="secret";',
+      'ssl.keystore.type': 'PEM',
+      'ssl.keystore.certificate.chain': cert,
+      'ssl.keystore.key': key,
+      'super.users': 'User:ANONYMOUS;User:admin',
+    },
+  });
+  const as = (user: string, ...args: string[]) => {
+    const properties = {
+      ...{ 'security.protocol': 'SASL_SSL', 'ssl.truststore.type': 'PEM', 'ssl.truststore.certificates': ca.cert },
+      ...{ 'sasl.mechanism': 'PLAIN', 'sasl.username': user, 'sasl.password': 'secret' },
+    };
+    const options = Object.entries(properties).flatMap((entry) => ['-X', entry.join('=')]);
+    return run(...args, '-b', broker.bootstrapServers, ...options);
+  };
+  const directory = temporaryDirectory();
+  await broker.transaction((tx) => tx.send('orders', { value: 'a' }));
+  expect(await as('admin', 'group', 'reset', 'billing', '--to', '1', '--topic', 'orders')).toMatchObject({ code: 0 });
+  // Without permissions the cluster looks empty, and an empty backup would let pruning delete the real ones.
+  expect(await as('backup', 'backup', '--to', directory)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('may not describe'),
+  });
+  const reading = ['-o', 'read', '-o', 'describe-configs'];
+  for (const rule of [
+    ['--topic', '*', ...reading],
+    ['--group', '*', ...reading],
+    ['--cluster', '-o', 'describe'],
+    ['--transactional-id', '*', '-o', 'describe'],
+  ]) {
+    expect(await as('admin', 'acl', 'add', '--principal', 'backup', ...rule)).toMatchObject({ code: 0 });
+  }
+  expect(await as('backup', 'backup', '--to', directory)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('1 topic, 1 group, 6 ACLs'),
+  });
+  await as('admin', 'acl', 'add', '--principal', 'backup', '--topic', 'orders', '-o', 'all', '--deny');
+  await as('admin', 'topic', 'create', 'audit');
+  expect((await as('backup', 'backup', '--to', directory)).stderr).toContain('may not describe orders, which backup');
+  const restoring = ['restore', '--from', directory, '--rename', 'orders=copy'];
+  expect(await as('backup', ...restoring)).toMatchObject({ code: 1 });
+  expect(await as('admin', ...restoring)).toMatchObject({ code: 0 });
+  expect(await read('copy')).toEqual(['0:0:a']);
+});
+
+test('samsa cluster, the console and the metrics show the age of the last complete backup', async () => {
+  const { broker, run, json } = await startNode({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  const get = async (path: string) => (await fetch(`${broker.httpUrl}${path}`)).text();
+  const reports = async () => [(await run('cluster')).stdout, await get('/cluster')];
+  const ageSeconds = async () => Number(/^samsa_backup_age_seconds\S* (\S+)/m.exec(await get('/metrics'))?.[1]);
+  const backup = ['backup', '--to', temporaryDirectory()];
+  await json(...backup, '--dry-run');
+  expect((await reports()).join()).not.toContain('backup');
+  expect(await ageSeconds()).toBeNaN();
+  await json(...backup);
+  await eventually(async () => expect(await ageSeconds()).toBeLessThan(3600));
+  for (const report of await reports()) expect(report).toMatch(/the last backup is \S+ (s|seconds?|min\w*) old/);
+  const setConfig = (assignment: string) => json('config', 'set', 'broker', 'default', assignment);
+  await setConfig(`samsa.backup.last.timestamp=${Date.now() - 3 * 86_400_000}`);
+  await eventually(async () => expect(Math.round((await ageSeconds()) / 86_400)).toBe(3));
+  for (const report of await reports()) expect(report).toMatch(/the last backup is 3 days old.*Check the job/s);
+  await setConfig(`samsa.backup.max.age.ms=${7 * 86_400_000}`);
+  await eventually(async () => expect((await reports()).join()).not.toContain('Check the job'));
 });
 
 test('a restored topic keeps the retention and compaction lag that it inherited from its brokers', async () => {

@@ -77,3 +77,14 @@ test('a transaction that only some partitions have uploaded is left out', async 
     warnings: [expect.stringContaining('--partial-transactions')],
   });
 });
+
+test('a transaction is left out if a partition that has none of its records was not uploaded that far', async () => {
+  const ahead = log(data(0), commit(1, 100), data(1), commit(2, 200));
+  const plain = log(buildBatch([{ timestamp: 150, key: null, value: null }]));
+  expect((await endsOf([ahead, plain], { hasUnevenEnds: true })).ends).toEqual([2, 1]);
+  expect(await endsOf([ahead, { ...log(), partition: 1 }], { hasUnevenEnds: true })).toEqual({
+    ends: [0, 0],
+    warnings: [expect.stringContaining('t-1')],
+  });
+  expect(await endsOf([ahead], { hasUnevenEnds: true })).toEqual({ ends: [4], warnings: [] });
+});

@@ -1,0 +1,16 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Archive } from '../../../src/admin/backup/archive.ts';
+import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
+import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
+
+test('the index in a directory is intact after several backups have written it at once', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const archive = new Archive(new DirectoryStore(new NodeFileSystem(), directory, 'backups'));
+  const indexes = [['a'], ['a', 'b'], ['a', 'b', 'c'], ['a', 'b', 'c', 'd']];
+  await Promise.all(indexes.map((backups) => archive.writeIndex({ clusterId: 'x', backups })));
+  expect(indexes).toContainEqual((await archive.contents()).ids);
+});
