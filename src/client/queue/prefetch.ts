@@ -5,10 +5,12 @@ const MAX_PREFETCH = 32;
 const WARM_UP = 32;
 /** Slower handlers gain little, because a fetch takes about this long. */
 const FAST_MS = 1;
+/** One slow handler may just have been interrupted, by garbage collection or the operating system. */
+const MAX_COST = 16;
 
 /**
  * Each handler earns one credit, and spends one for each `FAST_MS` that it runs. Prefetching therefore stops when the
- * handlers are slower than that on average, and after a single one that is very slow.
+ * handlers are slower than that on average, and after three very slow ones in a row.
  */
 export class Prefetch {
   readonly #maxCredit: number;
@@ -23,6 +25,7 @@ export class Prefetch {
   }
 
   handled(durationMs: number): void {
-    this.#credit = Math.min(Math.max(0, this.#credit + 1 - durationMs / FAST_MS), this.#maxCredit);
+    const cost = Math.min(durationMs / FAST_MS, MAX_COST);
+    this.#credit = Math.min(Math.max(0, this.#credit + 1 - cost), this.#maxCredit);
   }
 }

@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { PacedLink } from '../../../src/client/paced-link.ts';
+import { Prefetch } from '../../../src/client/queue/prefetch.ts';
 import { Queue, type QueueOptions } from '../../../src/client/queue/queue.ts';
 import type { QueueMessage } from '../../../src/client/queue/queue-message.ts';
 import type { Worker, WorkerOptions } from '../../../src/client/queue/worker.ts';
@@ -43,6 +44,16 @@ async function fetchesFor(scene: Scene, settings: QueueOptions, options: WorkerO
 
 test('a fast handler gets many messages per fetch', () =>
   Scene.of(OPTIONS, async (scene) => expect(await fetchesFor(scene, {}, {})).toBeLessThan(JOBS / 3)));
+
+test('one slow handler does not stop prefetching, but three in a row do', () => {
+  const prefetch = new Prefetch(true);
+  for (let count = 0; count < 100; count++) prefetch.handled(0);
+  const isPrefetching = [1000, 1000, 1000].map((durationMs) => {
+    prefetch.handled(durationMs);
+    return prefetch.count > 0;
+  });
+  expect(isPrefetching).toEqual([true, true, false]);
+});
 
 test.each([
   ['with prefetch: false', {}, { prefetch: false }, 0],
