@@ -44,6 +44,14 @@ test('a topic auto-created by one broker is immediately usable on every broker',
   }
 });
 
+test('reset() works after all brokers were killed', async () => {
+  await cluster.produce('orders', { value: 'tea' });
+  for (const broker of cluster.brokers) await cluster.kill(broker);
+  await cluster.reset();
+  expect(cluster.brokers.map(({ isRunning }) => isRunning)).toEqual([true, true, true]);
+  expect(await cluster.records('orders')).toEqual([]);
+});
+
 test('acknowledged messages survive killing the leader, which restarts on the same port', async () => {
   await cluster.produce('orders', { value: 'tea', partition: 0 });
   const leader = await cluster.leaderOf('orders');

@@ -208,7 +208,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
       links.mend(node.name, CLIENTS);
       for (const other of this.#parts.nodes) if (!this.#isolated.has(other)) links.mend(node.name, other.name);
     }
-    await this.#awaitMetadataSync();
+    if (this.#parts.nodes.some((node) => this.#isReachable(node))) await this.#awaitMetadataSync();
   }
 
   /** Resolves once all reachable brokers have caught up to the latest metadata offset. */
