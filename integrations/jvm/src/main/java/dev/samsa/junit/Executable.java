@@ -1,0 +1,144 @@
+package dev.samsa.junit;
+
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import java.io.File;
+import java.io.IOException;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.nio.channels.Channels;
+import java.nio.channels.FileChannel;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.nio.file.attribute.PosixFilePermissions;
+import java.security.DigestInputStream;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.Properties;
+
+/** Finds the {@code samsa} executable: by a setting, on the PATH, or by downloading the release of this jar. */
+final class Executable {
+  private static final String OS = System.getProperty("os.name").toLowerCase(Locale.ROOT);
+  private static final boolean WINDOWS = OS.startsWith("windows");
+  private static final boolean MAC = OS.startsWith("mac");
+  private static final String ALTERNATIVES = "put samsa on the PATH, or set samsa.executable to its path";
+  private static final int DOWNLOAD_TIMEOUT_MS = 60_000;
+
+  private Executable() {}
+
+  /** Reads a system property such as {@code samsa.cache.dir}, or else the variable {@code SAMSA_CACHE_DIR}. */
+  static Optional<String> setting(String name) {
+    return nonBlank(System.getProperty(name)).or(() -> variable(name.toUpperCase(Locale.ROOT).replace('.', '_')));
+  }
+
+  static String find() {
+    return setting("samsa.executable").or(Executable::onPath).orElseGet(() -> downloaded().toString());
+  }
+
+  private static Optional<String> onPath() {
+    for (var directory : variable("PATH").orElse("").split(File.pathSeparator)) {
+      for (var name : WINDOWS ? List.of("samsa.exe", "samsa.cmd") : List.of("samsa")) {
+        var file = new File(directory, name);
+        if (!directory.isEmpty() && file.isFile() && file.canExecute()) return Optional.of(file.getPath());
+      }
+    }
+    return Optional.empty();
+  }
+
+  private static Path downloaded() {
+    var release = release();
+    var name = fileName();
+    var sha256 = release.getProperty(name);
+    if (sha256 == null) throw new SamsaException("this jar has no checksum for " + name + ": " + ALTERNATIVES);
+    // A file gets this name only after it was verified and flushed.
+    var target = cacheDirectory().resolve("executables").resolve(sha256).resolve(name);
+    if (Files.isRegularFile(target)) return target;
+    var base = setting("samsa.download.url").orElse(release.getProperty("url"));
+    var url = base.replaceFirst("/+$", "") + "/v" + release.getProperty("version") + "/" + name;
+    try {
+      createPrivateDirectories(target.getParent());
+      // File locks exclude only other processes. An interned string also excludes the threads of all class loaders.
+      synchronized (target.toString().intern()) {
+        try (var lock = FileChannel.open(target.resolveSibling("lock"), CREATE, WRITE)) {
+          lock.lock();
+          if (!Files.isRegularFile(target)) download(url, sha256, target);
+        }
+      }
+      return target;
+    } catch (IOException | IllegalArgumentException | NoSuchAlgorithmException e) {
+      var advice = "Set samsa.download.url to a mirror, " + ALTERNATIVES;
+      throw new SamsaException("cannot download " + url + " to " + target + ": " + e + ". " + advice, e);
+    }
+  }
+
+  private static void download(String url, String sha256, Path target) throws IOException, NoSuchAlgorithmException {
+    System.err.println("samsa: downloading " + url);
+    var connection = URI.create(url).toURL().openConnection();
+    connection.setConnectTimeout(DOWNLOAD_TIMEOUT_MS);
+    connection.setReadTimeout(DOWNLOAD_TIMEOUT_MS);
+    if (connection instanceof HttpURLConnection http && http.getResponseCode() != 200) {
+      throw new IOException("HTTP status " + http.getResponseCode());
+    }
+    var digest = MessageDigest.getInstance("SHA-256");
+    var partial = target.resolveSibling("partial");
+    try {
+      try (var in = new DigestInputStream(connection.getInputStream(), digest);
+          var out = FileChannel.open(partial, CREATE, WRITE, TRUNCATE_EXISTING)) {
+        in.transferTo(Channels.newOutputStream(out));
+        out.force(true);
+      }
+      var found = HexFormat.of().formatHex(digest.digest());
+      if (!found.equals(sha256)) throw new IOException("SHA-256 mismatch: found " + found + ", expected " + sha256);
+      partial.toFile().setExecutable(true);
+      Files.move(partial, target, StandardCopyOption.ATOMIC_MOVE);
+    } finally {
+      Files.deleteIfExists(partial);
+    }
+  }
+
+  /** Written by {@code npm run release}: {@code version}, {@code url}, and the SHA-256 of each executable. */
+  private static Properties release() {
+    var release = new Properties();
+    try (var in = Executable.class.getResourceAsStream("release.properties")) {
+      if (in != null) release.load(in);
+    } catch (IOException e) {
+      throw new SamsaException("cannot read release.properties from the samsa-junit jar", e);
+    }
+    return release;
+  }
+
+  private static String fileName() {
+    var cpu = System.getProperty("os.arch").replaceAll("amd64|x86_64", "x64").replace("aarch64", "arm64");
+    return WINDOWS ? "samsa-windows-" + cpu + ".exe" : "samsa-" + (MAC ? "macos" : OS) + "-" + cpu;
+  }
+
+  /** The directory in which the executable also unpacks itself. */
+  private static Path cacheDirectory() {
+    var home = Path.of(System.getProperty("user.home"));
+    var ofUser = MAC
+        ? home.resolve("Library/Caches")
+        : variable(WINDOWS ? "LOCALAPPDATA" : "XDG_CACHE_HOME").map(Path::of).orElse(home.resolve(".cache"));
+    return setting("samsa.cache.dir").map(Path::of).orElse(ofUser.resolve("samsa")).toAbsolutePath();
+  }
+
+  private static void createPrivateDirectories(Path path) throws IOException {
+    var ownerOnly = PosixFilePermissions.fromString("rwx------");
+    if (WINDOWS) Files.createDirectories(path);
+    else Files.createDirectories(path, PosixFilePermissions.asFileAttribute(ownerOnly));
+  }
+
+  private static Optional<String> variable(String name) {
+    return nonBlank(System.getenv(name));
+  }
+
+  private static Optional<String> nonBlank(String value) {
+    return Optional.ofNullable(value).filter(text -> !text.isBlank());
+  }
+}

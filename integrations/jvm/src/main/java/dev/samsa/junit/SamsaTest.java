@@ -1,0 +1,64 @@
+package dev.samsa.junit;
+
+import java.lang.annotation.Documented;
+import java.lang.annotation.ElementType;
+import java.lang.annotation.Inherited;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
+import java.lang.annotation.Target;
+import org.junit.jupiter.api.extension.ExtendWith;
+
+/**
+ * Starts a Kafka broker for a test class. Constructors, lifecycle methods and tests can declare a {@link SamsaBroker}
+ * parameter, or a {@link SamsaCluster} if {@link #brokers()} is set.
+ *
+ * <p>In a Spring test, the broker belongs to the application context, and is cached and closed with it. It is a bean,
+ * and its address is in {@code spring.kafka.bootstrap-servers} and {@code spring.embedded.kafka.brokers}. The string
+ * attributes of this annotation can contain <code>${placeholders}</code> there.
+ *
+ * <p>After each test, faults are removed, and killed or isolated brokers are brought back. With parallel execution,
+ * tests that share a broker run one at a time.
+ */
+@Documented
+@Inherited
+@Target(ElementType.TYPE)
+@Retention(RetentionPolicy.RUNTIME)
+@ExtendWith(SamsaExtension.class)
+public @interface SamsaTest {
+  /** Starts a {@link SamsaCluster} of this size. By default there is a single broker, which cannot be killed. */
+  int brokers() default 0;
+
+  /** Topics that exist from the start and after each reset. */
+  String[] topics() default {};
+
+  /**
+   * The partition count of {@link #topics()} and of automatically created topics. The default is 1, or 2 in a Spring
+   * test, as with {@code @EmbeddedKafka}.
+   */
+  int partitions() default 0;
+
+  /** Broker configs as {@code key=value}. An unknown key fails the start. */
+  String[] brokerProperties() default {};
+
+  /** A file or classpath resource with broker configs. {@link #brokerProperties()} take precedence. */
+  String brokerPropertiesLocation() default "";
+
+  /** A file or classpath resource that declares the initial state. See {@link SamsaBroker.Builder#init(String)}. */
+  String init() default "";
+
+  /** In a Spring test, the property that receives the bootstrap servers. */
+  String bootstrapServersProperty() default "spring.kafka.bootstrap-servers";
+
+  /** Whether each test starts with an empty broker. */
+  Reset reset() default Reset.DEFAULT;
+
+  /** When {@link SamsaBroker#reset()} is called automatically. */
+  enum Reset {
+    /** {@link #EACH_TEST}, except in a Spring test, where it is {@link #NEVER}, as with {@code @EmbeddedKafka}. */
+    DEFAULT,
+    /** Before each test and its {@code @BeforeEach} methods. */
+    EACH_TEST,
+    /** Tests see the records and groups of earlier tests. */
+    NEVER
+  }
+}
