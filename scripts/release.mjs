@@ -2,7 +2,7 @@
  * `npm run release`: builds the artefacts into `release/`, with their SBOMs and `SHA256SUMS`. It publishes nothing.
  *
  *   PART …           any of: package, chart, a target such as linux-x64, python (all wheels), python-TARGET, image,
- *                    image-root (only the image's files), sums
+ *                    image-root (only the image's files), jvm (pins the executables in the directory), sums
  *   --out DIRECTORY
  *   --tag NAME       the image tag (`samsa:VERSION`)
  */
@@ -13,6 +13,7 @@ import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ensureBuilt, ensureInstalled, npm, root } from './bootstrap.mjs';
 import { buildImageRoot } from './release/image-root.mjs';
+import { buildJvm } from './release/jvm.mjs';
 import { nodeOf, programOf, version } from './release/program.mjs';
 import { componentsOfPackage, componentsOfSingleFile, sbomOf, systemComponents } from './release/sbom.mjs';
 import { buildSingleFile } from './release/single-file.mjs';
@@ -36,6 +37,7 @@ const parts = {
   ...Object.fromEntries(Object.keys(targets).map((target) => [target, () => singleFile(target)])),
   python: buildWheels,
   image: buildImage,
+  jvm: () => buildJvm(toolOf('jvm part', ['mvn']), out),
 };
 const otherParts = {
   ...Object.fromEntries(Object.keys(targets).map((target) => [`python-${target}`, () => buildWheel(target)])),

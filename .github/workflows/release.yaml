@@ -38,8 +38,24 @@ jobs:
       - uses: actions/upload-artifact@v4
         with: { name: '${{ matrix.file }}', path: release/samsa* }
 
+  # The jar pins the checksums of all single files, so it is built after them.
+  jvm:
+    needs: build
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24 }
+      - uses: actions/setup-java@v5
+        with: { distribution: temurin, java-version: 17 }
+      - uses: actions/download-artifact@v5
+        with: { path: release, merge-multiple: true }
+      - run: npm run release -- jvm
+      - uses: actions/upload-artifact@v4
+        with: { name: samsa-junit, path: release/samsa-junit-* }
+
   draft:
-    needs: [ci, build]
+    needs: [ci, build, jvm]
     runs-on: ubuntu-24.04
     permissions:
       contents: write

@@ -1,0 +1,63 @@
+/** Builds `integrations/jvm` as Maven Central wants it: the jar, its sources, its Javadoc and its POM (ADR 0107). */
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { root } from '../bootstrap.mjs';
+import { fileNameOf, targets } from './targets.mjs';
+
+const { version, repository } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+/** The URL in the checked-in POM. */
+const PLACEHOLDER_URL = 'https://repository.invalid';
+
+/** @param out the directory that has the single executables, and receives the artifacts */
+export function buildJvm(maven, out) {
+  const source = join(root, 'integrations', 'jvm');
+  const work = mkdtempSync(join(tmpdir(), 'samsa-jvm-'));
+  try {
+    const url = repositoryUrl();
+    const resources = join(work, 'src', 'main', 'resources');
+    cpSync(join(source, 'src', 'main'), join(work, 'src', 'main'), { recursive: true });
+    cpSync(join(root, 'LICENSE'), join(resources, 'META-INF', 'LICENSE'));
+    const missing = pinExecutables(out, `${url}/releases/download`, resources);
+    if (missing.length > 0) console.error(`Do not publish this jar: it cannot download ${missing.join(', ')}.`);
+    if (url === PLACEHOLDER_URL) console.error('Do not publish this jar: package.json has no repository.');
+    const pom = readFileSync(join(source, 'pom.xml'), 'utf8')
+      .replace(/<!-- The release script.*\s*<version>.*<\/version>/, `<version>${version}</version>`)
+      .replaceAll(PLACEHOLDER_URL, url);
+    writeFileSync(join(work, 'pom.xml'), pom);
+    execFileSync(maven, ['--batch-mode', '--quiet', 'package'], { cwd: work, stdio: ['ignore', 2, 2] });
+    const name = `samsa-junit-${version}`;
+    for (const suffix of ['.jar', '-sources.jar', '-javadoc.jar']) {
+      cpSync(join(work, 'target', name + suffix), join(out, name + suffix));
+    }
+    writeFileSync(join(out, `${name}.pom`), pom);
+  } finally {
+    rmSync(work, { recursive: true, force: true });
+  }
+}
+
+/**
+ * Writes the resource from which the jar learns where to download the executables in `directory`, and their checksums.
+ * Returns the names of the executables that are not there.
+ */
+export function pinExecutables(directory, url, resources) {
+  const names = Object.keys(targets).map(fileNameOf);
+  const present = names.filter((name) => existsSync(join(directory, name)));
+  const sumOf = (name) =>
+    createHash('sha256')
+      .update(readFileSync(join(directory, name)))
+      .digest('hex');
+  const lines = [`version=${version}`, `url=${url}`, ...present.map((name) => `${name}=${sumOf(name)}`)];
+  const folder = join(resources, 'dev', 'samsa', 'junit');
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'release.properties'), `${lines.join('\n')}\n`);
+  return names.filter((name) => !present.includes(name));
+}
+
+function repositoryUrl() {
+  const { GITHUB_SERVER_URL, GITHUB_REPOSITORY } = process.env;
+  if (GITHUB_SERVER_URL && GITHUB_REPOSITORY) return `${GITHUB_SERVER_URL}/${GITHUB_REPOSITORY}`;
+  return /https:\/\/.+?(?=(\.git)?$)/.exec(repository?.url ?? repository ?? '')?.[0] ?? PLACEHOLDER_URL;
+}
