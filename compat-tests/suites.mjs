@@ -165,6 +165,16 @@ export const suites = {
     does: 'Samsa and Apache Kafka are backed up under load, deleted, and restored to the end and to times in the middle',
     programs: ['backup/backup.mjs'],
   },
+  jvm: {
+    does: 'the JUnit extension: its API, the download, and killed JVMs',
+    programs: ['jvm/jvm.mjs'],
+    short: '',
+  },
+  'jvm-spring': {
+    does: 'the released jar in Spring Boot and Surefire, timed against @EmbeddedKafka; `-- --boot VERSION`, `-- WORD` chooses scenarios',
+    programs: ['jvm/spring.mjs'],
+    isAlone: true,
+  },
   'mirror-maker': {
     does: 'MirrorMaker 2 between Samsa and Apache Kafka, which are killed in the full run',
     programs: ['mirror-maker/mirror-maker.mjs'],
@@ -272,7 +282,7 @@ export const suites = {
     isAlone: true,
   },
   recipes: {
-    does: 'the recipes of docs/recipes: Testcontainers, NestJS, Spring Boot, GitHub Actions, Compose; needs root; `-- NAME` runs one',
+    does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- NAME` runs one',
     programs: ['recipes/recipes.mjs'],
   },
   delayed: {

@@ -30,7 +30,6 @@ const recipes = {
   'testcontainers-python': passes('.venv/bin/pytest', /\b1 passed/),
   'testcontainers-go': passes('go test -v', /--- PASS: TestAGreetingComesBack/),
   'testcontainers-java': maven,
-  'spring-boot': maven,
   nestjs: passes('npm test', /pass 1\b/),
   compose,
   'github-actions': githubActions,

@@ -22,7 +22,6 @@ await withContainers(async (home) => {
     'testcontainers-python': 'python3 -m venv .venv && .venv/bin/pip install --quiet -r requirements.txt',
     'testcontainers-go': 'go mod tidy && go test -run nothing',
     'testcontainers-java': maven,
-    'spring-boot': maven,
     nestjs: `${npm} ${join(out, `samsa-${version}.tgz`)}`,
     compose: 'true',
     'github-actions': 'true',

@@ -239,7 +239,7 @@ function compiledJava(kind, sources, { libsOf: pom = folder('java', 'pom.xml') }
 }
 
 /** The class path of a pom's jars. The pom omits the Apache Kafka version, which `release` supplies. */
-function jarsOf(kind, pom, release = kafkaRelease) {
+export function jarsOf(kind, pom, release = kafkaRelease) {
   const name = `${kind}-libs-${release}`;
   const libs = join(cache, name);
   once(name, [pom], libs, () => {
