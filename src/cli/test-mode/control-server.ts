@@ -11,7 +11,7 @@ import { stringify } from '../../services/http/json-text.ts';
 import { isJsonValue } from '../../services/http/json-values.ts';
 import { PROBLEM_TYPE, problemOf } from '../../services/http/problem.ts';
 import { parseRequestJson } from '../../services/http/request-json.ts';
-import { isLocalName } from '../../services/http/server/local-names.ts';
+import { rejectBrowsers } from './browser-check.ts';
 import { Fields } from './fields.ts';
 
 const MAX_BODY_BYTES = 64 * 1024 * 1024;
@@ -28,6 +28,8 @@ export interface Route {
 export class ControlServer {
   readonly url: string;
   readonly #server: Server;
+  readonly #host: string;
+  readonly #boundAddress: string;
   #routes: readonly Route[] | undefined;
 
   /** Binds the port. Requests fail with status 503 until `serve` is called. */
@@ -42,11 +44,17 @@ export class ControlServer {
       });
     }
     const bound = server.address();
-    return new ControlServer(server, host, typeof bound === 'object' && bound !== null ? bound.port : port);
+    return new ControlServer(
+      server,
+      host,
+      typeof bound === 'object' && bound !== null ? bound : { address: host, port },
+    );
   }
 
-  private constructor(server: Server, host: string, port: number) {
+  private constructor(server: Server, host: string, { address, port }: { address: string; port: number }) {
     this.#server = server;
+    this.#host = host;
+    this.#boundAddress = address;
     this.url = urlOf({ scheme: 'http', host, port });
     server.on('request', (request, response) => void this.#respond(request, response));
   }
@@ -73,7 +81,7 @@ export class ControlServer {
   }
 
   async #handle(request: IncomingMessage): Promise<unknown> {
-    rejectBrowsers(request);
+    rejectBrowsers(request.headers, this.#host, this.#boundAddress);
     const body = await readBody(request);
     if (this.#routes === undefined) throw new KafkaError('BROKER_NOT_AVAILABLE', 'the broker is still starting');
     const [path = '', query] = (request.url ?? '').split('?');
@@ -97,13 +105,6 @@ function send(response: ServerResponse, status: number, type: string, body: stri
 /** The embedded API reports invalid arguments with the built-in error types. */
 function isInvalidInput(failure: unknown): failure is Error {
   return [TypeError, RangeError, SyntaxError, URIError].some((type) => failure instanceof type);
-}
-
-/** There is no authentication, so web pages must not reach the routes, neither cross-origin nor by DNS rebinding. */
-function rejectBrowsers({ headers: { origin, host = '', 'sec-fetch-site': site = 'none' } }: IncomingMessage): void {
-  if (origin === undefined && site === 'none' && isLocalName(host.replace(/:\d+$/, ''))) return;
-  const reason = 'the control interface rejects web pages and public host names; use an IP address or a local name';
-  throw new KafkaError('CLUSTER_AUTHORIZATION_FAILED', reason);
 }
 
 async function readBody(request: IncomingMessage): Promise<object> {
