@@ -12,6 +12,12 @@ export async function buildTypes(entries) {
   cpSync(await cached('types', key, (into) => bundleTypes(entries, into)), join(root, 'dist'), { recursive: true });
 }
 
+/** The compiler indents with four spaces, and the sources with two. */
+const twoSpaces = {
+  name: 'two-spaces',
+  renderChunk: (code) => code.replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2)),
+};
+
 async function bundleTypes(entries, dir) {
   const require = createRequire(join(await releaseTools(), 'package.json'));
   // The temporary directory is inside the repository, so that the compiler can resolve package types.
@@ -22,7 +28,7 @@ async function bundleTypes(entries, dir) {
     const declaration = (source) => join(single, source.replace(/\.ts$/, '.d.ts'));
     const bundle = await require('rollup').rollup({
       input: Object.fromEntries(Object.entries(entries).map(([name, source]) => [name, declaration(source)])),
-      plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') })],
+      plugins: [require('rollup-plugin-dts').dts({ tsconfig: join(single, 'tsconfig.json') }), twoSpaces],
       external: (name) => /^[@\w][^:]*$|^node:/.test(name),
       treeshake: { moduleSideEffects: false },
       // Ignore the dts plugin's warnings about types that entry points share without exporting them.

@@ -47,7 +47,8 @@ export interface ConsumedMessage {
   readonly timestamp: number;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
-  readonly headers: readonly RecordHeader[];
+  // Not `RecordHeader`, which would add all record types to the published declarations.
+  readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
 }
 
 /** Converts a message to a record. Throws a descriptive `TypeError` for invalid input. */

@@ -93,6 +93,11 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   }
 
   /** @internal */
+  protected runningBroker(): Broker {
+    return this.#broker;
+  }
+
+  /** @internal */
   protected openClient(clientId: string): LocalClient {
     return this.#broker.localClient({ clientId });
   }

@@ -1,3 +1,4 @@
+import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
 import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts';
 import { throwIfFailed } from '../client/errors.ts';
@@ -14,6 +15,7 @@ import { SCHEMAS_TOPIC, SystemTopics } from '../common/config/system-topics.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import { type CommittedOffset, committedOffsets } from './committed-offsets.ts';
 import type { EmbeddedLink, RequestClient } from './link.ts';
+import type { DataMessage, SchemaOptions, WithSchema } from './schema-options.ts';
 import { checkTopicOptions, type TopicOptions } from './start-topics.ts';
 import { type MessageStream, messageStream, type StartOffset, type StreamOptions, startOffset } from './stream.ts';
 import { EmbeddedTransaction, type Transaction } from './transaction.ts';
@@ -27,7 +29,7 @@ const WAIT_TIMEOUT_MS = 4_000;
 const WAIT_INTERVAL_MS = 50;
 const CONSUME_OPTIONS = ['partition', 'offset', 'maxMessages', 'maxWaitMs', 'isolation'];
 const STREAM_OPTIONS = ['partition', 'offset', 'isolation', 'signal'];
-const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation'];
+const PRODUCE_OPTIONS = ['acks', 'timeoutMs', 'compression', 'allowAutoTopicCreation', 'keySchema', 'valueSchema'];
 const WAIT_OPTIONS = ['timeout', 'interval'];
 
 /**
@@ -87,6 +89,8 @@ export abstract class EmbeddedClient {
   protected abstract openLink(): EmbeddedLink;
   /** @internal Opens an additional client that is subject to faults and uses the brokers' clock. */
   protected abstract openClient(clientId: string): { readonly cluster: Cluster; close(): unknown };
+  /** @internal A running broker, whose sandbox encodes messages with schemas. */
+  protected abstract runningBroker(): Broker;
   /** @internal */
   protected abstract readonly brokerClock: Clock;
   /** @internal Real time, for code that waits for the brokers. */
@@ -109,17 +113,35 @@ export abstract class EmbeddedClient {
 
   /**
    * Produces one or more messages and resolves once they are written. Rejects with a `KafkaError` if any message fails;
-   * earlier messages may have been written. See `LocalClient.produce` for per-message results.
+   * earlier messages may have been written. See `client.produce` for per-message results. With a schema, the key or value
+   * is data, which is encoded in Confluent's wire format.
    */
-  produce(topic: string, message: Message, options?: ProduceOptions): Promise<ProducedMessage>;
-  produce(topic: string, messages: readonly Message[], options?: ProduceOptions): Promise<ProducedMessage[]>;
+  produce(topic: string, message: Message, options?: ProduceOptions & SchemaOptions): Promise<ProducedMessage>;
+  produce(
+    topic: string,
+    messages: readonly Message[],
+    options?: ProduceOptions & SchemaOptions,
+  ): Promise<ProducedMessage[]>;
+  produce(
+    topic: string,
+    messages: readonly DataMessage[],
+    options: ProduceOptions & WithSchema,
+  ): Promise<ProducedMessage[]>;
+  produce(topic: string, message: DataMessage, options: ProduceOptions & WithSchema): Promise<ProducedMessage>;
   async produce(
     topic: string,
-    given: Message | readonly Message[],
-    options: ProduceOptions = {},
+    given: DataMessage | readonly DataMessage[],
+    options: ProduceOptions & SchemaOptions = {},
   ): Promise<ProducedMessage | ProducedMessage[]> {
     rejectUnknown('produce', options, PRODUCE_OPTIONS);
-    return produceMessages(given, (messages) => this.client.produce(topic, messages, options));
+    // The cast is safe because keys and values without a schema are validated when they are converted to records.
+    return produceMessages(given as Message | readonly Message[], async (messages) => {
+      if ((options.keySchema ?? options.valueSchema) === undefined)
+        return this.client.produce(topic, messages, options);
+      const { encodeMessages } = await import('./schema-encoding.ts');
+      const encoded = await encodeMessages(this.runningBroker(), this.openLink().cluster, topic, messages, options);
+      return this.client.produce(topic, encoded, options);
+    });
   }
 
   /**

@@ -2,6 +2,7 @@
 import { ErrorCode, type ErrorName } from '../../protocol/errors.ts';
 import { brokerHandlers } from '../broker/handlers/table.ts';
 import { didYouMean } from '../common/collections/closest-name.ts';
+import type { ApiName } from './api-name.ts';
 
 const DISK_ERRORS = ['ENOSPC', 'EIO'] as const;
 const SWITCH_EFFECTS = ['barrier', 'disconnect', 'blackHole'];
@@ -15,7 +16,7 @@ const KEYS = ['api', 'clientId', 'topic', 'count', 'after', ...EFFECTS];
  */
 export interface FaultTarget {
   /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup` … */
-  readonly api?: string;
+  readonly api?: ApiName;
   readonly clientId?: string;
   /** Matches requests that mention this topic. Incremental fetch requests mention only topics that have changed. */
   readonly topic?: string;

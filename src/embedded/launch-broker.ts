@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { DefaultExecutor } from '../broker/node/default-executor.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import type { BrokerConfigs } from '../common/config/config-types.ts';
 import { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import { SystemClock } from '../common/platform/clock.ts';
 import { MemoryFileSystem } from '../common/platform/files/memory-file-system.ts';
@@ -37,7 +38,7 @@ export interface StartBrokerOptions {
    * Kafka configuration, as in server.properties. To enable HTTP, set `http.listeners` to `http://127.0.0.1:0`, which
    * picks a free port.
    */
-  readonly configs?: Settings;
+  readonly configs?: BrokerConfigs;
   /** Whether to serve a schema registry on a free port; see `schemaRegistryUrl`. `reset()` deletes its schemas. */
   readonly schemaRegistry?: boolean;
   /** `console`, NestJS's `Logger`, or a pino-like logger. Default: no logs. */

@@ -3,9 +3,10 @@ import { throwIfFailed } from '../client/errors.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import type { TopicConfigs } from '../common/config/config-types.ts';
 import { rejectUnknownTopicConfigs } from '../common/config/topic-keys.ts';
 
-export type TopicOptions = Omit<NewTopic, 'name'>;
+export type TopicOptions = Omit<NewTopic, 'name' | 'configs'> & { readonly configs?: TopicConfigs };
 /** Maps topic names to a partition count or to topic options. */
 export type StartTopics = Readonly<{ [name: string]: number | TopicOptions }>;
 

@@ -98,6 +98,14 @@ describe('a single broker', () => {
     expect(valuesOf(await samsa.call('POST /topics/orders/consume', { offset: 1 }))).toEqual([null]);
   });
 
+  test('records can be encoded with a schema', async () => {
+    const body = { records: [{ value: { json: 250 } }], valueSchema: { schema: { type: 'int' } } };
+    expect((await samsa.call('POST /topics/orders/records', body)).status).toBe(200);
+    // The magic byte, schema ID 1, and 250 as a zigzag varint.
+    const base64 = Buffer.from('0000000001f403', 'hex').toString('base64');
+    expect(valuesOf(await samsa.call('GET /topics/orders/records?format=base64'))).toEqual([{ base64 }]);
+  });
+
   test('topics can be created, described and deleted', async () => {
     await samsa.call('POST /topics', { name: 'orders', numPartitions: 2, configs: { 'retention.ms': 5_000 } });
     expect((await samsa.call('GET /topics/orders')).body.partitions).toMatchObject([
@@ -196,15 +204,16 @@ describe('a single broker', () => {
     });
   });
 
-  test.each([{ origin: 'https://example.com' }, { host: 'example.com' }, { 'sec-fetch-site': 'cross-site' }])(
-    'a request from a web page is rejected: %j',
-    async (headers) => {
-      const response = await new Promise<IncomingMessage>((resolve) =>
-        get(samsa.ready.controlUrl, { headers }, resolve),
-      );
-      expect(response.resume().statusCode).toBe(403);
-    },
-  );
+  test.each([
+    { origin: 'https://example.com' },
+    { host: 'example.com' },
+    { host: 'evil.local:8083' },
+    { host: 'evil' },
+    { 'sec-fetch-site': 'cross-site' },
+  ])('a request from a web page is rejected: %j', async (headers) => {
+    const response = await new Promise<IncomingMessage>((resolve) => get(samsa.ready.controlUrl, { headers }, resolve));
+    expect(response.resume().statusCode).toBe(403);
+  });
 
   test("the broker's HTTP API has no control routes", async () => {
     for (const path of ['/reset', '/test/reset']) expect((await samsa.http(`POST ${path}`)).status).toBe(404);

@@ -112,9 +112,9 @@ describe('a transaction', () => {
   });
 
   test('commits even if its coordinators are briefly unavailable', async () => {
-    const fault = (api: string) =>
+    const fault = (api: 'InitProducerId' | 'TxnOffsetCommit' | 'EndTxn') =>
       broker.faults.inject({ api, clientId: 'samsa-embedded', error: 'COORDINATOR_NOT_AVAILABLE', count: 1 });
-    const faults = ['InitProducerId', 'TxnOffsetCommit', 'EndTxn'].map(fault);
+    const faults = (['InitProducerId', 'TxnOffsetCommit', 'EndTxn'] as const).map(fault);
     await broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
       await tx.commitOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }]);
@@ -125,7 +125,7 @@ describe('a transaction', () => {
   });
 
   test('reports an error if its coordinator stays unavailable during the commit', async () => {
-    const request = { api: 'EndTxn', clientId: 'samsa-embedded' };
+    const request = { api: 'EndTxn', clientId: 'samsa-embedded' } as const;
     const fault = broker.faults.inject({ ...request, error: 'COORDINATOR_NOT_AVAILABLE' });
     const pending = broker.transaction((tx) => tx.send('bills', { value: '12' }));
     const response = expect(pending).rejects.toThrow('it is unknown whether the transaction was committed');

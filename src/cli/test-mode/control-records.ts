@@ -22,6 +22,21 @@ export function readRecord(record: Fields): Message {
   return toMessage(json, record.nameOf(''));
 }
 
+/** Reads a `keySchema` or `valueSchema`. */
+export function readSchema(request: Fields, name: string) {
+  const given = request.object(name, ['id', 'subject', 'version', 'message', 'schema', 'schemaType']);
+  const string = (field: string): string => given.string(field);
+  const integer = (field: string): number => given.integer(field, 1);
+  return given.optional({
+    id: integer,
+    subject: string,
+    version: integer,
+    message: string,
+    schema: (field) => (typeof given.values[field] === 'string' ? string(field) : JSON.stringify(given.values[field])),
+    schemaType: (field) => given.oneOf(field, ['AVRO', 'JSON', 'PROTOBUF']),
+  });
+}
+
 /** Reads the request's `format` first, so that an invalid one fails before any waiting. */
 export async function recordsResponse(request: Fields, read: () => Promise<readonly ConsumedMessage[]>) {
   const format = request.has('format') ? request.oneOf('format', ['text', 'json', 'base64']) : 'text';

@@ -10,7 +10,7 @@ import type { EmbeddedCluster } from '../../embedded/cluster/embedded-cluster.ts
 import type { EmbeddedBroker } from '../../embedded/embedded-broker.ts';
 import type { WaitOptions } from '../../embedded/embedded-client.ts';
 import { apiName, type Fault } from '../../embedded/fault.ts';
-import { RECORD_FIELDS, readRecord, recordsResponse } from './control-records.ts';
+import { RECORD_FIELDS, readRecord, readSchema, recordsResponse } from './control-records.ts';
 import type { Route } from './control-server.ts';
 import type { Fields } from './fields.ts';
 
@@ -181,10 +181,14 @@ function topicRoutes(target: Target): Route[] {
 
 function recordRoutes(target: Target): Route[] {
   return [
-    route('POST /topics/{topic}/records', ['records', 'compression'], async (request) => {
+    route('POST /topics/{topic}/records', ['records', 'compression', 'keySchema', 'valueSchema'], async (request) => {
       if (!request.has('records')) request.reject('records', 'a list');
       const messages = request.list('records', RECORD_FIELDS).map(readRecord);
-      const options = request.optional({ compression: (name) => request.oneOf(name, COMPRESSIONS) });
+      const options = request.optional({
+        compression: (name) => request.oneOf(name, COMPRESSIONS),
+        keySchema: (name) => readSchema(request, name),
+        valueSchema: (name) => readSchema(request, name),
+      });
       return { records: await target.produce(request.string('topic'), messages, options) };
     }),
     route('GET /topics/{topic}/records', ['format'], (request) =>

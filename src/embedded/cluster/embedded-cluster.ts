@@ -1,5 +1,6 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { MetadataImage } from '../../broker/metadata/image/image.ts';
+import type { Broker } from '../../broker/node/broker.ts';
 import { clientConfig, parseAddress } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
@@ -121,6 +122,11 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   get #firstRunning(): ClusterNode {
     const { nodes } = this.#parts;
     return nodes.find((node) => this.#isReachable(node)) ?? nodes[0]!;
+  }
+
+  /** @internal */
+  protected runningBroker(): Broker {
+    return this.#firstRunning.broker;
   }
 
   /** @internal */

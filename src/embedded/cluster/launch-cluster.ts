@@ -1,4 +1,5 @@
 import { controllerCount, replicationFactor } from '../../common/config/cluster-size.ts';
+import type { BrokerConfigs } from '../../common/config/config-types.ts';
 import { AdjustableClock } from '../../common/platform/adjustable-clock.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { type Logger, silentLogger } from '../../common/platform/logging/logger.ts';
@@ -34,7 +35,7 @@ export interface StartClusterOptions {
    * Kafka configuration for all brokers, as in server.properties. Ports must be 0. To enable HTTP, set `http.listeners`
    * to `http://127.0.0.1:0`.
    */
-  readonly configs?: Settings;
+  readonly configs?: BrokerConfigs;
   /**
    * Whether a killed broker loses a random part of its unflushed writes, as in a power failure. Uses more memory.
    * Default: false.

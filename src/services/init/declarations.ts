@@ -15,7 +15,7 @@ import type { createAcls } from '../../admin/acls.ts';
 import type { Message } from '../../client/messages.ts';
 import type { NewTopic } from '../../client/topics.ts';
 import { InitError } from '../../common/config/config-error.ts';
-import { findBrokerKey } from '../../common/config/settings.ts';
+import { findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
 import { rejectUnknownTopicConfigs } from '../../common/config/topic-keys.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../http/invalid.ts';
@@ -71,7 +71,8 @@ export async function declarationsOf(source: Source): Promise<Declarations> {
     configs: Object.entries(configs).map(([name, value]) => {
       const place = placeAt('configs', name);
       // As in Kafka, the broker would store an unknown dynamic config without complaint.
-      if (findBrokerKey(name) === undefined) throw new InitError(`${place()} is not a broker config`);
+      const isKnown = name.startsWith('listener.name.') || (findBrokerKey(name) ?? findThrottleKey(name)) !== undefined;
+      if (!isKnown) throw new InitError(`${place()} is not a broker config`);
       return { place, name, value: String(value) };
     }),
     schemas: await Promise.all(schemas.map((each, at) => declaredSchema(each, placeAt('schemas', at), source))),

@@ -1,8 +1,9 @@
 /** The content of an init file. `init.schema.json` describes the same format. */
 
+import type { BrokerConfigs, TopicConfigs } from '../../common/config/config-types.ts';
 import type { SchemaChoice } from '../schema-registry/wire.ts';
 
-type Configs = Readonly<Record<string, string | number | boolean>>;
+type SubjectChoice = Omit<SchemaChoice, 'id'> & { readonly subject: string };
 type Bytes = string | null | { readonly base64: string } | { readonly json: unknown };
 
 /**
@@ -12,7 +13,7 @@ type Bytes = string | null | { readonly base64: string } | { readonly json: unkn
 export interface InitState {
   readonly topics?: readonly InitTopic[];
   /** Cluster-wide dynamic broker configs. */
-  readonly configs?: Configs;
+  readonly configs?: BrokerConfigs;
   readonly schemas?: readonly InitSchema[];
   readonly users?: readonly InitUser[];
   readonly acls?: readonly InitAcl[];
@@ -22,9 +23,9 @@ export interface InitTopic {
   readonly name: string;
   readonly partitions?: number;
   readonly replicationFactor?: number;
-  readonly configs?: Configs;
-  readonly keySchema?: SchemaChoice;
-  readonly valueSchema?: SchemaChoice;
+  readonly configs?: TopicConfigs;
+  readonly keySchema?: SubjectChoice;
+  readonly valueSchema?: SubjectChoice;
   readonly records?: readonly {
     readonly key?: Bytes;
     readonly value?: Bytes;

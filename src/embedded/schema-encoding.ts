@@ -1,0 +1,59 @@
+/** The `keySchema` and `valueSchema` options of `produce`. Loaded by the first call that has one. */
+import { KafkaError } from '../../protocol/errors.ts';
+import type { Broker } from '../broker/node/broker.ts';
+import type { Cluster } from '../client/cluster.ts';
+import type { Message } from '../client/messages.ts';
+import { rejectUnknown } from '../common/collections/refuse-unknown.ts';
+import { RegistryError } from '../services/schema-registry/errors.ts';
+import { SchemaRegistry, SchemaValues } from '../services/schema-registry/load.ts';
+import type { MessagePart, SchemaChoice } from '../services/schema-registry/wire.ts';
+import type { SchemaOptions } from './schema-options.ts';
+
+const SCHEMA_OPTIONS = ['id', 'subject', 'version', 'message', 'schema', 'schemaType'];
+const OWNER = 'produce';
+
+/** Rejects with INVALID_REQUEST if a schema is missing, invalid or incompatible, or if a message does not match it. */
+export async function encodeMessages(
+  { settings, scheduler, sandbox }: Pick<Broker, 'settings' | 'scheduler' | 'sandbox'>,
+  cluster: Cluster,
+  topic: string,
+  messages: readonly Message[],
+  options: SchemaOptions,
+): Promise<Message[]> {
+  if (settings.text('schema.registry') === 'off') {
+    throw new KafkaError('INVALID_REQUEST', 'schemas cannot be used: this broker has schema.registry=off');
+  }
+  const registry = new SchemaRegistry(settings.text('schema.registry.topic')!, scheduler, sandbox);
+  const choose = async (part: MessagePart): Promise<SchemaChoice | undefined> => {
+    const given = options[`${part}Schema`];
+    if (given === undefined) return undefined;
+    if (typeof given !== 'object' || given === null) throw new TypeError(`${part}Schema must be an object`);
+    rejectUnknown(`${part}Schema`, given, SCHEMA_OPTIONS);
+    const { schema, schemaType = 'AVRO', subject = `${topic}-${part}`, ...choice } = given;
+    if (schema === undefined) return { ...choice, subject };
+    if ((choice.id ?? choice.version) !== undefined) {
+      throw new TypeError(`${part}Schema has a schema to register, so it cannot also have an id or version`);
+    }
+    const content = { schemaType, schema: typeof schema === 'string' ? schema : JSON.stringify(schema) };
+    const request = { ...content, subject, references: [], owner: OWNER, force: false, normalize: false };
+    const { version } = await registry.register(cluster, request).catch((cause: unknown) => {
+      if (!(cause instanceof RegistryError)) throw cause;
+      throw new KafkaError('INVALID_REQUEST', `${part}Schema: ${cause.message}`, { cause });
+    });
+    return { ...choice, subject, version };
+  };
+  const choices = { keySchema: await choose('key'), valueSchema: await choose('value') };
+  const asJson = messages.map((message) => ({
+    ...message,
+    ...(choices.keySchema && { key: jsonOf(message.key) }),
+    ...(choices.valueSchema && { value: jsonOf(message.value) }),
+  }));
+  const values = await SchemaValues.read(registry, cluster, { owner: OWNER });
+  const where = (at: number): string => (messages.length > 1 ? `messages[${at}].` : '');
+  return values.encodeAll(asJson, choices, { maxBytes: 2 ** 31, where });
+}
+
+/** Bytes are already JSON text, and null stays a missing key or a tombstone. */
+function jsonOf(data: Message['value']): Message['value'] {
+  return data === undefined || data === null || ArrayBuffer.isView(data) ? data : JSON.stringify(data);
+}
