@@ -2,10 +2,11 @@
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { NewRecord } from '../../../protocol/records/batch.ts';
-import { partitionName } from '../../../protocol/topic-partition.ts';
+import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { appendOnce } from '../../client/conditional-append.ts';
 import { throwIfFailed } from '../../client/errors.ts';
+import { Fetcher } from '../../client/fetch.ts';
 import { type Message, toRecord } from '../../client/messages.ts';
 import { listOffsetsOnce } from '../../client/offsets.ts';
 import { partitionForKey } from '../../client/partitioner.ts';
@@ -41,6 +42,21 @@ export async function seedRecords(
   }
   const ends = partitions.map((each) => found.get(partitionName(each))!);
   if (ends.some((end, partition) => end !== 0 && end !== batches[partition]!.length)) return;
+  for (const each of partitions) {
+    if (ends[each.partition] !== 0 && !(await startsWith(cluster, each, batches[each.partition]!))) return;
+  }
   const missing = partitions.filter(({ partition }) => ends[partition] === 0 && batches[partition]!.length > 0);
   await Promise.all(missing.map((each) => appendOnce(cluster, each, 0, batches[each.partition]!)));
+}
+
+/** Whether the partition still starts with these keys and values. */
+async function startsWith(cluster: Cluster, place: TopicPartition, batch: readonly NewRecord[]): Promise<boolean> {
+  const [fetched] = await new Fetcher(cluster).fetch({
+    partitions: [{ ...place, offset: 0 }],
+    maxMessages: batch.length,
+  });
+  const { error, messages } = fetched!;
+  if (error !== null && error.error !== 'OFFSET_OUT_OF_RANGE') throw error;
+  const isSame = (a: Buffer | null | undefined, b: Buffer | null): boolean => (a && b ? a.equals(b) : a === b);
+  return batch.every(({ key, value }, at) => isSame(messages[at]?.key, key) && isSame(messages[at]?.value, value));
 }

@@ -103,6 +103,7 @@ describe('a broker', () => {
   test.each([
     ['only the topic', [], SEEDED],
     ['the seed records of one partition', [{ value: 'b', partition: 1 }], SEEDED],
+    ['as many records as are declared for a partition', [{ value: 'x', partition: 1 }], ['1:0 x']],
     ["a client's records", [1, 1].map((partition) => ({ value: 'x', partition })), ['1:0 x', '1:1 x']],
   ])('after an earlier run has left %s', async (_, left, expected) => {
     const storage = { directory: directory() };
