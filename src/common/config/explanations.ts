@@ -1,10 +1,10 @@
-/** Descriptions of the dynamically updatable configs, for the HTTP API and the console. */
+/** Descriptions of the dynamically updatable and Samsa-specific configs, for the HTTP API, the console and the docs. */
 import type { ActedOnKey, ActedOnTopicKey } from './acted-on.ts';
 import { topicSynonyms } from './catalogue/topic-synonyms.ts';
 
 const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'cleanup.policy':
-    'With delete, messages are removed once the retention time or size is exceeded. With compact, the latest message for each key is kept.',
+    'With delete, old messages are removed by retention time or size. With compact, the latest message for each key is kept.',
   'compression.gzip.level': 'The compression level to use if compression.type is gzip.',
   'compression.type':
     'The codec for stored messages. With producer, the original compression is kept, which is fastest.',
@@ -23,8 +23,8 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'local.retention.bytes': 'How much of a tiered partition stays on local disk. -2 uses retention.bytes.',
   'local.retention.ms': 'How long records of a tiered topic stay on local disk. -2 uses retention.ms.',
   'max.compaction.lag.ms': 'The maximum time a message stays uncompacted.',
-  'max.decompressed.message.bytes': 'The largest message that is accepted, after decompression.',
-  'max.message.bytes': 'The largest batch of messages that is accepted, after compression.',
+  'max.decompressed.message.bytes': 'The maximum message size, after decompression.',
+  'max.message.bytes': 'The maximum record batch size, after compression.',
   'message.timestamp.after.max.ms': 'Messages with a timestamp further in the future than this are rejected.',
   'message.timestamp.before.max.ms': 'Messages with a timestamp further in the past than this are rejected.',
   'message.timestamp.type':
@@ -32,7 +32,7 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'min.cleanable.dirty.ratio':
     'Compaction starts when this fraction of the log is uncompacted. Lower values save space but compact more often.',
   'min.compaction.lag.ms': 'The minimum time a message stays uncompacted.',
-  'min.insync.replicas': 'With fewer in-sync replicas than this, writes with acks=all are rejected.',
+  'min.insync.replicas': 'Writes with acks=all are rejected if fewer replicas than this are in sync.',
   preallocate: 'Whether new segment files are preallocated at their full size.',
   'remote.copy.lag.bytes':
     'A segment is copied to remote storage once this many newer bytes follow it. -1 uses local.retention.bytes.',
@@ -54,8 +54,27 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
 };
 
 const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
-  'cordoned.log.dirs': 'Log directories that get no new partitions, for instance before a disk is removed.',
+  'access.control.allow.origin': 'The origins whose web pages may call the HTTP API (CORS).',
+  'cordoned.log.dirs': 'Log directories that receive no new partitions, for example before a disk is removed.',
   'group.consumer.assignment.interval.ms': 'The minimum time between assignment updates for a consumer group.',
+  'group.share.max.release.backoff.ms': 'The upper limit for the redelivery backoff of a share group.',
+  'http.allowed.hosts': 'Additional host names that HTTP accepts when authentication is off.',
+  'http.authentication.method': 'Whether HTTP requires authentication. If unset, it does when a client listener does.',
+  'http.console': 'Whether the web console is fully enabled, read-only or off.',
+  'http.consume.max.bytes': 'The maximum size of a /consume response.',
+  'http.consume.max.record.bytes': 'The maximum size of a decompressed record that is read over HTTP.',
+  'http.consume.max.records': 'The maximum number of records in a /consume response.',
+  'http.consume.max.wait.ms': 'The maximum time a /consume request waits for records.',
+  'http.idempotence.max.bytes': 'The memory for responses that are cached by idempotency key.',
+  'http.idempotence.ms': 'How long responses are cached by idempotency key.',
+  'http.listeners': 'The http:// or https:// URLs that serve the HTTP API, the console and metrics.',
+  'http.max.connections': 'The maximum number of connections per HTTP listener.',
+  'http.max.in.flight.bytes': 'The total memory for HTTP request bodies, responses and WebSocket frames.',
+  'http.max.in.flight.requests': 'The maximum number of concurrent HTTP requests.',
+  'http.produce.max.records': 'The maximum number of records in an HTTP produce request.',
+  'http.request.max.bytes': 'The maximum size of an HTTP request body or WebSocket frame.',
+  'http.stream.buffer.bytes': 'How much an event stream or WebSocket consumer reads at a time.',
+  'http.stream.heartbeat.ms': 'The heartbeat interval of event streams and WebSockets.',
   'log.cleaner.backoff.ms': 'How often the broker looks for logs to compact.',
   'log.cleaner.dedupe.buffer.size':
     'The memory used to deduplicate keys during compaction. A larger buffer covers more of a log per pass.',
@@ -80,9 +99,41 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
     'The replicas of a broker that is down for this long are recreated on other brokers. -1 means never.',
   'samsa.auto.balance.moves': 'The reassignments started by automatic balancing. Maintained by the brokers.',
   'samsa.auto.balance.rest.ms': 'How long automatic balancing skips a partition after it has been reassigned.',
+  'samsa.auto.voters': 'Whether the cluster automatically spreads its voters across machines.',
+  'samsa.auto.voters.lost.ms': 'How long a voter can be unreachable before it is replaced automatically.',
   'samsa.backup.last.timestamp': 'The time of the last backup. Set by samsa backup.',
   'samsa.backup.max.age.ms': 'Health checks warn if the last backup is older than this.',
   'samsa.balance.excluded.brokers': 'The IDs of brokers that are excluded from balancing, along with their partitions.',
+  'samsa.clock.jump.grace.ms': 'How long expiration ignores a large forward jump of the system clock.',
+  'samsa.connection.max.in.flight.bytes': 'The maximum total size of the in-flight requests of a connection.',
+  'samsa.connection.max.in.flight.requests': 'The maximum number of in-flight requests per connection.',
+  'samsa.coordinator.max.state.bytes': 'The memory for groups, committed offsets and transactional IDs.',
+  'samsa.fetch.max.in.flight.bytes': 'The total memory for fetch responses.',
+  'samsa.fetch.max.wait.ms': 'The upper limit for the wait time that a fetch requests.',
+  'samsa.log.check.compressed.records':
+    'Whether compressed batches are decompressed and validated. Disable it only for trusted producers.',
+  'samsa.log.dir.reserve.bytes': 'The broker rejects writes to a log directory with less free space than this.',
+  'samsa.log.dirs.lost':
+    'The IDs of lost log directories, whose partitions are recreated empty. Set it for one start only.',
+  'samsa.log.level': 'The log level.',
+  'samsa.log.max.open.files': 'The maximum number of log files that are kept open.',
+  'samsa.log.scrub.bytes.per.second': 'The read rate of the background corruption check. 0 disables it.',
+  'samsa.log.scrub.interval.ms': 'The pause between passes of the background corruption check.',
+  'samsa.mirror.config.dir': 'The directory that holds the client properties of each mirror, including credentials.',
+  'samsa.remote.storage': 'The location of remote storage. Setting it enables tiered storage.',
+  'samsa.remote.storage.cache.bytes': 'The size of the on-disk cache for remote reads.',
+  'samsa.remote.storage.delete.grace.ms': 'How long the remote segments of a deleted topic are kept.',
+  'samsa.remote.storage.for.new.topics': 'Whether new topics use tiered storage by default.',
+  'samsa.remote.storage.s3.access.key.id': 'The S3 access key ID.',
+  'samsa.remote.storage.s3.endpoint': 'The URL of an S3-compatible server.',
+  'samsa.remote.storage.s3.path.style': 'Whether the bucket name goes in the URL path instead of the host name.',
+  'samsa.remote.storage.s3.region': 'The S3 region.',
+  'samsa.remote.storage.s3.secret.access.key': 'The S3 secret access key.',
+  'samsa.remote.storage.timeout.ms': 'How long a remote storage request can make no progress before it fails.',
+  'samsa.scheduler.max.messages': 'The maximum number of pending delayed messages per broker.',
+  'schema.registry': 'Whether the schema registry is fully enabled, read-only or off.',
+  'schema.registry.listeners': 'Additional URLs that serve only the schema registry.',
+  'schema.registry.topic': 'The topic that stores schemas.',
   'transaction.partition.verification.enable':
     'Whether the broker verifies the first write of a transaction with the coordinator, which prevents hanging transactions.',
 };

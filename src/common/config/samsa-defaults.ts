@@ -14,11 +14,11 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'controller.listener.names': {
     value: 'CONTROLLER',
-    why: 'A broker without other nodes needs no controller listener. Nodes of a cluster have one called CONTROLLER in `listeners`.',
+    why: 'A single broker needs no controller listener. In a cluster, add one named CONTROLLER to `listeners`.',
   },
   listeners: {
     value: 'PLAINTEXT://localhost:9092',
-    why: 'A broker without configuration is reachable from this machine only (IPv4 and IPv6).',
+    why: 'An unconfigured broker is reachable only from this machine (IPv4 and IPv6).',
   },
   'log.dir': {
     value: './samsa-data',
@@ -26,11 +26,11 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'metadata.max.idle.interval.ms': {
     value: '0',
-    why: 'Kafka writes two records per second, so that metrics show whether the quorum works. An idle Samsa writes nothing.',
+    why: 'Kafka writes two no-op records per second as a liveness signal. An idle Samsa writes nothing.',
   },
   'group.consumer.assignment.interval.ms': {
     value: '0',
-    why: 'Assignments of large groups are computed in the background, one at a time, so small groups need not wait 1 s.',
+    why: 'Small groups get their assignment without a 1 s delay. Large assignments are computed in the background.',
   },
   'group.share.assignment.interval.ms': {
     value: '0',

@@ -5,6 +5,7 @@ import type { ConfigKey } from '../../../src/common/config/catalogue/key.ts';
 import { samsaKeys } from '../../../src/common/config/catalogue/samsa.ts';
 import { topicKeys } from '../../../src/common/config/catalogue/topic.ts';
 import { topicSynonyms } from '../../../src/common/config/catalogue/topic-synonyms.ts';
+import { explanationOf } from '../../../src/common/config/explanations.ts';
 import { CAPPED_WHILE_UNSET, samsaDefaults } from '../../../src/common/config/samsa-defaults.ts';
 import { defaultText } from '../../../src/common/config/settings.ts';
 import { ruleOf } from '../../../src/common/config/value-rules.ts';
@@ -21,7 +22,7 @@ export function configurationDoc(): string {
 ## Defaults that are not Kafka's
 
 ${table(
-  ['key', 'Samsa', 'Kafka', 'why'],
+  ['Key', 'Samsa', 'Kafka', 'Reason'],
   Object.entries(samsaDefaults).map(([name, { value, why }]) => [
     code(name),
     code(value),
@@ -30,50 +31,58 @@ ${table(
   ]),
 )}
 
-The next keys have Kafka's default, but only as an upper limit while they are unset. With fewer live brokers the topic gets fewer
-replicas, so a single broker is enough, and more as brokers join: ${CAPPED_WHILE_UNSET.map(code).join(', ')}.
+While \`default.replication.factor\` is unset, new topics get one replica per broker, up to three. See [Setting up a cluster](cluster.md).
 
-While \`default.replication.factor\` is unset, new topics get as many replicas as the cluster has brokers, up to three ([Clusters](cluster.md#replicas-of-new-topics)).
+Internal topics also adapt to the cluster size. While the following keys are unset, Kafka's default is capped at the number of live brokers, and the topics
+gain replicas as brokers join:
 
-## Samsa's own keys
+${CAPPED_WHILE_UNSET.map((name) => `- ${code(name)}`).join('\n')}
+
+## Samsa-specific keys
 
 ${table(
-  ['key', 'type', 'default', 'allowed'],
-  Object.entries(samsaKeys).map(([name, key]) => row(name, key)),
+  ['Key', 'Type', 'Default', 'Valid values', 'Description'],
+  Object.entries(samsaKeys).map(([name, key]) => [...row(name, key), explanationOf(name, 'broker') ?? '']),
 )}
 
-## Keys of the broker
+## Broker keys
 
-These keys have an effect. "Changes" says whether \`kafka-configs\` can change a key while the broker runs, for each broker or for the whole cluster, or
-whether it needs a restart.
+These keys are described in [Kafka's documentation](https://kafka.apache.org/documentation/#brokerconfigs). The last column shows whether you can change a key
+at runtime, per broker or cluster-wide, or only with a restart.
 
 ${table(
-  ['key', 'type', 'default', 'allowed', 'changes'],
+  ['Key', 'Type', 'Default', 'Valid values', 'Update mode'],
   actedOn.map((name) => [...row(name, broker[name]!), broker[name]!.update ?? 'restart']),
 )}
 
-## Keys of topics
+## Topic keys
 
-A topic that does not set a key uses the value of the broker's key.
+A topic inherits the broker key's value unless it overrides it.
 
 ${table(
-  ['key', 'type', 'default', 'allowed', "broker's key"],
-  ACTED_ON_TOPIC_KEYS.map((name) => [...row(name, topic[name]!), (topicSynonyms[name] ?? []).map(code).join(', ')]),
+  ['Key', 'Type', 'Default', 'Valid values', 'Broker key', 'Description'],
+  ACTED_ON_TOPIC_KEYS.map((name) => [
+    ...row(name, topic[name]!),
+    (topicSynonyms[name] ?? []).map(code).join(', '),
+    explanationOf(name, 'topic') ?? '',
+  ]),
 )}
 
-## Keys without effect
+## Unsupported settings
 
-Samsa knows these keys and checks their values, but they change nothing yet. It warns when one of them is set to anything but its default.
-
-Some settings stop the start instead, because the broker would not do what they ask for:
+The broker refuses to start with these settings, because ignoring them would be unsafe:
 
 - an \`authorizer.class.name\` other than Kafka's \`StandardAuthorizer\`
 - a \`replica.selector.class\` other than Kafka's \`RackAwareReplicaSelector\`
 - \`config.providers\`
-- a listener with the SASL mechanism GSSAPI (Kafka's default)
+- a SASL listener that uses GSSAPI, which is Kafka's default mechanism
 
-A running broker refuses changes to \`listeners\` and \`listener.security.protocol.map\`, and Java classes in \`principal.builder.class\`,
+At runtime, it rejects changes to \`listeners\` and \`listener.security.protocol.map\`, and Java classes in \`principal.builder.class\`,
 \`ssl.engine.factory.class\` and \`metric.reporters\`.
+
+## Keys without effect
+
+Samsa validates these keys but does not use them. It logs a warning if you set one to a non-default value.
 
 **Broker**: ${names(kafkaNames.filter((name) => !(actedOn as readonly string[]).includes(name)))}.
 
@@ -83,48 +92,54 @@ A running broker refuses changes to \`listeners\` and \`listener.security.protoc
 
 const intro = `# Configuration
 
-\`samsa start\` works without any configuration. It accepts Kafka's keys and \`server.properties\`:
+Samsa needs no configuration to start. To change a setting, use Kafka's keys in a file, a flag or an environment variable:
 
 \`\`\`sh
-samsa start                                             # localhost:9092, data in ./samsa-data
-samsa start server.properties                           # Kafka's own file, unchanged
-samsa start --durable                                   # --set log.flush.interval.messages=1
-samsa start --set listeners=PLAINTEXT://:0 --set num.partitions=3
-KAFKA_NUM_PARTITIONS=3 samsa start                      # as Kafka's Docker image reads it
+samsa start server.properties         # an existing Kafka config file works as is
+samsa start --set num.partitions=3
+KAFKA_NUM_PARTITIONS=3 samsa start    # as in Kafka's Docker image
 \`\`\`
 
-If a key is set in several places, the order is \`--set\`, environment, file, \`--default\`. Port 0 picks a free port and advertises it.
+\`--set\` takes precedence, followed by the environment, the file and \`--default\`. An invalid value prevents startup, and the error lists the valid values. An
+unknown key logs a warning that suggests the closest match.
 
-For an unknown key the broker logs a warning with the most similar key. An invalid value stops the start, with a message that says what is allowed.
+In a listener, port 0 picks a free port and advertises it. \`--durable\` is short for \`--set log.flush.interval.messages=1\`.
 
 ## Environment variables
 
-| variable | sets |
+| Variable | Sets |
 | --- | --- |
 | \`KAFKA_NUM_PARTITIONS\` | \`num.partitions\`: \`_\` is \`.\`, \`__\` is \`_\`, \`___\` is \`-\`, as in Apache Kafka's image |
 | \`SAMSA_LOG_LEVEL\`, \`SAMSA_HTTP_LISTENERS\` | \`samsa.log.level\`, \`http.listeners\`: Samsa's own keys |
-| \`CLUSTER_ID\`, or \`--cluster-id\` | the cluster id of a new data directory |
-| \`KAFKA_ADVERTISED_LISTENERS\` alone | also \`listeners\`: the same ports on all addresses |
-| \`KAFKA_SSL_KEYSTORE_FILENAME\`, \`KAFKA_SSL_KEYSTORE_CREDENTIALS\`, \`KAFKA_SSL_KEY_CREDENTIALS\`, \`KAFKA_SSL_TRUSTSTORE_FILENAME\`, \`KAFKA_SSL_TRUSTSTORE_CREDENTIALS\` | keystore and truststore, with passwords read from files. Relative names are in \`/etc/kafka/secrets\`. The truststore needs \`KAFKA_SSL_CLIENT_AUTH\`, too |
+| \`CLUSTER_ID\`, or \`--cluster-id\` | the cluster ID of a new data directory |
+| \`KAFKA_ADVERTISED_LISTENERS\` alone | \`listeners\` too, with the same ports on all addresses |
+| \`KAFKA_SSL_KEYSTORE_FILENAME\`, \`KAFKA_SSL_KEYSTORE_CREDENTIALS\`, \`KAFKA_SSL_KEY_CREDENTIALS\`, \`KAFKA_SSL_TRUSTSTORE_FILENAME\`, \`KAFKA_SSL_TRUSTSTORE_CREDENTIALS\` | the keystore and truststore, with passwords read from files. Paths are relative to \`/etc/kafka/secrets\`. The truststore also requires \`KAFKA_SSL_CLIENT_AUTH\` |
 | \`KAFKA_OPTS=-Djava.security.auth.login.config=FILE\` | the PLAIN users of listeners without \`sasl.jaas.config\`, from section \`<listener>.KafkaServer\` or \`KafkaServer\` |
-| \`KAFKA_CFG_NUM_PARTITIONS\`, \`KAFKA_CLUSTER_ID\`, \`KAFKA_KRAFT_CLUSTER_ID\` | as in Bitnami's image |
+| \`KAFKA_CFG_NUM_PARTITIONS\`, \`KAFKA_CLUSTER_ID\`, \`KAFKA_KRAFT_CLUSTER_ID\` | the same keys as in Bitnami's image |
 | \`KAFKA_ADVERTISED_HOST_NAME\`, \`KAFKA_ADVERTISED_PORT\`, \`KAFKA_HOST_NAME\`, \`KAFKA_PORT\` | \`listeners\` and \`advertised.listeners\`, as in Kafka before 3.0 and wurstmeister's image |
 
-Variables for Kafka's JVM, scripts and logging (\`KAFKA_HEAP_OPTS\`, \`KAFKA_LOG4J_LOGGERS\` …) are ignored. Variables with which other images create users or topics
-(\`KAFKA_CLIENT_USERS\`, \`KAFKA_TLS_TYPE\`) stop the start, with a message that names the replacement.
+Samsa ignores JVM, script and logging variables such as \`KAFKA_HEAP_OPTS\` and \`KAFKA_LOG4J_LOGGERS\`. Variables that other images use to provision users,
+topics or TLS, such as \`KAFKA_CLIENT_USERS\` and \`KAFKA_TLS_TYPE\`, prevent startup with an error that names the replacement.
 
-## Files
+## File encoding
 
-As in Java, \`.properties\` files are read as Latin-1. Write other characters as \`\\u00e9\`. If a path was saved as UTF-8, Samsa uses whichever directory exists, and
-logs it.
+As in Java, \`.properties\` files are read as Latin-1, so write other characters as escapes such as \`\\u00e9\`. If a path was saved as UTF-8, Samsa uses
+whichever directory exists and logs its choice.
 
-## While it runs
+## Exit codes
 
-**Exit codes**: 0 after SIGTERM or SIGINT, 1 if the broker could not start or had to stop, 2 for invalid arguments or configuration. A second signal ends the
-process immediately, with 128 plus the signal's number.
+| Code | Meaning |
+| --- | --- |
+| 0 | graceful shutdown after SIGTERM or SIGINT |
+| 1 | the broker failed to start or had to stop |
+| 2 | invalid arguments or configuration |
+| 128 + signal number | immediate exit after a second signal |
 
-**Logs** are readable lines on a terminal and JSON elsewhere. \`SAMSA_LOG_LEVEL=debug\` shows more. Levels of single loggers can be changed until the next start;
-\`root\` stands for all of them, and FATAL turns a logger off:
+## Change the log level
+
+Logs are human-readable on a terminal and JSON otherwise. Set \`SAMSA_LOG_LEVEL=debug\` for more detail.
+
+You can also change one logger at runtime, until the next restart. Use \`root\` for all loggers, and FATAL to silence one:
 
 \`\`\`sh
 kafka-configs --bootstrap-server localhost:9092 --entity-type broker-loggers --entity-name 1 --alter --add-config samsa.network=DEBUG
