@@ -6,5 +6,5 @@ export function consoleHint({ roles, httpListeners, httpConsole }: BrokerConfig)
   if (httpListeners.length > 0) {
     return httpConsole === 'off' ? 'no console; turn it on with --set http.console=full' : undefined;
   }
-  return 'no console and no HTTP API; turn them on with --set http.listeners=http://localhost:8082';
+  return 'no console and no HTTP API; turn them on with --http-port 8082';
 }

@@ -42,7 +42,7 @@ import {
 } from './nodes/node-directories.ts';
 import { planNodes } from './nodes/node-settings.ts';
 
-export interface StorageOptions {
+export interface StorageOptions extends Pick<ConfigSources, 'port' | 'httpPort'> {
   readonly file: string | undefined;
   readonly set: readonly string[];
   readonly defaults?: readonly string[];
@@ -234,8 +234,8 @@ function configOf(options: StorageOptions): StorageConfig {
   return loadStorageConfig(sourcesOf(options));
 }
 
-function sourcesOf({ file, set, defaults = [], env }: StorageOptions): ConfigSources {
-  return { files: file === undefined ? [] : [file], set, defaults, env };
+function sourcesOf({ file, set, defaults = [], env, port, httpPort }: StorageOptions): ConfigSources {
+  return { files: file === undefined ? [] : [file], set, defaults, env, port, httpPort };
 }
 
 /** The endpoint at which other controllers reach this node, or a placeholder if it has no controller listener. */

@@ -11,6 +11,7 @@ const startedMs = performance.now() - (performance.nodeTiming?.bootstrapComplete
 // Read this first, because the value changes if the parent exits.
 const parentAtStart = process.ppid;
 const { Command, CommanderError, InvalidArgumentError, Option } = await import('commander');
+const { DATA_DIR, HTTP_PORT, PORT, settingsOf } = await import('./node-options.ts');
 
 process.on('exit', leaveClosedTerminals);
 
@@ -31,9 +32,15 @@ if (first === undefined || (first.startsWith('-') && !PROGRAM_OPTIONS.includes(f
   process.argv.splice(2, 0, ...(process.argv.includes('--test') ? ['start'] : DEFAULT_COMMAND));
 }
 
-interface StartArguments {
+interface NodeArguments {
   readonly set: string[];
   readonly default: string[];
+  readonly dataDir?: string;
+  readonly port?: number;
+  readonly httpPort?: number;
+}
+
+interface StartArguments extends NodeArguments {
   readonly clusterId?: string;
   readonly init?: string;
   readonly durable?: boolean;
@@ -49,9 +56,7 @@ interface StartArguments {
   readonly supervised?: boolean;
 }
 
-interface StorageArguments {
-  readonly set: string[];
-  readonly default: string[];
+interface StorageArguments extends NodeArguments {
   readonly config?: string;
 }
 
@@ -68,6 +73,9 @@ program
   .command('start')
   .description('start a broker, with its data in ./samsa-data unless configured otherwise')
   .argument('[server.properties]', FILE_HELP)
+  .option(...PORT)
+  .option(...HTTP_PORT)
+  .option(...DATA_DIR)
   .option('-s, --set <key=value>', SET_HELP, collect, [])
   .option('--default <key=value>', DEFAULT_HELP, collect, [])
   .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, if missing')
@@ -96,10 +104,15 @@ program
     if (options.durable === true) options.set.push(DURABLE);
     const env = options.clusterId === undefined ? process.env : { ...process.env, CLUSTER_ID: options.clusterId };
     const { stdout, stderr } = process;
-    const { set, default: defaults, init, brokers, supervised: isSupervised = false } = options;
-    const common = { file, set, defaults, init, env, startedMs, stdout, stderr, signals: process };
+    const { init, brokers, supervised: isSupervised = false } = options;
+    const common = { file, ...sourcesOf(options), init, env, startedMs, stdout, stderr, signals: process };
     const { control, parentPid, storage, losesWrites, fromEnv } = options;
     if (options.test === true) {
+      if (options.dataDir !== undefined) {
+        command.error(
+          'error: test mode discards its data, so it takes no --data-dir; for files on disk, use --storage temporary',
+        );
+      }
       const { runTestMode } = await import('./test-mode/test-mode.ts');
       process.exit(
         await runTestMode({
@@ -129,8 +142,8 @@ program
     const exitCode = await start({
       ...common,
       isSupervised,
-      async onReady(address) {
-        if (isSupervised) process.send?.(address);
+      async onReady(address, httpUrl) {
+        if (isSupervised) process.send?.({ address, httpUrl });
         announceReady();
         await tuneEngine();
       },
@@ -141,6 +154,8 @@ program
 
 storageCommand('format')
   .description("format a node's data directories, with the options of kafka-storage format")
+  .option(...PORT)
+  .option(...HTTP_PORT)
   .option('-t, --cluster-id <id>', 'the cluster ID (default: random)')
   .option('-s, --standalone', 'make this node the only initial voter (default)')
   .option('-I, --initial-controllers <list>', 'the initial voters: id@host:port:directory-id, separated by commas')
@@ -154,23 +169,21 @@ storageCommand('format')
   .option('-f, --feature <name=level>', 'the level of one feature', collect, [])
   .option('-S, --add-scram <credential>', "a user: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'", collect, [])
   .option('-g, --ignore-formatted', 'skip already formatted directories instead of failing')
-  .action(
-    async (
-      file: string | undefined,
-      { set, default: defaults, config, ...given }: StorageArguments & FormatArguments,
-    ) => {
-      const { format } = await import('./format.ts');
-      const { env, stdout, stderr } = process;
-      process.exitCode = await format({ file: config ?? file, set, defaults, env, stdout, stderr }, given);
-    },
-  );
+  .action(async (file: string | undefined, options: StorageArguments & FormatArguments) => {
+    const { format } = await import('./format.ts');
+    const { env, stdout, stderr } = process;
+    process.exitCode = await format(
+      { file: options.config ?? file, ...sourcesOf(options), env, stdout, stderr },
+      options,
+    );
+  });
 
 storageCommand('info')
   .description("show the contents of a node's data directories, like kafka-storage info")
-  .action(async (file: string | undefined, { set, default: defaults, config }: StorageArguments) => {
+  .action(async (file: string | undefined, options: StorageArguments) => {
     const { info } = await import('./format.ts');
     const { env, stdout, stderr } = process;
-    process.exitCode = await info({ file: config ?? file, set, defaults, env, stdout, stderr });
+    process.exitCode = await info({ file: options.config ?? file, ...sourcesOf(options), env, stdout, stderr });
   });
 
 program
@@ -216,8 +229,13 @@ function storageCommand(name: string) {
     .command(name)
     .argument('[server.properties]', FILE_HELP)
     .option('-c, --config <file>', 'the same')
+    .option(...DATA_DIR)
     .option('--set <key=value>', SET_HELP, collect, [])
     .option('--default <key=value>', DEFAULT_HELP, collect, []);
+}
+
+function sourcesOf(options: NodeArguments) {
+  return { set: settingsOf(options), defaults: options.default, port: options.port, httpPort: options.httpPort };
 }
 
 function machineOption(flags: string, description: string) {

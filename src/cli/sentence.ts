@@ -14,9 +14,14 @@ const ADDRESS_ERRORS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'the host name of a listener cannot be resolved',
 };
 
+/** The flag that changes the port of each listener config. */
+const PORT_FLAGS: Readonly<Record<string, string>> = { listeners: '--port', 'http.listeners': '--http-port' };
+
 export function sentence(failure: unknown): Sentence {
   if (!(failure instanceof Error)) return { text: String(failure), isOurBug: true };
   const code = 'code' in failure && typeof failure.code === 'string' ? failure.code : undefined;
+  const flag = PORT_FLAGS[/choose another in `([a-z.]+)`$/.exec(failure.message)?.[1] ?? ''];
+  if (flag !== undefined) return { text: `${failure.message} or with ${flag}`, isOurBug: false };
   const hint =
     ADDRESS_ERRORS[code ?? ''] ?? (isFileSystemError(failure) && code !== 'ENOENT' ? diskAdvice(failure) : undefined);
   const text = hint === undefined ? failure.message : `${failure.message}: ${hint}`;

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
-import { loadBrokerConfig } from '../broker/config/load-broker-config.ts';
+import { type ConfigSources, loadBrokerConfig } from '../broker/config/load-broker-config.ts';
 import { rootLogLevel } from '../broker/config/log-level.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import { ConfigError, InitError } from '../common/config/config-error.ts';
@@ -14,6 +14,7 @@ import { openTelemetry } from '../common/platform/open-telemetry.ts';
 import { loadInit } from '../embedded/load-init.ts';
 import type { HttpServer } from '../services/http/server/http-server.ts';
 import type { Init } from '../services/init/init.ts';
+import { printBanner, printShutdown, TERMINAL_LOG_LEVEL, type Terminal } from './banner.ts';
 import { consoleHint } from './console-hint.ts';
 import { ExitCode } from './exit-code.ts';
 import { directoryOf, EVERY_ADDRESS, MACHINE_FILE } from './nodes/node-settings.ts';
@@ -25,7 +26,7 @@ export type RunningBroker = Pick<Broker, 'stop' | 'boundListeners'> & {
   readonly startHttp?: () => Promise<Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'stop'>>;
 };
 
-export interface StartOptions {
+export interface StartOptions extends Pick<ConfigSources, 'port' | 'httpPort'> {
   readonly file?: string | undefined;
   readonly set?: readonly string[];
   /** `key=value` pairs that apply only if no other source sets the key. */
@@ -37,12 +38,12 @@ export interface StartOptions {
   readonly env: NodeJS.ProcessEnv;
   /** Process start time on the `performance.now()` clock. */
   readonly startedMs: number;
-  readonly stdout: { readonly isTTY?: boolean; hasColors?(): boolean };
+  readonly stdout: Terminal;
   readonly stderr: { write(text: string): unknown };
   /** The source of shutdown signals, plus `exit`, which terminates the process on the second signal. */
   readonly signals: SignalSource & { exit(code: number): unknown };
   /** Called with the client address once the broker and any HTTP server have started. */
-  readonly onReady?: (address: string) => Promise<void>;
+  readonly onReady?: (address: string, httpUrl: string | undefined) => Promise<void>;
   /** Starts the broker. Overridden in tests. */
   readonly run?: (
     config: BrokerConfig,
@@ -62,17 +63,19 @@ export async function start(options: StartOptions): Promise<number> {
   const {
     file,
     set = [],
-    defaults = [],
+    port,
+    httpPort,
     env,
     stdout,
     stderr,
     run = runNode,
     createLogger = createPinoLogger,
   } = options;
+  const defaults = [...(options.defaults ?? []), ...(stdout.isTTY === true ? [TERMINAL_LOG_LEVEL] : [])];
   let loaded: ReturnType<typeof loadBrokerConfig>;
   let init: Init | undefined;
   try {
-    loaded = loadBrokerConfig({ defaults, files: file === undefined ? [] : [file], set, env });
+    loaded = loadBrokerConfig({ defaults, files: file === undefined ? [] : [file], set, env, port, httpPort });
     init = await loadInit(options.init, env);
   } catch (failure) {
     if (!(failure instanceof ConfigError)) throw failure;
@@ -89,7 +92,7 @@ export async function start(options: StartOptions): Promise<number> {
   const logger = new LoggerLevels(base, rootLogLevel(config)).named('samsa');
   for (const warning of warnings) logger.warn({}, warning);
 
-  const end = endOf(options.signals, logger);
+  const end = endOf(options, logger);
   try {
     const broker = await run(config, base, end.fail, end.signal, init);
     const readyMs = Math.round(performance.now() - options.startedMs);
@@ -99,9 +102,12 @@ export async function start(options: StartOptions): Promise<number> {
     if (hint !== undefined) logger.info({}, hint);
     let failure: Error | undefined;
     try {
-      const isRequested = !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
+      const isRequested =
+        httpPort !== undefined || !defaults.includes(`http.listeners=${config.original('http.listeners')}`);
       const http = await startHttp(broker, isRequested || config.schemaRegistryListeners.length > 0, config, logger);
-      await options.onReady?.(clientAddress(broker, config));
+      const [address, httpUrl] = [clientAddress(broker, config), http?.listeners.map(urlOf)[0]];
+      if (!end.signal.aborted) printBanner(stdout, { config, readyMs, addresses: [address], httpUrl, env });
+      await options.onReady?.(address, httpUrl);
       failure = await end.reached;
       await http?.stop();
     } finally {
@@ -218,13 +224,14 @@ function listenerNames({ boundListeners }: RunningBroker): string[] {
  * Waits for a shutdown signal or a fatal error; either also aborts startup. A second signal terminates the process
  * immediately.
  */
-function endOf(signals: StartOptions['signals'], logger: Logger) {
+function endOf({ signals, stdout }: StartOptions, logger: Logger) {
   const { promise, resolve } = withResolvers<Error | undefined>();
   const starting = new AbortController();
   const following = new StopSignals(
     signals,
     (signal) => {
       logger.info({ signal }, 'stopping; a second signal exits immediately');
+      if (signal === 'SIGINT') printShutdown(stdout);
       resolve(undefined);
       starting.abort(STOPPED);
     },

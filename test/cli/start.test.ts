@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { ExitCode } from '../../src/cli/exit-code.ts';
 import { type RunningBroker, type StartOptions, start } from '../../src/cli/start.ts';
@@ -64,7 +65,7 @@ describe('samsa start', () => {
     await isReady;
     const [ready, hint] = lines.map(({ message }) => message);
     expect(ready).toMatch(/^ready after \d+\.\d\d s on PLAINTEXT:\/\/localhost:40001, V6:\/\/\[::1\]:40002$/);
-    expect(hint).toMatch(/^no console .* turn them on with --set http\.listeners=http:\/\/localhost:8082$/);
+    expect(hint).toMatch(/^no console .* turn them on with --http-port 8082$/);
     signals.emit('SIGTERM');
     expect(await exitCode).toBe(ExitCode.OK);
     expect(stops).toBe(1);
@@ -150,6 +151,41 @@ describe('samsa start', () => {
         message: expect.stringMatching(/127\.0\.0\.1:9092: the port is in use by another program; .* in listeners$/),
       },
     ]);
+  });
+
+  test.each([
+    ['listeners', '--port'],
+    ['http.listeners', '--http-port'],
+  ])('suggests a flag if a port of %s is in use', async (key, flag) => {
+    const taken = new Error(`the port is in use; stop the process using it, or choose another in \`${key}\``);
+    const { lines, exitCode } = harness({ run: () => Promise.reject(taken) });
+    await exitCode;
+    expect(lines[0]!.message).toBe(`${taken.message} or with ${flag}`);
+  });
+
+  test.each([
+    [true, [], []],
+    [true, ['samsa.log.level=info'], ['info']],
+    [false, [], ['info']],
+  ])('prints a banner instead of info lines on a terminal (TTY: %s, --set %j)', async (isTTY, set, more) => {
+    let printed = '';
+    const http = { listeners: [{ scheme: 'http', host: 'localhost', port: 40_003 } as const], stop: async () => {} };
+    const { lines, signals, exitCode } = harness({
+      set: [...set, 'log.dirs=/var/samsa'],
+      env: { KAFKA_NUM_PARTITONS: '3' },
+      stdout: { isTTY, write: (text) => (printed += text) },
+      run: async () => ({ ...broker(), startHttp: async () => ({ ...http, schemaRegistryListeners: [] }) }),
+      onReady: async () => void signals.emit('SIGTERM'),
+    });
+    await exitCode;
+    expect([...new Set(lines.map(({ level }) => level))]).toEqual(['warn', ...more]);
+    const rows = [
+      '  Kafka       localhost:40001',
+      '  Console     http://localhost:40003',
+      `  Data        ${resolve('/var/samsa')}`,
+      '  Try         samsa topic create orders -b localhost:40001',
+    ];
+    expect(printed).toEqual(isTTY ? expect.stringContaining(rows.join('\n')) : '');
   });
 
   test('logs the stack trace of an internal error', async () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { ConfigError } from '../../common/config/config-error.ts';
 import { parseEndpoints } from '../../common/config/listeners.ts';
 import { defaultText, Settings } from '../../common/config/settings.ts';
+import { plainValue } from '../../common/config/units.ts';
 import { splitList } from '../../common/config/value.ts';
 import { whyUnreadable } from '../../common/platform/files/disk-advice.ts';
 import { DISK_SESSION } from '../log/directories/disk-session.ts';
@@ -12,6 +13,7 @@ import type { BrokerConfig } from './broker-config.ts';
 import { buildBrokerConfig } from './broker-config-builder.ts';
 import { clusterIdFromEnvironment, propertiesFromEnvironment } from './sources/environment.ts';
 import { readImageSecrets, readJaasFile } from './sources/image-files.ts';
+import { setClientPort, setHttpPort } from './sources/ports.ts';
 import { parsePropertiesFile } from './sources/properties-file.ts';
 import { requireKnownKey, warningsAbout } from './warnings.ts';
 
@@ -28,6 +30,10 @@ export interface ConfigSources {
   readonly set?: readonly string[];
   /** The environment from which `KAFKA_*`, `SAMSA_*` and CLUSTER_ID are read. */
   readonly env?: NodeJS.ProcessEnv;
+  /** Overrides the port of the first client listener. */
+  readonly port?: number | undefined;
+  /** Overrides the port of the first HTTP listener, or adds one on localhost. */
+  readonly httpPort?: number | undefined;
 }
 
 /** A configuration without authentication settings. It cannot be used to open listeners. */
@@ -53,7 +59,7 @@ export function loadStorageConfig(sources: ConfigSources): StorageConfig {
 
 /** Merges the sources into one set of properties, without validating them. */
 export function givenProperties(
-  { defaults = [], files = [], set = [], env = {} }: ConfigSources,
+  { defaults = [], files = [], set = [], env = {}, port, httpPort }: ConfigSources,
   authenticates = true,
 ) {
   const given = new Map<string, string>();
@@ -69,6 +75,9 @@ export function givenProperties(
   for (const [key, value] of defaults.map((entry) => keyAndValue('--default', entry))) {
     if (!given.has(key)) given.set(key, value);
   }
+  for (const [key, value] of given) given.set(key, plainValue(key, value));
+  if (port !== undefined) setClientPort(given, port);
+  if (httpPort !== undefined) setHttpPort(given, httpPort);
   if (authenticates) for (const [key, value] of readJaasFile(env.KAFKA_OPTS ?? '', given)) given.set(key, value);
   return { given, warnings };
 }

@@ -1,6 +1,7 @@
 /** Declares the commands that connect to a cluster. Their implementations are loaded lazily. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
+import { DATA_DIR, PORT } from '../node-options.ts';
 import type * as Actions from './actions.ts';
 import type { RecoverFlags } from './cluster/recover.ts';
 import type { ClientEnvironment, ClientFlags, Session } from './session.ts';
@@ -226,6 +227,8 @@ function addClusterCommands(program: Command, run: Run, host: CommandHost): void
   withDryRun(cluster.command('recover'))
     .description('continue with the stopped nodes on this machine after a majority of the voters is permanently lost')
     .argument('[server.properties]', 'the configuration file, as for samsa start')
+    .option(...DATA_DIR)
+    .option(...PORT)
     .option('-s, --set <key=value>', 'a configuration value, as for samsa start', collect)
     .option('--keep <id,…>', 'surviving nodes on other machines', (text, earlier: number[] = []) => [
       ...earlier,

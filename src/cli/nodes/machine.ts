@@ -29,6 +29,8 @@ import {
 export interface MachineOptions {
   readonly host?: string | undefined;
   readonly join?: string | undefined;
+  /** Whether the user has chosen the listeners' hosts. `--port` alone does not. */
+  readonly hasListeners: boolean;
   /** Loads the configuration with additional defaults. */
   readonly load: (defaults: readonly string[]) => BrokerConfig;
 }
@@ -72,7 +74,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
   }
   const controllers = new Controllers(config, ports);
   const ownHost = async (other: Address | undefined): Promise<string> => {
-    const own = host ?? (await localHostFor(other!, config, ports));
+    const own = host ?? (options.hasListeners ? brokerEndpoint(config).host : await localHostFor(other!, ports));
     checkReachable(own, options.load(machineDefaults(own)), other);
     return own;
   };
@@ -89,7 +91,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
         `${cluster.clusterId}`;
       if (number === FIRST_MACHINE) {
         throw new DirectoryError(
-          `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --set log.dirs=…`,
+          `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --data-dir`,
         );
       }
       // Only warn: the operator probably reran the original join command, and this machine may be needed for its own
@@ -155,11 +157,8 @@ function configuredHost(config: BrokerConfig): string | undefined {
   return isLoopback(advertised) ? undefined : advertised;
 }
 
-/** The configured inter-broker host, or else the local address of a connection to the other machine. */
-function localHostFor(other: Address, config: BrokerConfig, { network }: MachinePorts): Promise<string> {
-  if ((config.original('listeners') ?? config.original('advertised.listeners')) !== undefined) {
-    return Promise.resolve(brokerEndpoint(config).host);
-  }
+/** The local address of a connection to the other machine. */
+function localHostFor(other: Address, { network }: MachinePorts): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = network.connect(other, () => {
       resolve(socket.localAddress!);

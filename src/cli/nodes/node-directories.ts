@@ -28,7 +28,7 @@ export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): 
     if (readMetaProperties(fs, directory) !== undefined) {
       throw new DirectoryError(
         `${directory} has the data of a single broker. To make it the first node of a cluster, rename it to ` +
-          `${join(directory, directoryOf(1))}. Or choose another directory for the cluster with --set log.dirs=…; ` +
+          `${join(directory, directoryOf(1))}. Or choose another directory for the cluster with --data-dir; ` +
           'to give it SCRAM users, format it with samsa format --brokers N --add-scram',
       );
     }
@@ -71,7 +71,7 @@ export function checkForNodes(fs: FileSystem, config: BrokerConfig): void {
   if (found === 0 || logDirs.some((directory) => readMetaProperties(fs, directory) !== undefined)) return;
   throw new DirectoryError(
     `${logDirs[0]} has the data of a cluster of ${found} nodes: start it with --brokers ${found}, or choose ` +
-      'another directory with --set log.dirs=…',
+      'another directory with --data-dir',
   );
 }
 

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
-import { type ConfigSources, loadBrokerConfig } from '../../broker/config/load-broker-config.ts';
+import { type ConfigSources, givenProperties, loadBrokerConfig } from '../../broker/config/load-broker-config.ts';
 import { DirectoryError } from '../../broker/metadata/directories/meta-properties.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
@@ -13,6 +13,7 @@ import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts'
 import { createPinoLogger, logOutput } from '../../common/platform/logging/pino-logger.ts';
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import { systemRandom } from '../../common/platform/random.ts';
+import { printBanner, printShutdown, TERMINAL_LOG_LEVEL } from '../banner.ts';
 import { consoleHint } from '../console-hint.ts';
 import { ExitCode } from '../exit-code.ts';
 import { sentence } from '../sentence.ts';
@@ -24,7 +25,8 @@ import { type NodePlan, planNodes } from './node-settings.ts';
 import { type NodeProcess, Supervisor } from './supervisor.ts';
 
 export interface StartNodesOptions
-  extends Required<Pick<StartOptions, 'set' | 'defaults' | 'env' | 'startedMs' | 'stdout' | 'stderr' | 'signals'>> {
+  extends Required<Pick<StartOptions, 'set' | 'defaults' | 'env' | 'startedMs' | 'stdout' | 'stderr' | 'signals'>>,
+    Pick<StartOptions, 'port' | 'httpPort'> {
   readonly file: string | undefined;
   readonly init?: string | undefined;
   readonly brokers: number;
@@ -39,13 +41,15 @@ const HTTP_LISTENERS = 'http.listeners=';
 
 /** Resolves to the exit code once all nodes have stopped or failed to start. */
 export async function startNodes(options: StartNodesOptions): Promise<number> {
-  const { file, set, env, stdout, stderr, signals, brokers } = options;
+  const { file, set, env, stdout, stderr, signals, brokers, port, httpPort } = options;
+  const isTerminal = stdout.isTTY === true;
   const clock = new SystemClock();
-  const output = await logOutput({ pretty: stdout.isTTY === true, colors: stdout.hasColors?.() ?? false });
-  const logger = await createPinoLogger({ level: 'info', pretty: false, destination: output });
+  const output = await logOutput({ pretty: isTerminal, colors: stdout.hasColors?.() ?? false });
+  const logger = await createPinoLogger({ level: isTerminal ? 'warn' : 'info', pretty: false, destination: output });
   let prepared: PreparedNodes;
   try {
-    const sources = { defaults: options.defaults, files: file === undefined ? [] : [file], set, env };
+    const defaults = [...options.defaults, ...(isTerminal ? [TERMINAL_LOG_LEVEL] : [])];
+    const sources = { defaults, files: file === undefined ? [] : [file], set, env, port, httpPort };
     const ports = { fs: new NodeFileSystem(), clock, random: systemRandom, network: nodeNetwork, logger };
     prepared = await prepareNodes({ brokers, host: options.host, join: options.join, sources }, ports);
   } catch (failure) {
@@ -53,8 +57,10 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     stderr.write(`samsa: ${sentence(failure).text}\n`);
     return isUserError ? ExitCode.USAGE : ExitCode.FAILED;
   }
-  const { config, defaults, nodes } = prepared;
-  const hasDefaultHttp = defaults.includes(`${HTTP_LISTENERS}${config.original('http.listeners')}`);
+  const { config, defaults, nodes, joinAddress } = prepared;
+  const httpUrls = new Map<number, string>();
+  const hasDefaultHttp =
+    httpPort === undefined && defaults.includes(`${HTTP_LISTENERS}${config.original('http.listeners')}`);
   const supervisor = new Supervisor({
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {
@@ -69,6 +75,7 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
           ...[...settings.filter(isDefault), ...defaults].flatMap((setting) => ['--default', setting]),
           ...[...set, ...settings.filter((setting) => !isDefault(setting))].flatMap((setting) => ['--set', setting]),
         ],
+        onHttp: (url) => httpUrls.set(nodeId, url),
         onLine(line) {
           // The node's logger writes JSON objects. Any other line, such as a crash report, comes from Node.js itself.
           if (line.startsWith('{"level":')) output.write(`{"node":${nodeId},${line.slice(1)}\n`);
@@ -83,6 +90,8 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
       logger.info({ readyMs }, `${count} nodes are ready after ${seconds} s; clients connect to ${addresses.join()}`);
       const hint = consoleHint(config);
       if (hint !== undefined) logger.info({}, hint);
+      const [httpUrl] = nodes.flatMap(({ nodeId }) => httpUrls.get(nodeId) ?? []);
+      printBanner(stdout, { config, readyMs, addresses, httpUrl, joinAddress, env });
       options.onReady?.();
     },
     clock,
@@ -90,7 +99,8 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
   });
   const following = new StopSignals(
     signals,
-    () => {
+    (signal) => {
+      if (signal === 'SIGINT') printShutdown(stdout);
       logger.info({}, 'stopping all nodes; a second signal kills them immediately');
       supervisor.stop();
     },
@@ -108,6 +118,8 @@ interface NodeProcessOptions {
   readonly args: readonly string[];
   /** Receives each line of the node's output. */
   readonly onLine: (line: string) => void;
+  /** Receives the node's HTTP URL, if it has one, just before the node counts as ready. */
+  readonly onHttp: (url: string) => void;
 }
 
 /**
@@ -115,7 +127,7 @@ interface NodeProcessOptions {
  * whole group and the supervisor must control shutdown. The node sends its client address once it is ready. If the
  * supervisor dies, the IPC channel closes and the node shuts down.
  */
-function startNode({ args, onLine }: NodeProcessOptions): NodeProcess {
+function startNode({ args, onLine, onHttp }: NodeProcessOptions): NodeProcess {
   const [node, main] = [process.execPath, process.argv[1]!];
   const child = spawn(node, [...process.execArgv, main, ...args], {
     detached: true,
@@ -123,7 +135,12 @@ function startNode({ args, onLine }: NodeProcessOptions): NodeProcess {
   });
   for (const stream of [child.stdout!, child.stderr!]) createInterface({ input: stream }).on('line', onLine);
   return {
-    ready: new Promise((resolve) => child.once('message', (address) => resolve(String(address)))),
+    ready: new Promise((resolve) => {
+      child.once('message', ({ address, httpUrl }: { address: string; httpUrl?: string }) => {
+        if (httpUrl !== undefined) onHttp(httpUrl);
+        resolve(address);
+      });
+    }),
     ended: new Promise((resolve, reject) => {
       // `close` fires after the last line of output.
       child.once('close', (code, signal) => resolve({ code, signal }));
@@ -144,6 +161,8 @@ interface PreparedNodes {
   /** `key=value` pairs, passed to each node with `--default`. */
   readonly defaults: readonly string[];
   readonly nodes: readonly NodePlan[];
+  /** The address that other machines pass to `--join`. Undefined for a single-machine cluster. */
+  readonly joinAddress: string | undefined;
 }
 
 /**
@@ -155,7 +174,9 @@ export async function prepareNodes(options: NodesOptions, ports: MachinePorts): 
   const { defaults: given = [] } = sources;
   // Ignore warnings here; the nodes log them.
   const load = (more: readonly string[]) => loadBrokerConfig({ ...sources, defaults: [...given, ...more] }).config;
-  const machine = await findMachine({ ...options, load }, ports);
+  const configured = givenProperties({ ...sources, port: undefined }, false).given;
+  const hasListeners = configured.has('listeners') || configured.has('advertised.listeners');
+  const machine = await findMachine({ ...options, hasListeners, load }, ports);
   // With several machines, the default replication factor depends on the cluster-wide broker count.
   const more =
     machine === undefined
@@ -165,9 +186,10 @@ export async function prepareNodes(options: NodesOptions, ports: MachinePorts): 
   const nodes = planNodes(config, brokers, machine);
   checkNodeDirectories(ports.fs, config, nodes);
   await formatNodes(config, nodes, ports, machine);
+  const { host, port } = nodes[0]!.controllerEndpoint;
+  const joinAddress = machine && hostAndPort(host, port);
   if (machine !== undefined) {
-    const { host, port } = nodes[0]!.controllerEndpoint;
-    ports.logger.info({}, `this is machine ${machine.number}; others join with --join ${hostAndPort(host, port)}`);
+    ports.logger.info({}, `this is machine ${machine.number}; others join with --join ${joinAddress}`);
   }
-  return { config, defaults: [...given, ...more], nodes };
+  return { config, defaults: [...given, ...more], nodes, joinAddress };
 }

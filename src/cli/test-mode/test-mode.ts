@@ -13,7 +13,8 @@ import { exitCodeOf, StopSignals } from '../stop-signals.ts';
 import { controlRoutes, describe, type Target } from './control-routes.ts';
 import { ControlServer } from './control-server.ts';
 
-export interface TestModeOptions extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'init' | 'env' | 'signals'> {
+export interface TestModeOptions
+  extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'init' | 'env' | 'signals' | 'port' | 'httpPort'> {
   /** Starts a cluster instead of a single broker. */
   readonly brokers?: number | undefined;
   readonly storage?: 'memory' | 'temporary' | undefined;
@@ -30,7 +31,11 @@ export interface TestModeOptions extends Pick<StartOptions, 'file' | 'set' | 'de
 
 /** Incremented only for incompatible changes to the ready line or the routes. */
 const CONTROL_VERSION = 1;
-const TEST_DEFAULTS = ['http.listeners=http://127.0.0.1:0', 'samsa.log.level=warn'];
+const TEST_DEFAULTS = [
+  'listeners=PLAINTEXT://127.0.0.1:0',
+  'http.listeners=http://127.0.0.1:0',
+  'samsa.log.level=warn',
+];
 
 /** Resolves to the exit code once the brokers have stopped or failed to start. */
 export async function runTestMode(options: TestModeOptions): Promise<number> {
@@ -77,13 +82,23 @@ function controlAddress(text = '127.0.0.1:0'): { host: string; port: number } {
 }
 
 async function startTarget(options: TestModeOptions): Promise<Target> {
-  const { file, set = [], defaults = [], env, brokers, storage, losesWrites = false, stderr } = options;
+  const { file, set = [], defaults = [], env, brokers, storage, losesWrites = false, stderr, port, httpPort } = options;
   if (brokers === undefined && losesWrites) throw new ConfigError('--loses-writes needs a cluster: add --brokers 3');
   if (brokers !== undefined && storage === 'temporary') {
     throw new ConfigError('a test cluster always runs in memory: remove --storage or --brokers');
   }
+  if (brokers !== undefined && (port || httpPort)) {
+    throw new ConfigError('the brokers of a test cluster use free ports: remove --port and --http-port, or --brokers');
+  }
   const files = file === undefined ? [] : [file];
-  const { given, warnings } = givenProperties({ files, set, env, defaults: [...defaults, ...TEST_DEFAULTS] });
+  const { given, warnings } = givenProperties({
+    files,
+    set,
+    env,
+    port,
+    httpPort,
+    defaults: [...defaults, ...TEST_DEFAULTS],
+  });
   // Files and variables are often written for other brokers, so their unknown keys only cause warnings.
   rejectUnknownKeys([...givenProperties({ set }).given.keys()]);
   // A reset deletes all data, so a test broker must never open a real log directory.

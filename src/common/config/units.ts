@@ -39,6 +39,24 @@ export function withoutUnit(text: string, unit: Unit | null): string {
   return Number.isSafeInteger(value) ? String(value) : text;
 }
 
+const MS_PER_SUFFIX: Readonly<Record<string, number>> = { seconds: 1000, minutes: 60_000, hours: 3_600_000 };
+
+/**
+ * Converts a duration or size to the plain number that the config `name` takes: `7d` is `604800000` for `retention.ms`
+ * and `168` for `log.retention.hours`. Any other input is returned unchanged.
+ */
+export function plainValue(name: string, text: string): string {
+  const factor = MS_PER_SUFFIX[/\.(seconds|minutes|hours)$/.exec(name)?.[1] ?? ''];
+  if (factor === undefined) {
+    const unit = unitOf(name);
+    const amount = unit === 'bytes' ? text.replace(/(?<=b)\/s$/i, '') : text;
+    const plain = withoutUnit(amount, unit);
+    return plain === amount ? text : plain;
+  }
+  const ms = withoutUnit(text, 'ms');
+  return ms !== text && Number(ms) % factor === 0 ? String(Number(ms) / factor) : text;
+}
+
 /** Converts `1KB` or `1KB/s` to `1024`; undefined unless the input is a positive size. */
 export function bytesPerSecondOf(text: string): number | undefined {
   const rate = withoutUnit(text.replace(/\/s$/, ''), 'bytes');

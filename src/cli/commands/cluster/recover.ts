@@ -25,6 +25,7 @@ import type { Network } from '../../../common/platform/network/network.ts';
 import { nodeNetwork } from '../../../common/platform/network/node-network.ts';
 import { printable } from '../../../common/platform/printable.ts';
 import { ExitCode } from '../../exit-code.ts';
+import { settingsOf } from '../../node-options.ts';
 import { namesIn } from '../../nodes/node-directories.ts';
 import { directoryOf, nodeIdOf } from '../../nodes/node-settings.ts';
 import { ProgressBar } from '../../progress.ts';
@@ -37,6 +38,8 @@ const CONNECT_TIMEOUT_MS = 3000;
 
 export interface RecoverFlags {
   readonly set?: readonly string[];
+  readonly dataDir?: string;
+  readonly port?: number;
   readonly keep?: readonly number[];
   readonly rejoin?: string;
   readonly dryRun?: boolean;
@@ -70,7 +73,8 @@ export async function recover(
   const progress = new ProgressBar(environment.stderr, ports.clock);
   try {
     const { env, stdout } = environment;
-    const { config } = loadBrokerConfig({ files: file === undefined ? [] : [file], set: flags.set ?? [], env });
+    const files = file === undefined ? [] : [file];
+    const { config } = loadBrokerConfig({ files, set: settingsOf(flags), env, port: flags.port });
     const nodes = localNodes(ports.fs, config);
     const locks = await lockDirectories(nodes.flatMap(pathsOf), ports.fs, silentLogger);
     try {

@@ -58,7 +58,7 @@ async function prettyStream(output: DestinationStream, colorize: boolean): Promi
     translateTime: 'SYS:HH:MM:ss.l',
     singleLine: true,
     // `node` is set only when several nodes share one log.
-    ignore: 'node',
+    ignore: 'node,logger',
     messageFormat: '{if node}node {node}: {end}{msg}',
   });
   const withoutControls = (_key: string, value: unknown) => (typeof value === 'string' ? printable(value) : value);

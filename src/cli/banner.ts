@@ -1,0 +1,67 @@
+/** What `samsa start` prints on a terminal, in place of informational log lines. */
+import { resolve } from 'node:path';
+import { styleText } from 'node:util';
+import packageJson from '../../package.json' with { type: 'json' };
+import type { BrokerConfig } from '../broker/config/broker-config.ts';
+
+/** A default, so `--set samsa.log.level=info` brings the log lines back. */
+export const TERMINAL_LOG_LEVEL = 'samsa.log.level=warn';
+
+export interface Terminal {
+  readonly isTTY?: boolean;
+  hasColors?(): boolean;
+  write?(text: string): unknown;
+}
+
+export interface Started {
+  readonly config: BrokerConfig;
+  readonly readyMs: number;
+  /** `host:port` of each broker. */
+  readonly addresses: readonly string[];
+  readonly httpUrl: string | undefined;
+  /** The address that other machines pass to `--join`. */
+  readonly joinAddress?: string | undefined;
+  readonly env: NodeJS.ProcessEnv;
+}
+
+export function printBanner(stdout: Terminal, started: Started): void {
+  if (stdout.isTTY !== true) return;
+  const style = (format: 'bold' | 'cyan' | 'dim', text: string): string =>
+    stdout.hasColors?.() === true ? styleText(format, text, { validateStream: false }) : text;
+  const lines = [
+    `${style('bold', `Samsa ${packageJson.version}`)} ready in ${started.readyMs} ms`,
+    '',
+    ...rowsOf(started).map(([label, value]) => `${label.padEnd(12)}${style('cyan', value)}`),
+    '',
+    style('dim', 'Press Ctrl-C to stop. For the full log, add --set samsa.log.level=info.'),
+  ];
+  stdout.write?.(`\n${lines.map((line) => `  ${line}`.trimEnd()).join('\n')}\n\n`);
+}
+
+export function printShutdown(stdout: Terminal): void {
+  if (stdout.isTTY === true) stdout.write?.('\n  Shutting down gracefully. Press Ctrl-C again to exit immediately.\n');
+}
+
+function rowsOf({ config, addresses, httpUrl, joinAddress, env }: Started): [label: string, value: string][] {
+  const data = config.logDirs.map((directory) => resolve(directory)).join(', ');
+  if (!config.roles.broker) {
+    const { host, port } = config.controllerEndpoints[0]!;
+    return [
+      ['Controller', `${host}:${port}`],
+      ['HTTP', httpUrl ?? 'off'],
+      ['Data', data],
+    ];
+  }
+  // Started through npm, `samsa` is probably not on the user's PATH.
+  const samsa = env.npm_command === undefined ? 'samsa' : 'npx samsa';
+  const isDefault = addresses[0] === (env.SAMSA_BOOTSTRAP_SERVER ?? 'localhost:9092');
+  const hasConsole = httpUrl === undefined || config.httpConsole !== 'off';
+  const rows: [string, string | undefined][] = [
+    ['Kafka', addresses.join()],
+    [hasConsole ? 'Console' : 'HTTP API', httpUrl ?? 'off (enable it with --http-port PORT)'],
+    ['Data', data],
+    ['Join with', joinAddress && `--join ${joinAddress}`],
+    ['Try', `${samsa} topic create orders${isDefault ? '' : ` -b ${addresses[0]}`}`],
+  ];
+  return rows.flatMap(([label, value]) => (value === undefined ? [] : [[label, value]]));
+}

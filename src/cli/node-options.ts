@@ -1,0 +1,16 @@
+/** The flags that locate a node, shared by the commands that run one or work on its directories. */
+import { InvalidArgumentError } from 'commander';
+
+export const PORT = ['-p, --port <port>', 'the port for Kafka clients (default: 9092)', portNumber] as const;
+export const HTTP_PORT = ['--http-port <port>', 'serve the HTTP API and the console on this port', portNumber] as const;
+export const DATA_DIR = ['-d, --data-dir <path>', 'the data directory (default: ./samsa-data)'] as const;
+
+/** The `key=value` settings of `--set` and `--data-dir`. */
+export function settingsOf({ set = [], dataDir }: { set?: readonly string[]; dataDir?: string }): string[] {
+  return [...set, ...(dataDir === undefined ? [] : [`log.dirs=${dataDir}`])];
+}
+
+function portNumber(text: string): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
+  throw new InvalidArgumentError('Expected a port from 1 to 65535, or 0 for a free port.');
+}
