@@ -34,7 +34,10 @@ const { values: options } = parseArgs({
 });
 const measuredMs = 1000 * Number(options.seconds);
 
-/** When a job or its completion is confirmed: once the operating system has it, or once the disk has it. */
+/**
+ * The durability modes: a job or its completion is confirmed once it is written to the OS, or once it is flushed to
+ * disk.
+ */
 const MODES = {
   written: { appendfsync: 'no', settings: [], share: 1 },
   synced: { appendfsync: 'always', settings: ['log.flush.interval.messages=1'], share: 1 / 5 },
@@ -104,8 +107,8 @@ const SYSTEMS = {
 };
 
 /**
- * The rate at which `count()` grows, and the CPU time of the server and of this process for each job. The measurement
- * ends early if most of the `available` jobs are used up.
+ * Measures the growth rate of `count()`, and the CPU time per job of the server and of this process. Ends early if most
+ * of the `available` jobs are used up.
  */
 async function rateOf(label, pid, count, available = Number.POSITIVE_INFINITY) {
   const sample = () => ({

@@ -60,7 +60,7 @@ export interface Finding {
   readonly topics?: readonly string[];
 }
 
-/** One broker's share of a mirror. A lag is null while it is unknown. */
+/** One broker's part of a mirror. Lag values are null while they are unknown. */
 export interface MirrorReport {
   readonly name: string;
   /** The bootstrap servers of the source. */
@@ -70,10 +70,10 @@ export interface MirrorReport {
   /** The number of partitions that this broker copies, and their total lag. */
   readonly partitions: number;
   readonly lag: number | null;
-  /** The topics that lag or have a problem. `isCut` if not all of them fit in the report. */
+  /** The topics that are lagging or have a problem. `isCut` is set if the list was truncated to fit the report. */
   readonly topics: readonly { readonly topic: string; readonly lag: number | null; readonly problem: string | null }[];
   readonly isCut: boolean;
-  /** The last copy of the metadata. Null except on the broker that coordinates the mirror. */
+  /** The result of the last metadata sync. Null except on the broker that coordinates the mirror. */
   readonly sync: {
     readonly problems: readonly string[];
     readonly notes: readonly string[];

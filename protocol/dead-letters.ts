@@ -11,7 +11,7 @@ export const ERROR_HEADER = 'samsa-dlq-error';
 /** The timestamp of the original record. */
 export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 
-/** Longer errors are truncated. */
+/** Error messages are truncated to this length. */
 export const MAX_ERROR_LENGTH = 1000;
 
 /** Whether the header describes the dead letter, rather than coming from the original record. */

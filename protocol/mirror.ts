@@ -16,7 +16,7 @@ export interface MirrorTopicState {
 /** The mirror name of the topics that `samsa restore` fills. */
 export const RESTORE_MIRROR = 'restore';
 
-/** Whether a restore has not copied all its records yet. Consumers could then see part of a transaction (ADR 0104). */
+/** Whether a restore is still copying records, in which case consumers could see a partial transaction (ADR 0104). */
 export function isBeingRestored(state: MirrorTopicState | null): boolean {
   return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;
 }
@@ -37,7 +37,7 @@ export function mirrorOperationOf(transactionalId: string | null): MirrorOperati
   return transactionalId === MIRROR_TRANSACTIONAL_IDS.stop ? 'stop' : undefined;
 }
 
-/** A cluster assigns producer IDs in sequence from 0, and never gets this far. */
+/** Clusters assign producer IDs sequentially from 0, and never reach this value. */
 const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
 
 /** The producer ID that a mirrored batch is stored with. Idempotent, so mirrors can be chained. */
@@ -47,7 +47,7 @@ export function mirroredProducerId(producerId: number): number {
 
 /** A segment addresses its offsets with 31 bits, and one append never spans two segments. */
 export const MAX_APPEND_OFFSETS = 2 ** 31 - 1;
-/** The minimum of `segment.bytes`. Only a single larger batch exceeds it. */
+/** Equals the minimum allowed `segment.bytes`. An append exceeds it only if it consists of one larger batch. */
 const MAX_APPEND_BYTES = 1024 ** 2;
 
 export interface MirrorAppend {

@@ -33,7 +33,7 @@ export function scheduleId(topic: string, partition: number, number: number): st
   return `${topic}:${partition}:${number}`;
 }
 
-/** The headers of a record in a retry topic: where the original was, and how often it has been delivered. */
+/** The headers of a record in a retry topic: the position of the original record, and its delivery count. */
 export const RETRY_HEADERS = {
   topic: 'samsa-retry-topic',
   partition: 'samsa-retry-partition',
@@ -47,8 +47,8 @@ export const RETRY_TOPIC_PREFIX = 'samsa.retry.';
 const MAX_NAME_LENGTH = 200;
 
 /**
- * The topic that only this queue reads. A name that is not valid in a topic, or that could collide with another (Kafka
- * treats `_` like `.`), gets a hash.
+ * The name of the queue's private retry topic. A hash is appended if the queue name is not a valid topic name, or could
+ * collide with another (Kafka treats `_` like `.`).
  */
 export function retryTopicOf(queue: string): string {
   const name = queue.replace(/[^a-zA-Z0-9.-]/g, '_').slice(0, MAX_NAME_LENGTH);

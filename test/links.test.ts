@@ -16,7 +16,7 @@ function pagesIn(folder: string): string[] {
 const proseOf = (page: string): string =>
   readFileSync(join(root, page), 'utf8').replaceAll(/^ *```[\s\S]*?^ *```$/gm, '');
 
-/** GitHub's anchors. */
+/** The anchors that GitHub generates for a page's headings. */
 function anchorsOf(page: string): string[] {
   return [...proseOf(page).matchAll(/^#+ (.*)/gm)].map(([, heading]) =>
     heading!

@@ -1,4 +1,7 @@
-/** Durable Samsa beside Samsa and Apache Kafka without flushing. The only scenario that measures the disk. */
+/**
+ * Compares durable Samsa with Samsa and Apache Kafka without flushing. This is the only scenario that measures the
+ * disk.
+ */
 import { tmpdir } from 'node:os';
 import { startBroker } from '../support/brokers.mjs';
 import { produceScenario } from '../support/produce.mjs';

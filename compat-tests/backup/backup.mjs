@@ -67,7 +67,7 @@ async function run(source, url) {
     });
   });
   await using(startSamsa, async (broker) => {
-    await step(`the restore has whole transactions, the compacted topic, the group, ACLs and schemas`, async () => {
+    await step(`the restore has complete transactions, the compacted topic, the group, ACLs and schemas`, async () => {
       await samsa(broker, 'restore', '--from', url);
       const count = await check(broker, 'orders', committed);
       assert.ok(count >= completeBeforeLast, `${count} of ${completeBeforeLast} transactions`);
@@ -84,10 +84,10 @@ async function run(source, url) {
     });
     for (const share of [0.2, 0.5, 0.8]) {
       await step(
-        `a restore to ${100 * share}% of the time has exactly the transactions committed by then`,
+        `a restore to ${100 * share}% of the run contains exactly the transactions committed by then`,
         async () => {
           const index = Math.floor(share * completeBeforeLast);
-          // The commit's response is sent while its markers are being written.
+          // The coordinator responds to a commit before all of its markers are written.
           const atMs = committed[index].committedMs;
           const renames = ['orders', 'input'].flatMap((topic) => ['--rename', `${topic}=${topic}-${index}`]);
           await samsa(

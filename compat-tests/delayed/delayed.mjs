@@ -54,7 +54,7 @@ try {
     peakMb = Math.max(peakMb, ...cluster.nodes.map(anonymousMb));
   }, 200);
 
-  // Allows for scheduling 10,000 messages per second, including failovers, before the first is due.
+  // Leaves time to schedule 10,000 messages per second, including failovers, before the first one is due.
   const firstMs = Date.now() + (5000 + count / 10) * slowdown;
   const dueMs = Float64Array.from({ length: count }, () => Math.ceil(firstMs + random() * spreadMs));
   const offsets = new Float64Array(count).fill(-1);
@@ -101,8 +101,8 @@ try {
   };
   await Promise.all([killing(), scheduling()]);
   await until('all messages', () => lateness.length === count, spreadMs + TIMEOUT_MS);
-  // A repeated delivery would follow within a leader change.
   await until('an empty scheduler', async () => (await jobs.counts()).delayed === 0, TIMEOUT_MS);
+  // Wait as long as a leader change takes, so that any duplicate delivery has time to arrive.
   await sleep(3000);
 
   const p99 = lateness.sort((a, b) => a - b)[Math.floor(count * 0.99)];

@@ -24,7 +24,7 @@ export class Clients {
   /** @param directory receives the event logs */
   constructor(address, directory) {
     this.#directory = directory;
-    // By default, errors are logged to standard output, where they would run into the responses.
+    // By default, errors are logged to standard output, where they would be mixed with the responses.
     const logging = [
       `-Dlog4j2.configurationFile=${folder('cluster', 'client.log4j2.properties')}`,
       `-DclientLog=${join(directory, 'java-clients.log')}`,
@@ -62,7 +62,7 @@ export class Clients {
     return counts;
   }
 
-  /** The call that each thread of the librdkafka process is in. */
+  /** Returns the call that each thread of the librdkafka process is currently executing. */
   blockedCalls() {
     return this.#services.librdkafka.ask('stacks');
   }

@@ -29,7 +29,7 @@ import { faultsClassPath, pythonWith, run, toolsClassPath } from '../support/too
 import { Clients } from './clients.mjs';
 import { Clock, clockLibrary, cutPower, Disk, enterSandbox, scratch } from './machines.mjs';
 
-/** Faults that destroy nothing, and may overlap any other. */
+/** Faults that destroy no data, and so may overlap with any other fault. */
 const TRANSIENT = ['kill', 'pause', 'partition', 'clock'];
 /** Faults that may destroy one copy of a record. They start only when all replicas are in sync. */
 const DESTRUCTIVE = ['full-disk', 'bit-rot', 'power-cut'];
@@ -39,7 +39,7 @@ const SHORT_STEPS = [
   ['power-cut', 'kill'],
 ];
 const STEPS_PER_ROUND = 10;
-/** Only detects a cluster that is stuck. Recovery normally takes seconds. */
+/** This timeout only serves to detect a stuck cluster. Recovery normally takes seconds. */
 const STALL_TIMEOUT_MS = 180_000;
 
 const { values: options } = parseArgs({
@@ -86,7 +86,7 @@ const brokerSettings = [
   ...(options.durable ? ['log.flush.interval.messages=1'] : []),
 ];
 const topicConfigs = [
-  // A clock that jumps eight days ahead exceeds this retention. One that jumps back must not reject records.
+  // An eight-day forward clock jump exceeds this retention. A backward jump must not cause records to be rejected.
   `retention.ms=${7 * 86_400_000}`,
   `message.timestamp.after.max.ms=${30 * 86_400_000}`,
   'segment.ms=20000',
@@ -165,7 +165,7 @@ function isOver() {
   return totals.steps >= maxSteps || performance.now() > (endMs ?? Infinity);
 }
 
-/** Both targets are inside the sandbox, so a broken guard does no harm here. */
+/** Tests the safety check of the power cut. Both targets are in the sandbox, so a broken check does no harm. */
 function checkPowerCutGuard() {
   const { path, image } = machineOf(1).disk;
   for (const disk of [
@@ -176,7 +176,7 @@ function checkPowerCutGuard() {
   }
 }
 
-/** Nothing else would notice a clock that does not move. */
+/** Verifies that clock faults take effect. Otherwise the suite would pass without testing them. */
 function checkClock() {
   const { clock } = machineOf(1);
   const [program, ...args] = clock.command([process.execPath, '-p', 'Date.now()']);
@@ -185,7 +185,7 @@ function checkClock() {
   clock.setOffset(0);
 }
 
-/** Nothing else would notice a partition that drops no packets. */
+/** Verifies that network partitions drop packets. Otherwise the suite would pass without testing them. */
 function checkPartition() {
   const [from, to] = cluster.nodes;
   const connect = (...limit) => {

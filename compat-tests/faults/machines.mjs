@@ -53,7 +53,7 @@ export class Disk {
 
   fill() {
     const { bavail, bsize } = statfsSync(this.path);
-    // This fails with ENOSPC, and keeps what it has allocated until then.
+    // fallocate fails with ENOSPC, but keeps the space that it has already allocated.
     spawnSync('fallocate', ['--length', String(DISK_BYTES), this.filler]);
     if (statfsSync(this.path).bavail * bsize > (bavail * bsize) / 10) throw new Error(`failed to fill ${this.path}`);
   }
@@ -91,7 +91,7 @@ export class Clock {
   }
 
   setOffset(seconds) {
-    // The file is mapped, so it must never be truncated.
+    // The file is memory-mapped, so it must never be truncated.
     writeFileSync(this.#file, BigInt64Array.of(BigInt(seconds)), { flag: 'r+' });
   }
 }

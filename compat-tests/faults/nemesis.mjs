@@ -83,7 +83,8 @@ export class Nemesis {
     const others = this.#nodes.filter((other) => other !== node);
     const peers = this.pick([others, others, [this.pick(others)]]);
     const direction = this.pick(['from', 'to', 'from and to']);
-    // Without a port range, no TCP connection works. With one, connections in the other direction do.
+    // Without a port range, all TCP connections fail. With a range, connections opened in the other direction still
+    // work.
     const ports = this.pick([undefined, '9092-9093', '9092', '9093']);
     for (const peer of peers) {
       if (direction !== 'to') this.#undo.push(this.#network.block(node, peer, ports));
@@ -94,7 +95,7 @@ export class Nemesis {
 
   #jumpClock() {
     const node = this.pick(this.#nodes);
-    // Apache Kafka expires records and producers as soon as its clock says so.
+    // Apache Kafka expires records and producers immediately after a clock jump.
     const far = node.kind === 'samsa' ? 8 * DAY_SECONDS : DAY_SECONDS / 2;
     const seconds = this.pick([far, far, -far, 60, -60]);
     const { clock } = this.#machineOf(node.id);
@@ -138,7 +139,7 @@ export class Nemesis {
   }
 
   async #cutPower() {
-    // Without durable mode, an acknowledged record is only promised to be in the memory of two nodes.
+    // Without durable mode, an acknowledged record is only guaranteed to be in the memory of two nodes.
     const nodes = this.#isDurable ? this.#some() : [this.pick(this.#nodes)];
     // A machine without power does not reset its connections. One that reboots quickly does.
     const isSilent = this.#random() < 0.5 && this.#nodes.length > 1;
@@ -155,7 +156,7 @@ export class Nemesis {
     return items[Math.floor(this.#random() * items.length)];
   }
 
-  /** One node in half of the cases, otherwise all but one, or all. */
+  /** Picks one node half of the time, and otherwise all nodes or all but one. */
   #some() {
     const node = this.pick(this.#nodes);
     const nodes = this.pick([[node], [node], this.#nodes.filter((other) => other !== node), this.#nodes]);

@@ -60,7 +60,7 @@ await scenario('the executable is found on the PATH, and exits when the JVM is k
   killAndCheck(hold({ PATH: [join(home, 'empty'), join(home, 'bin')].join(delimiter) })),
 );
 
-await scenario('a download with a wrong checksum is neither run nor kept', async () => {
+await scenario('a download with the wrong checksum is deleted without being run', async () => {
   const mirror = await startMirror(() => `#!/bin/sh\n: > '${join(home, 'cache', 'executed')}'\n`);
   const { code, log } = await hold({}, `-Dsamsa.download.url=${mirror.url}`).exited;
   assert.equal(code, 1);
@@ -84,13 +84,13 @@ await scenario('parallel JVMs download the executable once from a mirror, and la
 
 const { code, log } = await tests.exited;
 console.log(log);
-await scenario('the JUnit tests find the executable by a property', () => {
+await scenario('the JUnit tests find the executable through a system property', () => {
   assert.equal(code, 0);
   assert.match(log, /ok noOrderIsLostWhenTheLeaderDies/);
   assert.doesNotMatch(log, /^not ok /m, 'a JUnit test failed');
 });
 
-await scenario("the README's samples are tested files, and the failover test has at most 20 lines", () => {
+await scenario("the README's samples match tested files, and the failover test has at most 20 lines", () => {
   const squeeze = (text) => text.replace(/^ +/gm, '');
   const tested = [...sources, ...filesIn(join(recipe, 'src')), join(recipe, 'pom.xml'), ...filesIn(folder('jvm'))]
     .map((path) => squeeze(readFileSync(path, 'utf8')))

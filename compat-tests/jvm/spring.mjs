@@ -29,7 +29,7 @@ const QUICK = '-XX:TieredStopAtLevel=1 -XX:+UseSerialGC';
 const executable = fileNameOf(ownTarget());
 const artifact = (suffix) => join(options.out, `samsa-junit-${version}${suffix}`);
 
-await scenario('release: the jar, its sources, its Javadoc and its POM', () => {
+await scenario('release: builds the jar, its sources, its Javadoc and its POM', () => {
   const repository = { GITHUB_SERVER_URL: 'https://github.com', GITHUB_REPOSITORY: 'example/samsa' };
   Object.assign(process.env, { MAVEN_OPTS: QUICK, ...repository });
   if (!existsSync(join(options.out, executable))) release(options.out, ownTarget());
@@ -64,7 +64,7 @@ function edit(path, change) {
   writeFileSync(path, change(readFileSync(path, 'utf8')));
 }
 
-/** Copies the recipe. Returns its directory, and that of its tests. */
+/** Copies the recipe. Returns the directory of the copy and its test directory. */
 function copyRecipe(name, changePom) {
   const directory = join(home, name);
   cpSync(join(root, 'docs', 'recipes', 'spring-boot'), directory, { recursive: true });

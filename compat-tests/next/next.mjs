@@ -19,7 +19,7 @@ const broker = await startSamsa();
 const next = join(project, 'node_modules', 'next', 'dist', 'bin', 'next');
 const options = { cwd: project, env: { ...process.env, BROKERS: broker.address, NEXT_TELEMETRY_DISABLED: '1' } };
 
-/** Installs the package with its native dependencies, which a bundler fails on if it finds them. */
+/** Installs the package with its native dependencies, which would break the build if the bundler found them. */
 function install() {
   cpSync(folder('next', 'app'), project, { recursive: true });
   for (const name of ['package.json', 'node_modules']) {

@@ -15,7 +15,7 @@ import { release } from '../support/containers.mjs';
 import { folder, run } from '../support/tools.mjs';
 import { PACKAGE, pip, wheelScenarios } from './wheel.mjs';
 
-/** A platform that pip reports on each target. */
+/** For each target, a platform tag that pip reports there. */
 const PLATFORMS = {
   'linux-x64': 'manylinux_2_28_x86_64',
   'linux-arm64': 'manylinux_2_28_aarch64',

@@ -13,7 +13,7 @@ export const PACKAGE = join(root, 'integrations', 'python');
 /** The suites whose installed clients are reused. */
 const CLIENTS = ['librdkafka', 'kafka-python', 'aiokafka'];
 const MAX_FAILOVER_LINES = 20;
-/** Only ends hangs. */
+/** This timeout only guards against hangs. */
 const TIMEOUT_S = 120;
 
 export function pip(...args) {
@@ -43,17 +43,17 @@ export async function wheelScenarios(out, home, isFull) {
 
   await scenario('python: the wheel installs without dependencies', () => install(out, python));
   await Promise.all([
-    scenario('python: 20 tests with three clients and -n 2 are isolated, also from a development broker', () =>
+    scenario('python: 20 parallel tests with three clients are isolated from each other and a dev broker', () =>
       isolation(project('clients'), plain),
     ),
-    scenario('python: the API', () => ownTests(project('api'), 'test_broker.py')),
-    scenario("python: the README's examples", () => readme(project)),
+    scenario('python: the API tests pass', () => ownTests(project('api'), 'test_broker.py')),
+    scenario("python: the README's examples run", () => readme(project)),
     scenario('python: SIGKILL of pytest leaves no broker', () => killRunner(project('killed'), 0)),
   ]);
   if (!isFull) return python;
-  await scenario("python: the plugin's options", () => ownTests(project('plugin'), 'test_plugin.py'));
+  await scenario("python: the plugin's options take effect", () => ownTests(project('plugin'), 'test_plugin.py'));
   await scenario('python: SIGKILL of pytest -n 2 leaves no broker', () => killRunner(project('killed-xdist'), 2));
-  await scenario('python: startup and reset times', async () =>
+  await scenario('python: measures startup and reset times', async () =>
     (await output(['python', folder('python', 'times.py')], { env })).trim(),
   );
   return python;
@@ -134,7 +134,7 @@ async function killRunner({ cwd, env }, workers) {
   return `gone after ${Date.now() - killedAt} ms`;
 }
 
-/** An orphan that has exited remains a zombie in a container whose first process does not reap. */
+/** An exited orphan remains a zombie in a container whose init process does not reap children. */
 function isRunning(pid) {
   try {
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));

@@ -14,7 +14,7 @@ import { run } from '../support/tools.mjs';
 
 const dist = join(root, '.cache', 'site', 'dist');
 const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' };
-/** The page that a user wants for each query. */
+/** The expected page for each search query. */
 const SEARCHES = {
   'graceful shutdown': 'operations',
   'consumer lag': 'monitoring',
@@ -85,7 +85,7 @@ try {
     dark: { colorScheme: 'dark' },
     narrow: { viewport: { width: 400, height: 800 } },
   })) {
-    await scenario(`axe-core has no serious finding: ${look}`, () =>
+    await scenario(`axe-core reports no serious violations: ${look}`, () =>
       onPage(
         url,
         async (page) => {

@@ -22,7 +22,10 @@ export const SHARE_ACKNOWLEDGE = api({
           acknowledgeTypes: array('0+', 'int8'),
           /** Samsa extension. Why the records were released or rejected; it is added to their dead letters. */
           errorMessage: string('0+', { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true }),
-          /** Samsa extension. The released records reached no handler, so their delivery does not count. */
+          /**
+           * Samsa extension. The released records were never passed to a handler, so their delivery count is not
+           * increased.
+           */
           isUnused: bool('0+', { tagged: '0+', tag: 10_001, default: false, ignorable: true }),
         }),
       }),

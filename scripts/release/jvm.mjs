@@ -1,4 +1,4 @@
-/** Builds `integrations/jvm` as Maven Central wants it: the jar, its sources, its Javadoc and its POM (ADR 0107). */
+/** Builds `integrations/jvm` for Maven Central: the jar, its sources, its Javadoc and its POM (ADR 0107). */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -39,8 +39,8 @@ export function buildJvm(maven, out) {
 }
 
 /**
- * Writes the resource from which the jar learns where to download the executables in `directory`, and their checksums.
- * Returns the names of the executables that are not there.
+ * Writes the resource that gives the jar the download URL and checksums of the executables in `directory`. Returns the
+ * names of the missing executables.
  */
 export function pinExecutables(directory, url, resources) {
   const names = Object.keys(targets).map(fileNameOf);

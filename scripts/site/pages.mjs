@@ -10,7 +10,16 @@ import { root } from '../bootstrap.mjs';
 const IMAGE = /\.(png|svg)$/;
 /** Matches code first, so that text inside code is not taken for a link. */
 const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\(([^)\s#:]+)(#[^)\s]*)?\)/gm;
-const LANGUAGES = { mjs: 'js', mts: 'ts', service: 'ini', mod: 'text', sum: 'text', LICENSE: 'text', tpl: 'text', Dockerfile: 'docker' };
+const LANGUAGES = {
+  mjs: 'js',
+  mts: 'ts',
+  service: 'ini',
+  mod: 'text',
+  sum: 'text',
+  LICENSE: 'text',
+  tpl: 'text',
+  Dockerfile: 'docker',
+};
 /** The files of a larger folder are only listed, so that the site does not grow into a copy of the repository. */
 const MAX_LINKED_FILES = 20;
 /** Pages that the site generates in place of these paths. */
@@ -23,7 +32,7 @@ const GENERATED = new Map([
 export function collectPages() {
   const listing = execFileSync('git', ['ls-files', '-coz', '--exclude-standard'], { cwd: root, encoding: 'utf8' });
   const files = new Set(listing.split('\0'));
-  // A Set's iterator also visits the entries that are added meanwhile.
+  // A Set's iterator also visits entries that are added during the iteration.
   const sources = new Set([...files].filter((path) => /^docs\/(adr\/)?[^/]+\.md$/.test(path)));
   sources.add('CHANGELOG.md').add('CONTRIBUTING.md');
   const pages = [];

@@ -54,7 +54,7 @@ export async function httpReference() {
   }
 }
 
-/** Hides HTML from Markdown and Vue. */
+/** Escapes HTML, so that Markdown and Vue do not interpret it. */
 function raw(html) {
   const tables = html.replaceAll('<table>', '<table tabindex="0"><tbody>').replaceAll('</table>', '</tbody></table>');
   return `<div v-pre class="raw-html">${tables.replaceAll('\n', ' ')}</div>`;

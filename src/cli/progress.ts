@@ -5,7 +5,7 @@ import type { Clock } from '../common/platform/clock.ts';
 export interface Progress {
   /** What is being done, such as `copying`. A new label starts a new bar. */
   readonly label: string;
-  /** The work done and the total work, in any unit. Work done before the first update does not count for the rate. */
+  /** The work done and the total work, in any unit. Work done before the first update is excluded from the rate. */
   readonly done: number;
   readonly total: number;
   /** The bytes transferred so far. Without it, the rate is shown in records per second. */
@@ -16,7 +16,7 @@ type ProgressStream = { readonly isTTY?: boolean | undefined; write(text: string
 
 const WIDTH = 20;
 const TERMINAL_INTERVAL_MS = 200;
-/** In a pipe or a log file, each update is a line of its own. */
+/** In a pipe or a log file, each update is printed on a separate line. */
 const LOG_INTERVAL_MS = 10_000;
 
 export class ProgressBar {

@@ -175,7 +175,7 @@ async function runNode(
   const broker = config.roles.broker
     ? await (await import('../broker/node/broker.ts')).Broker.start({ ...options, tracing })
     : await (await import('../broker/node/controller-node.ts')).ControllerNode.start(options);
-  // A controller-only node leaves the declared state to the brokers.
+  // Only brokers apply the declared state; a controller-only node does not.
   if (init !== undefined && 'localClient' in broker) {
     // Without a controller listener, no other broker can join.
     const expectsBrokers = config.settings.originals.has('controller.listener.names');

@@ -22,7 +22,10 @@ const FIRST_BACKOFF_MS = 50;
 /** `onTrouble` is called once retries have failed for this long. Leader elections usually finish sooner. */
 export const TROUBLE_AFTER_MS = 3_000;
 
-/** A Metadata response. It is spelled out, so that the published types do not contain the message schema. */
+/**
+ * A Metadata response. The type is written out explicitly, so that the published types do not contain the message
+ * schema.
+ */
 export interface ClusterMetadata {
   throttleTimeMs: number;
   brokers: { nodeId: number; host: string; port: number; rack: string | null }[];

@@ -40,7 +40,7 @@ export function isLedBySamsa(cluster: Cluster, partition: TopicPartition): Promi
   return countsAt(cluster, [partition]).then((counts) => counts.length > 0);
 }
 
-/** The scheduled messages of each partition of one leader. Empty if that is Apache Kafka. */
+/** Counts the scheduled messages of each partition of one leader. Empty if the leader is an Apache Kafka broker. */
 async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<number[]> {
   try {
     return [...(await listOffsets(cluster, partitions, SCHEDULED_COUNT_TIMESTAMP)).values()];

@@ -3,7 +3,7 @@ import type { ProduceOutcome } from './delivery.ts';
 import { type Message, toRecord } from './messages.ts';
 import { type ProduceOptions, Producer } from './producer.ts';
 
-/** How long a sender may be unaware of new partitions. */
+/** The maximum time before a sender discovers new partitions. */
 const METADATA_MAX_AGE_MS = 1000;
 
 interface Send {

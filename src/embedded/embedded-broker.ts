@@ -123,7 +123,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return this.bootstrapServers;
   }
 
-  /** `node.id`. */
+  /** The broker's `node.id`. */
   get nodeId(): number {
     return Number(this.#broker.settings.text('node.id'));
   }
@@ -133,7 +133,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return this.#lifetime.isOpen && this.#launched.failure() === undefined;
   }
 
-  /** Only this broker, so that test helpers can treat it like a cluster. */
+  /** A list with only this broker, so that test helpers can treat it like a cluster. */
   get brokers(): readonly ClusterBroker[] {
     return [this];
   }

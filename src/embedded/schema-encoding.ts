@@ -53,7 +53,7 @@ export async function encodeMessages(
   return values.encodeAll(asJson, choices, { maxBytes: 2 ** 31, where });
 }
 
-/** Bytes are already JSON text, and null stays a missing key or a tombstone. */
+/** Bytes are treated as JSON text. Null is passed through, as a missing key or a tombstone. */
 function jsonOf(data: Message['value']): Message['value'] {
   return data === undefined || data === null || ArrayBuffer.isView(data) ? data : JSON.stringify(data);
 }

@@ -13,7 +13,7 @@ test.each([
   ['evil.LOCAL.', false, false],
   ['cluster.local', false, false],
   ['localhost.example.com', false, false],
-])('Host: %s', (host, onLoopback, onAll) => {
+])('allows or rejects the Host header %s depending on the bound address', (host, onLoopback, onAll) => {
   const isAllowed = (address: string): boolean => {
     try {
       rejectBrowsers({ host }, address, address);

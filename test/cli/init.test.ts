@@ -29,7 +29,7 @@ function samsa(init: string, args: readonly string[], env: NodeJS.ProcessEnv = {
   return { cwd, child, exited, lineWith };
 }
 
-test('samsa start has the topics of the file and of KAFKA_CREATE_TOPICS when it reports ready', async () => {
+test('samsa start creates the topics from the file and from KAFKA_CREATE_TOPICS before it reports ready', async () => {
   const env = {
     KAFKA_CREATE_TOPICS: 'orders:9:1\n prices:3:1:compact,delete\n',
     KAFKA_CREATE_TOPICS_SEPARATOR: "$'\n'",
@@ -59,7 +59,7 @@ test('a reset in test mode returns to the declared state', async () => {
   });
 });
 
-test('an invalid file stops the start with exit code 2, before any directory is created', async () => {
+test('an invalid file fails startup with exit code 2, before any directory is created', async () => {
   const { cwd, child, exited } = samsa('topic: []', []);
   expect(await text(child.stderr)).toMatch(/^samsa: init.yaml:1:1: .* no property "topic"; did you mean topics\?\n$/);
   expect((await exited)[0]).toBe(2);

@@ -35,7 +35,7 @@ async function startedBy(run: (command: string[], home: string) => ChildProcess)
   return { child, exited, home, port, wasClean: () => existsSync(join(home, 'data', '.kafka_cleanshutdown')) };
 }
 
-test('--durable sets log.flush.interval.messages=1, also without a command', async () => {
+test('--durable sets log.flush.interval.messages=1, even without a subcommand', async () => {
   const { port } = await startedBy(([node, main, _start, ...args]) =>
     spawn(node!, [main!, '--durable', '--set', 'http.listeners=', ...args], { stdio: 'ignore' }),
   );

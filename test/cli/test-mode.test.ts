@@ -262,7 +262,7 @@ describe('the process', () => {
   test('exits and removes its data when its parent is killed with SIGKILL', async () => {
     const home = mkdtempSync(join(tmpdir(), 'samsa-parent-'));
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));
-    // KAFKA_HOST would stop an ordinary start.
+    // KAFKA_HOST would make startup fail outside test mode.
     const env = { ...process.env, TMPDIR: home, KAFKA_HOST: 'localhost' };
     const command = [process.execPath, MAIN, 'start', '--test', '--storage', 'temporary'];
     const parent = spawn('/bin/sh', ['-c', '"$@"; :', 'sh', ...command], { env, stdio: ['ignore', 'pipe', 'inherit'] });
@@ -270,7 +270,7 @@ describe('the process', () => {
     onTestFinished(() => void (parent.stdout.closed || process.kill(pid, 'SIGKILL')));
     expect(readdirSync(home)).toHaveLength(1);
     parent.kill('SIGKILL');
-    // The broker inherited the pipe, so it closes only when the broker has exited.
+    // The broker inherited the pipe, so the pipe closes only when the broker has exited.
     await once(parent.stdout, 'close');
     expect(readdirSync(home)).toEqual([]);
   });

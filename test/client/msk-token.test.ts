@@ -24,7 +24,7 @@ it.each([
   expect(searchParams.get('X-Amz-Credential')).toMatch(/^AKIDEXAMPLE\/\d{8}\/eu-west-1\/kafka-cluster\/aws4_request$/);
 });
 
-it('asks for the region if the address does not name one', () => {
+it('requires aws.region if the address does not contain a region', () => {
   expect(() => saslOf({ 'sasl.mechanism': 'AWS_MSK_IAM', 'bootstrap.servers': 'proxy:9098' })).toThrow('aws.region');
 });
 

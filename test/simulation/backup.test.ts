@@ -134,7 +134,7 @@ async function isKilled(work: Promise<unknown>): Promise<boolean> {
 }
 
 describe('with three nodes', () => {
-  it('leaders may fail between backups, during a backup and during a restore', async () => {
+  it('backups and restores survive leader failures between backups, during a backup and during a restore', async () => {
     const world = await Backups.start([1, 2, 3], 2);
     const producer = new TransactionalProducer('shop');
     const transact = (value: string) => {
@@ -231,7 +231,7 @@ describe('between two backups', () => {
     expect(await world.read('last')).toEqual(['6:g']);
   });
 
-  it('a key whose tombstone compaction has removed stays deleted', async () => {
+  it('a key stays deleted even if compaction has removed its tombstone', async () => {
     const configs = {
       ...{ 'cleanup.policy': 'compact', 'delete.retention.ms': '5000' },
       ...{ 'min.cleanable.dirty.ratio': '0', 'segment.ms': '1000' },
@@ -254,7 +254,7 @@ describe('between two backups', () => {
     expect(await world.read('copy')).toEqual([...compacted, '6:null']);
   });
 
-  it('a recreated topic is not mixed with its predecessor, whose last copy pruning reports', async () => {
+  it("a recreated topic is kept apart from the old one, and pruning reports the old one's last copy", async () => {
     const world = await Backups.start([1]);
     await world.produce('old');
     const { id } = await world.backUp();
@@ -349,7 +349,7 @@ describe('a restore', () => {
 });
 
 describe('an archive', () => {
-  it('stays intact if a backup or pruning is killed at any step, and keeps foreign objects', async () => {
+  it('stays intact if a backup or pruning is killed at any step, and keeps unrelated objects', async () => {
     const world = await Backups.start([1], 2);
     await world.produce('a', { partition: 1, value: 'b' });
     await world.backUp();
@@ -375,7 +375,7 @@ describe('an archive', () => {
     expect([await world.read('copy'), await world.read('copy', 1)]).toEqual([['0:a', '1:c'], ['0:b']]);
   });
 
-  it('keeps both of two backups that run at once', async () => {
+  it('keeps both backups when two run concurrently', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     const first = takeBackup(world.newClient(), world.bucket, { signal });
@@ -397,7 +397,7 @@ describe('an archive', () => {
     expect(await world.finish(listBackups(world.bucket))).toEqual([]);
   });
 
-  it('has no damaged backup, at whichever step of pruning a slow incremental backup commits', async () => {
+  it('has no damaged backup if a slow incremental backup commits at any step of pruning', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     await world.backUp();

@@ -49,7 +49,7 @@ class Disaster extends Machines {
     return fs;
   }
 
-  /** Runs the command with `--json`. Without `given`, it changes the machine's disk. */
+  /** Runs `samsa cluster recover --json` on the `given` file system, or by default on the machine's own disk. */
   async recover(name: string, flags: RecoverFlags, given?: MemoryFileSystem) {
     const fs = given ?? this.diskOf(name);
     let [stdout, stderr] = ['', ''];

@@ -13,7 +13,7 @@ import pytest
 from samsa_kafka import NewRecord, Record, SamsaError, SamsaTimeoutError, find_executable, start_broker, start_cluster
 
 OWN = "samsa-embedded"
-"""The client ID of the broker's own methods, which only faults with this `client_id` affect."""
+"""The client ID that `Broker` methods use. Faults affect them only if they specify this `client_id`."""
 
 
 def http(url, body=None):

@@ -8,8 +8,8 @@ export interface Fallbacks {
 }
 
 /**
- * Used if a codec's package does not load. Only `samsa/queue` provides them: they are too slow for a broker, and trust
- * their input.
+ * Fallbacks for codec packages that fail to load. Only `samsa/queue` provides them, because they are too slow for a
+ * broker and do not validate their input.
  */
 export const fallbacks: Fallbacks = {};
 

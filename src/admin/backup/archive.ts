@@ -50,13 +50,13 @@ export interface ArchivedTopic extends Omit<TopicDefinition, 'partitions'> {
   readonly partitions: readonly ArchivedPartition[];
 }
 
-/** The cluster state besides topics. */
+/** The cluster state other than topics. */
 export interface ClusterState {
   readonly offsets: readonly GroupOffset[];
   readonly groupConfigs: readonly { readonly group: string; readonly configs: Readonly<Record<string, string>> }[];
   readonly acls: readonly Acl[];
   readonly quotas: readonly Quota[];
-  /** The names of SCRAM users. Brokers never reveal their credentials. */
+  /** The names of SCRAM users. Brokers never return their credentials. */
   readonly users: readonly string[];
 }
 
@@ -74,7 +74,7 @@ export interface Checkpoint {
   readonly isFull: boolean;
   /** When the first attempt began. */
   readonly startedMs: number;
-  /** By `partitionKey`. */
+  /** Keyed by `partitionKey`. */
   readonly logs: Readonly<Record<string, ArchivedLog>>;
 }
 
@@ -208,7 +208,7 @@ export class Archive {
     return this.store.delete(`${BACKUPS}${id}.json.gz`);
   }
 
-  /** Undefined if there is none, or if it is corrupt: that only costs a longer copy. */
+  /** Returns undefined if the checkpoint is missing or corrupt, which only means that more data is copied. */
   async readCheckpoint(): Promise<Checkpoint | undefined> {
     const checkpoint = await this.#read<Checkpoint>(CHECKPOINT_KEY).catch(damage);
     return checkpoint instanceof DamagedObject ? undefined : checkpoint;
@@ -222,7 +222,7 @@ export class Archive {
     return this.store.delete(CHECKPOINT_KEY);
   }
 
-  /** Announces that these segments will be deleted, so that no backup commits with them (ADR 0104). */
+  /** Records that these segments are about to be deleted, so that no new backup refers to them (ADR 0104). */
   beginPruning(keys: readonly string[]): Promise<void> {
     return this.#write(PRUNING_KEY, { keys });
   }
@@ -233,7 +233,7 @@ export class Archive {
 
   /** The stored segments that a new backup may refer to. */
   async usableSegments(): Promise<Map<string, { readonly sizeBytes: number }>> {
-    // In this order, a segment that is being pruned is either still announced or no longer listed.
+    // Read the pruning list first, so that a segment being pruned is either still on that list or already deleted.
     const pruning = await this.#read<{ keys: readonly string[] }>(PRUNING_KEY).catch(damage);
     const stored = await this.listSegments();
     for (const key of pruning instanceof DamagedObject ? [] : pruning.keys) stored.delete(key);

@@ -63,7 +63,7 @@ interface Topic extends TopicDefinition, Pick<ArchivedTopic, 'role'> {}
 interface Job extends LogRange {
   readonly definition: Topic;
   readonly cutOffset: number;
-  /** What is archived so far. */
+  /** The part of the log that has been archived so far. */
   log: ArchivedLog;
 }
 
@@ -74,7 +74,7 @@ const PARALLEL_CHECKS = 16;
 const GRANT_ADVICE = 'Grant it Read and DescribeConfigs on the topics';
 
 const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
-  [GROUP_METADATA_TOPIC]: 'a restore knows group offsets only as of the start of each backup',
+  [GROUP_METADATA_TOPIC]: 'group offsets can be restored only as of the start of each backup',
   [TRANSACTION_STATE_TOPIC]: 'a restore may have to estimate where a transaction ends',
 };
 
@@ -120,7 +120,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   // The index claims the location for this cluster.
   if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
   const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, warn);
-  // Fetch requests name their topic, so a topic that was recreated in the meantime may have supplied the wrong records.
+  // Fetch requests identify topics by name, so the records may be from a topic that was recreated during the backup.
   const topicIds = await currentTopicIds(cluster);
   for (const { name, topicId } of topics) if (!topicIds.has(topicId)) warn(`${name} was deleted during the backup`);
   const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
@@ -131,7 +131,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   }));
   const backup = { id: backupId(timeMs), clusterId, topics: archived, delayedMessages, ...state };
   await commit(archive, backup);
-  await unlessRefused(cluster, 'the cluster cannot show the time of this backup', warn, () =>
+  await unlessRefused(cluster, 'the time of this backup was not recorded in the cluster', warn, () =>
     recordBackup(cluster, timeMs),
   );
   return { id: backup.id, ...summary(included), copiedBytes, totalBytes: totalBytes(segmentsOf(backup).values()) };
@@ -232,14 +232,14 @@ function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdParti
   return Array.from({ length: partitions }, (_, partition) => ({ topic, topicId, partition }));
 }
 
-/** Chooses the offsets to copy, such that they contain every transaction that has a marker below a cut offset in full. */
+/** Chooses the offset ranges to copy. They fully contain every transaction that has a marker below a cut offset. */
 async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
   const all = topics.flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
   const starts = await listOffsets(cluster, all, EARLIEST_TIMESTAMP);
   const cuts = await listOffsets(cluster, all, LATEST_TIMESTAMP);
   await awaitCommitMarkers(cluster);
   const ends = await listOffsets(cluster, all, LATEST_TIMESTAMP);
-  // These describe the other records, so they must be at least as recent.
+  // Transaction state and schemas describe the other records, so their end offsets are read last.
   const last = all.filter(
     ({ topic, definition }) => topic === TRANSACTION_STATE_TOPIC || definition.role === 'schemas',
   );
@@ -361,7 +361,7 @@ async function commit(archive: Archive, backup: Backup): Promise<void> {
   let lost = await findLost();
   if (lost === undefined) {
     await archive.writeBackup(backup);
-    // Pruning spares this backup's segments, unless it announced their deletion before the backup was visible.
+    // Pruning spares this backup's segments, unless it marked them for deletion before the backup became visible.
     lost = await findLost();
     if (lost !== undefined) await archive.deleteBackup(id);
     const others = (await archive.contents()).ids.filter((each) => each !== id);

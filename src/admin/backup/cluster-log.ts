@@ -16,7 +16,9 @@ const FETCH_BYTES = 4 * 1024 ** 2;
 /** A fetch waits only while the broker downloads from tiered storage. */
 const FETCH_WAIT_MS = 1000;
 
-/** At least one stored batch at or after `offset`, which must be below the high watermark. Checksums are verified. */
+/**
+ * Fetches at least one batch at or after `offset`, which must be below the high watermark, and verifies the checksums.
+ */
 export function fetchBatches(
   cluster: Cluster,
   place: TopicPartition,

@@ -1,4 +1,4 @@
-/** Backs up and restores what a cluster has besides records. A restore only adds what is missing. */
+/** Backs up and restores the cluster state other than records. A restore only adds what is missing. */
 import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';

@@ -26,8 +26,8 @@ export interface CopyPorts {
 const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
 
 /**
- * Whether compaction may have removed tombstones or transaction markers that were written in the last `ageMs`. Older
- * archived records would then come back to life in a restore.
+ * Whether compaction may have removed tombstones or transaction markers that were written in the last `ageMs`. A
+ * restore would then resurrect older archived records.
  */
 export function mayMissTombstones(configs: Readonly<Record<string, string>>, ageMs: number): boolean {
   const isCompacted = configs['cleanup.policy']?.includes('compact') === true;
@@ -69,7 +69,7 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     if (batches === undefined) {
       const startOffset = (await listOffsets(cluster, [range], EARLIEST_TIMESTAMP)).get(name)!;
       if (startOffset <= from) throw truncated();
-      // Retention has overtaken the backup.
+      // Retention has deleted these records before they could be copied.
       advance(Math.min(startOffset, range.endOffset) - from, 0);
       return copyLog(range, emptyLog(startOffset, log.isContinuation), ports);
     }
@@ -97,6 +97,6 @@ export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPort
     log = { ...log, endOffset: offset, leaderEpoch, segments: [...log.segments, segment] };
     ports.onSegment(log);
   }
-  // If compaction has emptied the end of the range, the last archived epoch need not reach it.
+  // If compaction has removed the last records of the range, the last archived epoch may end before the range does.
   return offset === log.endOffset ? log : { ...log, endOffset: offset, leaderEpoch: -1 };
 }

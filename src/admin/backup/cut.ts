@@ -67,11 +67,11 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
 }
 
 /**
- * For each producer with transactions that may continue past the end of a partition, the time until which none does.
- * Every partition counts, because the producer's first record in it may be one that was not uploaded.
+ * For each producer whose transactions may continue past the uploaded end of a partition, the time up to which they are
+ * known to be complete. Every partition counts, because the producer's first record in it may not have been uploaded.
  */
 function completeUntil(scans: readonly PartitionScan[]): Map<number, Limit> {
-  // A transaction cannot be incomplete in the only partition.
+  // With a single partition, a transaction cannot be partially uploaded.
   if (scans.length < 2) return new Map();
   const shared = scans.map((scan): Limit => ({ timeMs: scan.completeUntilMs, partition: scan.source })).reduce(earlier);
   const limits = new Map<number, Limit>();
@@ -112,7 +112,7 @@ async function completeTransactions(scans: readonly PartitionScan[], options: Cu
     const endMs = ends.get(id);
     const byTime = (marker: Marker, previous: Marker | undefined): boolean => {
       if (endMs !== undefined) return marker.timestampMs <= endMs;
-      // A transaction has one marker per partition, and follows all its records.
+      // A transaction has one marker per partition, and each marker is written after all of the transaction's records.
       if (previous !== undefined && previous.timestampMs >= last.timestampMs) return false;
       if (marker.data!.timestampMs > last.timestampMs) return false;
       estimated.add(id);
@@ -131,8 +131,9 @@ async function completeTransactions(scans: readonly PartitionScan[], options: Cu
 }
 
 /**
- * Whether a marker is no later than the transaction that `last` ends. With KIP-890, each transaction's markers have an
- * epoch of their own, one above that of its records. Undefined for older clients, whose transactions share an epoch.
+ * Whether a marker belongs to the transaction that `last` ends, or to an earlier one. With KIP-890, each transaction's
+ * markers have an epoch of their own, one above that of its records. Undefined for older clients, whose transactions
+ * share an epoch.
  */
 function byEpoch(marker: Marker, last: Marker): boolean | undefined {
   if (marker.epoch !== last.epoch) return marker.epoch < last.epoch;

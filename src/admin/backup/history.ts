@@ -1,4 +1,4 @@
-/** Reads the archived logs of the transaction and group coordinators, which tell the state between two backups. */
+/** Reads the archived transaction and group coordinator logs, to determine the state at a time between two backups. */
 import { codec } from '../../../protocol/codec.ts';
 import { type BatchView, type Record, records } from '../../../protocol/records/batch.ts';
 import { controlType } from '../../../protocol/records/control.ts';
@@ -17,8 +17,8 @@ import { type TransferOptions, transferEach } from './transfer.ts';
 const DECIDED_STATES = [2, 3];
 
 /**
- * For each producer, a time that is after all markers of the transactions decided by `timesMs`, and before all markers of
- * later ones. A producer is left out if compaction has removed the records that would tell.
+ * For each producer, a time that is after all markers of the transactions decided by `timesMs`, and before all markers
+ * of later ones. A producer is left out if compaction has removed the records needed to determine it.
  */
 export async function transactionEnds(
   log: readonly SourcePartition[],
@@ -28,7 +28,9 @@ export async function transactionEnds(
   const ends = new Map<number, number>();
   if (timesMs.size === 0) return ends;
   await replay(log, 'reading transaction history', options, () => {
-    /** The producers whose decisions have all been read, since one that precedes their time. */
+    /**
+     * The producers with a commit or abort decision before their cut time, and no compaction gap since that decision.
+     */
     const followed = new Set<number>();
     const add = (batch: BatchView, isAfterGap: boolean): void => {
       if (isAfterGap) followed.clear();
@@ -40,8 +42,9 @@ export async function transactionEnds(
         const timeMs = timesMs.get(producerId);
         if (timeMs === undefined) continue;
         if (decidedMs <= timeMs) followed.add(producerId);
-        // A transaction starts after the markers of the previous one, and its own follow its decision. The midpoint
-        // tolerates the most clock skew. If both times are equal, they separate nothing, so the transaction is included.
+        // A transaction starts after the previous one's markers, and its own markers follow its commit or abort
+        // decision. The midpoint tolerates the most clock skew. Equal times cannot be separated, so the transaction is
+        // included.
         else if (startMs < decidedMs && followed.delete(producerId)) ends.set(producerId, (startMs + decidedMs) / 2);
       }
     };
@@ -54,9 +57,9 @@ export async function transactionEnds(
 }
 
 export interface OffsetHistory {
-  /** By `offsetKey`. Null if the offset was deleted. */
+  /** Keyed by `offsetKey`. The value is null if the offset was deleted. */
   readonly offsets: ReadonlyMap<string, GroupOffset | null>;
-  /** Whether compaction has removed nothing, so that an unknown offset did not exist yet. */
+  /** Whether compaction has removed no records. If so, an offset that is not found had not been committed yet. */
   readonly isComplete: boolean;
 }
 

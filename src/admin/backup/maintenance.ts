@@ -169,16 +169,16 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   );
   const warnings = await lastCopies(archive, deleted, topicIds);
   if (options.dryRun !== true) {
-    // In this order, neither an interruption nor a concurrent backup leaves a backup without its segments.
+    // With this order of steps, neither an interruption nor a concurrent backup leaves a backup without its segments.
     await archive.beginPruning([...unneeded.keys()]);
     const remaining = (await archive.contents()).ids.filter((id) => !deleted.includes(id));
     for (const id of remaining.filter((each) => !kept.includes(each))) {
       for (const key of segmentsOf(await archive.readBackup(id)).keys()) unneeded.delete(key);
     }
-    // A newer backup may still withdraw itself, so it is not added to the index.
+    // Newer backups are not added to the index, because they may still be rolled back.
     await archive.writeIndex({ clusterId, backups: remaining.filter((id) => kept.includes(id)) });
     for (const id of deleted) await archive.deleteBackup(id);
-    // A backup that committed in between has put them back into the index.
+    // A concurrent backup may have added the deleted backups to the index again.
     const indexed = (await archive.contents()).ids;
     const existing = indexed.filter((id) => !deleted.includes(id));
     if (existing.length < indexed.length) await archive.writeIndex({ clusterId, backups: existing });

@@ -18,7 +18,7 @@ interface OpenTransaction {
   readonly epoch: number;
   /** The largest timestamp of its last batch. */
   readonly timestampMs: number;
-  /** A time before its last batch was appended. */
+  /** A lower bound on the append time of its last batch. */
   readonly appendedAfterMs: number;
 }
 
@@ -27,7 +27,7 @@ export class ProducerScan {
   open: OpenTransaction | undefined;
   /** The last marker before the point in time. */
   before: Marker | undefined;
-  /** The first few markers after it. */
+  /** The first few markers after the point in time. */
   after: Marker[] = [];
   /** The producer's batches are restored up to and including this offset. */
   keptThrough = -1;
@@ -78,7 +78,7 @@ export class PartitionScan {
     } else if (producer.after.length < MAX_MARKERS_AFTER) {
       producer.after.push(marker);
     }
-    // The broker's clock overrules the timestamps that producers have set.
+    // The broker's timestamps take precedence over those set by producers.
     this.#isPast = !isEarlier && timestampMs > this.#timeMs();
     if (!this.#isPast) this.#plainEnd = this.#lastPlainEnd;
   }
@@ -124,7 +124,7 @@ export class PartitionScan {
   }
 }
 
-/** Compaction leaves empty batches, whose timestamps and markers mean nothing. */
+/** Compaction leaves empty batches, whose timestamps and markers must be ignored. */
 function isEmpty(batch: BatchView): boolean {
   return batch.magic >= 2 && batch.count === 0;
 }

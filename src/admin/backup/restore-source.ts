@@ -26,9 +26,9 @@ export interface SourceSegment {
 export interface SourcePartition
   extends TopicPartition,
     Pick<ArchivedPartition, 'startOffset' | 'cutOffset' | 'endOffset'> {
-  /** Records below this offset were written before the restore's point in time, whatever their timestamps say. */
+  /** Records below this offset were written before the restore's point in time, regardless of their timestamps. */
   readonly earlierOffset: number;
-  /** In offset order. They may overlap. */
+  /** Sorted by offset. The ranges may overlap. */
   readonly segments: readonly SourceSegment[];
 }
 

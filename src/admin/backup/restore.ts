@@ -51,7 +51,7 @@ export interface RestoreOptions extends TransferOptions {
   /** Override the archived topic configs. */
   readonly configs?: ReadonlyMap<string, string>;
   readonly replicationFactor?: number | undefined;
-  /** Null leaves the schema registry alone. */
+  /** If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
   /** Restores transactions from a tiered storage bucket even if some of their partitions were not uploaded. */
   readonly partialTransactions?: boolean | undefined;
@@ -190,7 +190,7 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
   return targets;
 }
 
-/** The topics that an interrupted run of this restore has left. Rejects if any other topic is in the way. */
+/** Returns the topics left by an interrupted run of this restore. Rejects if any other target topic already exists. */
 async function findUnfinished(cluster: Cluster, targets: readonly Target[]) {
   const sources = new Map(targets.map(({ topic }) => [topic.name, topic.source]));
   const mirrors = await listMirrorTopics(cluster, [...sources.keys()]);
@@ -227,7 +227,8 @@ async function planRestore(
   const partitionsOf = (wanted: (topic: SourceTopic) => boolean) => source.topics.findLast(wanted)?.partitions ?? [];
   const historyOf = (topic: string) => partitionsOf(({ name, role }) => role === 'history' && name === topic);
   const schemasTopic = options.schemasTopic ?? SCHEMAS_TOPIC;
-  // The registry of the backed-up cluster is newer than the backup, and its deleted schemas must stay deleted.
+  // When restoring into the original cluster, its registry is newer than the backup, and deleted schemas must stay
+  // deleted.
   const isSameCluster = (await cluster.retrying(() => cluster.metadata([]))).clusterId === source.clusterId;
   const skipsSchemas =
     options.schemasTopic === null || (isSameCluster && (await readSchemas(cluster, schemasTopic)).length > 0);
@@ -294,7 +295,10 @@ function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly Partitio
   return scans.some(({ firstTimestampMs = -1 }) => firstTimestampMs >= 0 && nowMs - firstTimestampMs > retentionMs);
 }
 
-/** Takes each offset from the best evidence: the coordinator's log, else the backup before the cut, else the one after. */
+/**
+ * Takes each offset from the best available source: the coordinator's log, the backup before the cut, or the one after
+ * it.
+ */
 function offsetsAtCut(
   { earlierOffsets, laterOffsets }: RestoreSource,
   history: OffsetHistory,

@@ -47,7 +47,7 @@ export async function tierSource(
   const byTopic = new Map<string, Found[]>();
   for (const each of found.values()) getOrInsert(byTopic, each.topicId, () => []).push(each);
   for (const [name, count] of partitionCounts) {
-    // Topics that had the same name may have had different counts.
+    // A recreated topic may have had a different partition count.
     const counts = [...byTopic.values()].filter(([first]) => first!.topic === name).map(uploadedPartitions);
     if (counts.length === 0) throw new BackupError(`--partitions names ${name}, which is not in ${store.name}`);
     const least = Math.min(...counts);

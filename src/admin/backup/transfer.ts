@@ -7,10 +7,10 @@ export interface TransferOptions {
   readonly onProgress?: (progress: { label: string; done: number; total: number; bytes: number }) => void;
 }
 
-/** Each holds about two segments in memory. */
+/** Each concurrent transfer holds about two segments in memory. */
 const PARALLEL_TRANSFERS = 4;
 
-/** Reports that `work` more of the total is done, and that `bytes` more were transferred. */
+/** Adds `work` to the completed work, and `bytes` to the transferred bytes. */
 export type Advance = (work: number, bytes?: number) => void;
 
 /** Runs a few transfers at a time. The first failure aborts the others. Resolves with the bytes transferred. */

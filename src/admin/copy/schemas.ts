@@ -17,7 +17,8 @@ export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Prom
 
 /**
  * Applies the changes in `source` that the cluster lacks, and returns their number. Settings that were changed in this
- * cluster are kept. Rejects with INVALID_REQUEST if an ID or a subject version stands for another schema here.
+ * cluster are kept. Rejects with INVALID_REQUEST if an ID or a subject version refers to a different schema in this
+ * cluster.
  */
 export function addSchemas(
   cluster: Cluster,
@@ -70,7 +71,7 @@ function missingRecords(source: readonly SchemaRecord[], destination: readonly S
   for (const [key, value] of latestValues(source)) {
     const current = local.get(key) ?? null;
     if (current === value) continue;
-    // A value that the source once had is an earlier copy, and may be replaced.
+    // A value that appears in the source's history was copied earlier, so it may be overwritten.
     const isCopy = current === null || history.has(`${key}\n${current}`);
     const schema = schemaIn({ key, value });
     if (schema !== undefined) {

@@ -17,7 +17,9 @@ export interface TopicDefinition {
   readonly configs: Readonly<Record<string, string>>;
 }
 
-/** These decide which records a topic keeps or accepts, so the destination's defaults must not replace them. */
+/**
+ * These configs determine which records a topic keeps or accepts, so the destination's defaults must not replace them.
+ */
 const INHERITED_KEYS: ReadonlySet<string> = new Set([
   'cleanup.policy',
   'delete.retention.ms',

@@ -14,9 +14,9 @@ export class AclSync {
   readonly #source: Cluster;
   readonly #destination: Cluster;
   readonly #scope: MirrorDefinition['acls'];
-  /** The source's ACLs as of the last `read`. Null if there is nothing to follow. */
+  /** The source's ACLs as of the last `read`. Null if there are none to sync. */
   #sourceAcls: readonly Acl[] | null = null;
-  /** The copies that the source still had at the last `copy`, by resource type. */
+  /** The copied ACLs that still existed in the source at the last `copy`, by resource type. */
   readonly #copies = new Map<number, readonly Acl[]>();
 
   constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls']) {

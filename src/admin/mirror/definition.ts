@@ -14,9 +14,9 @@ export interface MirrorDefinition {
   readonly excludedTopics: readonly string[];
   /** `mirrored` limits the copies to the mirrored topics and groups; `all` keeps wildcards and prefixes. */
   readonly acls: 'none' | 'mirrored' | 'all';
-  /** The schema registry topic of the source; null to leave schemas alone. */
+  /** The source's schema registry topic; null if schemas are not copied. */
   readonly schemasTopic: string | null;
-  /** The most that each broker fetches; null for no limit. */
+  /** The maximum fetch rate of each broker; null for no limit. */
   readonly bytesPerSecond: number | null;
 }
 

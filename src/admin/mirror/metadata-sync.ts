@@ -19,8 +19,8 @@ import { delayedMessageWarnings } from './delayed-messages.ts';
 import { createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
 
 /**
- * How long the source must appear to have lost records or a topic before that is believed. A broker with stale metadata
- * can report an unknown topic, an old topic ID or a shorter log.
+ * How long records or a topic must be missing from the source before they are considered lost. A broker with stale
+ * metadata can report an unknown topic, an old topic ID or a shorter log.
  */
 export const DOUBT_MS = 30_000;
 
@@ -41,9 +41,9 @@ export interface MetadataSyncOptions {
 }
 
 export interface SyncResult {
-  /** What could not be copied. A promotion waits until there are none. */
+  /** Failures to copy metadata. A promotion waits until there are none. */
   readonly problems: string[];
-  /** What is left out by design or for lack of permission. */
+  /** Notes on what is skipped, by design or for lack of permission. */
   readonly notes: string[];
 }
 
@@ -52,7 +52,7 @@ export class MetadataSync {
   readonly #acls: AclSync;
   /** The source's group offsets as of the last sync, by `offsetKey`. */
   #sourceOffsets = new Map<string, number>();
-  /** The mirrored topics that no broker of the source knew at `#checkedAtMs`, and since when. */
+  /** The mirrored topics that were unknown to all source brokers at `#checkedAtMs`, and when each went missing. */
   #missingSinceMs = new Map<string, number>();
   #checkedAtMs = 0;
   #schemasEndOffset: number | undefined;
@@ -154,7 +154,8 @@ export class MetadataSync {
   /**
    * An offset never points beyond the mirrored records. It moves backwards only when the source has changed it, so that
    * a group that already consumes from this cluster is not rewound while it is empty.
-   * @returns the groups that belong to the mirror, which are those that are not also in use for something else here
+   * @returns the groups that belong to the mirror, excluding those that are also used for other purposes in this
+   * cluster
    */
   async #syncGroups(topics: ReadonlySet<string>, { notes }: SyncResult): Promise<string[]> {
     const { source, destination, localTopicNames } = this.#options;
@@ -203,7 +204,7 @@ function offsetKey(offset: GroupOffset): string {
 export function reasonOf(failure: unknown): string {
   if (!(failure instanceof Error)) return String(failure);
   const { message, cause } = failure;
-  // The cause describes what a server other than Kafka has sent.
+  // Omit the cause, because it would reveal the response of a non-Kafka server.
   if (failure instanceof ConnectionError && failure.received !== undefined) return message;
   return cause instanceof Error && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
 }

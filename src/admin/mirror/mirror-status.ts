@@ -15,7 +15,7 @@ export interface MirrorTopicStatus {
   readonly topic: string;
   readonly partitions: number;
   readonly state: 'mirroring' | 'paused' | 'stopping' | 'failed';
-  /** The number of offsets that the source has and this cluster has not committed. Null if it is not known. */
+  /** The number of source offsets that are not yet committed in this cluster. Null if unknown. */
   readonly lag: number | null;
   /** Why the topic has failed, or is making no progress. */
   readonly problem: string | null;
@@ -29,9 +29,9 @@ export interface MirrorStatus {
   readonly state: 'mirroring' | 'paused' | 'promoting' | 'stopping';
   readonly lag: number | null;
   readonly topics: readonly MirrorTopicStatus[];
-  /** What keeps topics, configs, group offsets, ACLs or schemas from being copied. */
+  /** The problems that prevent topics, configs, group offsets, ACLs or schemas from being copied. */
   readonly problems: readonly string[];
-  /** What is left out by design or for lack of permission. */
+  /** Notes on what is skipped, by design or for lack of permission. */
   readonly notes: readonly string[];
   /** What a promotion is waiting for. */
   readonly waitingFor: string | null;
@@ -75,7 +75,7 @@ function statusOf(
 ): MirrorStatus {
   const isRunning = fields?.has('definition') === true;
   const active = topics.filter(({ error, isStopping }) => error === null && !isStopping);
-  // Otherwise a partition has no leader, or its leader has not responded.
+  // The reports are incomplete if a partition has no leader, or if its leader has not responded.
   const isComplete =
     isRunning && sum(reports.map(({ partitions }) => partitions)) === sum(active.map(({ partitions }) => partitions));
   const reported = reports.flatMap((report) => report.topics);

@@ -26,7 +26,7 @@ export interface NewMirrorTopic {
   readonly mirror: string;
   /** Identifies what is being copied, such as the source's topic ID. */
   readonly source: string;
-  /** Default: that of the cluster. */
+  /** Default: the cluster's default. */
   readonly replicationFactor?: number | undefined;
 }
 
@@ -40,7 +40,10 @@ export function isPortableConfig(name: string): boolean {
   return findTopicKey(name) !== undefined && !isMirrorKey(name) && !CLUSTER_SPECIFIC.test(name);
 }
 
-/** Rejects if a live broker does not know mirror topics. It would accept writes to the partitions that it leads. */
+/**
+ * Rejects if a live broker does not support mirror topics, because it would accept writes to the partitions that it
+ * leads.
+ */
 export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
   await cluster.retrying(async () => {
     for (const { nodeId } of (await cluster.metadata([])).brokers) {

@@ -1,4 +1,6 @@
-/** Starts, stops and promotes mirrors. The brokers do the work, so none of this has to keep running (ADR 0094). */
+/**
+ * Starts, stops and promotes mirrors. The brokers do the work, so the caller does not have to keep running (ADR 0094).
+ */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { RESTORE_MIRROR } from '../../../protocol/mirror.ts';
@@ -58,7 +60,7 @@ export async function startMirror(
   }
   const { hasConfigDir, hasAuthorizer } = await readBrokerPolicy(cluster);
   if (!hasConfigDir && !hasAuthorizer) checkUnprivileged(config);
-  // Such brokers have their own credentials, and any others serve only to check the source.
+  // Brokers with `samsa.mirror.config.dir` have their own credentials. The given ones only serve to check the source.
   const { 'bootstrap.servers': servers = '', ...credentials } = definition.properties;
   const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
@@ -142,11 +144,11 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
   try {
     await untilRemoved(cluster, name, topics, options);
   } catch (failure) {
-    // A promotion that took effect much later, whenever the source happened to be idle, would surprise everyone.
+    // Cancel the request. Otherwise the promotion could take effect unexpectedly, whenever the source is next idle.
     await setMirrorFields(cluster, name, { promoting: null });
     throw failure;
   }
-  // The brokers have no part in the promotion of a stopped mirror.
+  // Brokers do not run a stopped mirror, so its topics are promoted from here.
   if (force) await promoteTopics(cluster, [...topics]);
   else await checkPromoted(cluster, name, [...topics]);
   return [...topics].sort();

@@ -62,7 +62,7 @@ export class MirrorPartitionWriter {
           await sendMirrorOperation(this.#cluster, this.#partition, 'append', records);
         } catch (failure) {
           if (!isOutOfRange(failure)) throw failure;
-          // An attempt whose response was lost may have been appended, or in part after a leader change.
+          // If a response was lost, the batches may have been appended: fully, or partly after a leader change.
           await this.#complete(records, baseOffset, nextOffset, failure);
         }
       });

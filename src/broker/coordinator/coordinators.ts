@@ -47,7 +47,7 @@ export interface Coordinator {
 }
 
 export interface RegisteredCoordinator {
-  /** Null if clients do not look the coordinator up. */
+  /** Null if clients cannot look up this coordinator. */
   readonly keyType: number | null;
   readonly topic: CoordinatorTopic;
   readonly coordinator: Coordinator;

@@ -234,7 +234,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   /** The leader that reports when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
-  /** The records that the log took out of the batch. */
+  /** The scheduled records that the log removed from the batch. */
   #scheduled: Buffer | undefined;
   #isScheduling = false;
 
@@ -367,8 +367,8 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   abortWait(error: KafkaError): void {
     if (this.#appended === undefined || this.response !== undefined || this.#isScheduling) return;
     this.#leader?.forget(this);
-    // Records that time out stay in the log, so the scheduled ones are kept too, although the response is an error. An
-    // idempotent producer stores them with its retry, once the batch is committed.
+    // After a timeout the appended records stay in the log, so store the scheduled ones too, despite the error
+    // response. For an idempotent producer, its retry stores them once the batch is committed.
     if (this.#scheduled !== undefined && new BatchView(this.#scheduled).producerId < 0) {
       this.#store(this.#scheduled).catch(() => {});
     }

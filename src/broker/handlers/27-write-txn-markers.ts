@@ -96,7 +96,8 @@ async function write(marker: Marker, { topic, partition }: TopicPartition, broke
     await broker.messageScheduler.endTransaction(partition, { ...end, committed, transactionVersion });
     return;
   }
-  // A local transaction cannot have written to a mirror partition, and its marker would take an offset of the source.
+  // A local transaction cannot have written to a mirror partition, and its marker would occupy an offset that belongs
+  // to the source.
   if (found.log.config.mirror !== null) {
     found.checkLeader(-1);
     return;

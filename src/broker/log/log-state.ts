@@ -447,8 +447,8 @@ export class LogState {
   }
 
   /**
-   * A segment joins the journal only after such a flush, because replay needs its earlier bytes, its name and the topic
-   * ID on disk.
+   * A segment starts using the journal only after a direct flush, because replay needs its earlier bytes, its name and
+   * the topic ID on disk.
    */
   async #flushStaged(writing: Promise<void> | undefined): Promise<void> {
     await writing;
@@ -476,7 +476,7 @@ export class LogState {
     await segment.sync().catch((error: unknown) => {
       throw this.fail(error, 'flush');
     });
-    // Above the recovery point, recovery would take a corrupt batch for a lost write and truncate the log there.
+    // Above the recovery point, recovery would mistake a corrupt batch for a lost write and truncate the log there.
     this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
     if (this.#isReleased) await segment.close();
   }

@@ -402,7 +402,7 @@ export class Log {
     return this.#repairs;
   }
 
-  /** Requests that the segments with the offsets `[from, to)` are verified and repaired in the background. */
+  /** Requests background verification and repair of the segments that contain the offsets `[from, to)`. */
   reportCorruption(from: number, to = from + 1): void {
     this.#options.onCorruption?.(from, to);
   }

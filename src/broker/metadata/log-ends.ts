@@ -25,7 +25,7 @@ export interface LogEnd {
 const TAG = 10_001;
 /** The fields of `LogEnd` in order: a UUID, three int32, an int64, and the number of epochs in one byte. */
 const ENTRY_BYTES = 37;
-/** An int32 and an int64. */
+/** The size of an epoch entry: an int32 and an int64. */
 const EPOCH_BYTES = 12;
 const MAX_EPOCHS = 8;
 

@@ -17,7 +17,7 @@ import type { VoterHistory } from './voter-history.ts';
 import { electionTurnMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
 import { Votes } from './votes.ts';
 
-/** A resignation and an election take one epoch each, so the backoff starts with the third. */
+/** A resignation and an election take one epoch each, so the backoff starts in the third epoch. */
 const EPOCHS_WITHOUT_BACKOFF = 2;
 const MAX_BACKOFF = 16;
 
@@ -89,7 +89,7 @@ export class QuorumMember {
     if (this.#backoff === before) return;
     const { logger, config } = this.#options;
     const electionTimeoutMs = config.electionTimeoutMs * this.#backoff;
-    // A single split vote is normal.
+    // Do not warn about a single split vote, which is normal.
     logger[before === 1 ? 'debug' : 'warn'](
       { nodeId: this.#local.id, epoch, electionTimeoutMs },
       `the metadata quorum has committed nothing in ${this.#epochsWithoutCommit} epochs; raising the election ` +

@@ -390,7 +390,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   ): PartitionRead | Promise<PartitionRead> {
     const { client, isolation, mayStayInFile } = this.#options;
     const standing = this.#standingOf(partition);
-    // No offset is out of range yet, so a consumer keeps its position until the records are there.
+    // Return no records rather than OFFSET_OUT_OF_RANGE, so that a consumer keeps its position during the restore.
     if (partition.isHiddenFrom(isolation)) return readOf(standing, NO_RECORDS, 0, 0);
     const divergingEpoch = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
     // Fast path for a caught-up reader, which keeps idle consumers cheap.

@@ -10,7 +10,7 @@ export interface FollowerFetch {
 
 const UNKNOWN_OFFSET = -1;
 
-/** Times are monotonic. */
+/** All times are from the monotonic clock. */
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class FollowerProgress {

@@ -35,7 +35,7 @@ export class Scrub {
   readonly #stopping = new AbortController();
   /** When each reported segment may be verified again. Readers may report a batch many times per second. */
   readonly #reportedUntilMs = new WeakMap<Segment, number>();
-  /** Reported segments are read at full speed, so only one at a time. */
+  /** Reported segments are read at full speed, so only one is verified at a time. */
   readonly #verifying = new Mutex();
   #scrubbedBytes = 0;
 

@@ -8,7 +8,7 @@ import { scheduleOf } from '../log/appends/scheduled-records.ts';
 import type { Payload, Receipt, SchedulerRecord, SchedulerRequest } from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
 
-/** The same number of batches as a log keeps per producer. */
+/** Receipts are kept for as many batches as a log keeps per producer. */
 const RECEIPTS_KEPT = 10;
 /** Delivering a message reads its whole batch, so batches are kept small. */
 const BATCH_BYTES = 16 * 1024;
@@ -19,7 +19,7 @@ export interface Situation {
   readonly nowMs: number;
   /** How far the expiry clock is behind the wall clock after a jump; usually 0. */
   readonly heldMs: number;
-  /** Why there is no room for new messages; null if there is. */
+  /** Why new messages are refused; null if there is capacity for them. */
   readonly refusal: string | null;
 }
 
@@ -50,14 +50,14 @@ export function schedule(situation: Situation, request: SchedulerRequest): Decis
     });
     batchBytes += sizeOf(payload);
     if (batchBytes < BATCH_BYTES && storedCount < count) continue;
-    // A new leader may have only some of the batches, so each one records how far a retry can skip.
+    // A new leader may have only some of the batches, so each has a receipt with the number of messages stored so far.
     decided.push(...withReceipt(situation, request, { count, storedCount, result: firstId }));
     batchBytes = 0;
   }
   return { records: decided, response: firstId };
 }
 
-/** Responds with 1 if the message will never be delivered because of this request, and otherwise with 0. */
+/** Responds with 1 if this request cancelled the message, and with 0 otherwise. */
 export function cancel(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
   const { state } = situation;
   const { cancelledId: id } = request;

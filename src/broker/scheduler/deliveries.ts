@@ -33,9 +33,9 @@ const FIRST_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 500;
 /** Failures are logged from this attempt on, because most leader changes finish sooner. */
 const FIRST_LOGGED_FAILURE = 20;
-/** How long a message that its target rejects waits for the next attempt. */
+/** The delay before retrying a message that its target has rejected. */
 const REJECTED_DELAY_MS = 60_000;
-/** The target did not append the batch, and will not if it is sent again. */
+/** Errors which mean that the target did not append the batch, and that resending it would fail again. */
 const REJECTIONS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'MESSAGE_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
@@ -56,7 +56,7 @@ export interface SchedulerStats {
 
 export interface DeliveryPorts {
   readonly clock: Clock;
-  /** Decides what is due. See `ExpiryClock`. */
+  /** The clock that determines which messages are due. See `ExpiryClock`. */
   readonly expiryClock: Pick<Clock, 'now'>;
   readonly image: () => MetadataImage;
   readonly producerIds: { next(): Promise<number> };
@@ -80,7 +80,7 @@ export interface SchedulerLog {
   reader(): (offset: number) => Promise<ScheduledMessage>;
 }
 
-/** What only the current leader knows about a target. */
+/** The in-memory state of a target, which only the current leader has. */
 interface Progress {
   timer: Timer | undefined;
   timerMs: number;
@@ -96,7 +96,10 @@ export class Deliveries {
   readonly #log: SchedulerLog;
   readonly #ports: DeliveryPorts;
   readonly #progress = new Map<Target, Progress>();
-  /** By `partitionKey`. A producer is never inherited from another leader, so its next sequence is not stored. */
+  /**
+   * Keyed by `partitionKey`. A new leader never reuses these producers, so their next sequence numbers are not
+   * persisted.
+   */
   readonly #producers = new Map<string, Omit<Delivery, 'ids'> & TargetKey>();
   readonly #stopping = new AbortController();
 
@@ -206,8 +209,9 @@ export class Deliveries {
     progress.maxMessages = MAX_MESSAGES;
     stats.delivered += ids.length;
     for (const { dueMs } of messages) stats.lateness.took(Math.max(0, clock.now() - dueMs));
-    // One batch, so that no leader sees a delivery without its messages. The next delivery follows it in the log, and
-    // therefore need not wait for it. If it is lost, the partition is loaded again and this batch is resent.
+    // Write these records as one batch, so that no leader sees a delivery without its messages. The next delivery
+    // follows it in the log, and therefore need not wait for it. If it is lost, the partition is loaded again and this
+    // batch is resent.
     await this.#log.apply([...ids.map(tombstone), noDelivery(target)]);
   }
 
@@ -227,7 +231,7 @@ export class Deliveries {
         this.#postpone(target, id, failure);
       });
       if (message === undefined) continue;
-      // The index is too early for a message that was scheduled during a clock jump.
+      // If a message was scheduled during a clock jump, its due time in the index may be too early.
       if (message.dueMs > clock.now()) {
         index.postpone(id, message.dueMs);
         continue;
@@ -273,15 +277,15 @@ export class Deliveries {
     await this.#log.write(() => [noDelivery(target)]);
   }
 
-  /** Keeps a message that cannot be delivered now, without holding up the others. */
+  /** Postpones a message that cannot be delivered now, so that it does not block the others. */
   #postpone(target: Target, id: number, failure: unknown): void {
     this.#state.index.postpone(id, this.#ports.expiryClock.now() + REJECTED_DELAY_MS);
     this.#warn(target, failure, id);
   }
 
   /**
-   * Deletes messages whose topic is gone. The topic cannot merely be new to this broker: the leader that accepted the
-   * messages knew it, and later leaders have at least that leader's metadata.
+   * Deletes messages whose topic was deleted. This broker's metadata cannot merely be stale: the leader that accepted
+   * the messages knew the topic, and later leaders have metadata that is at least as recent.
    */
   #drop(target: Target): Promise<void> {
     return this.#log.write(() => {

@@ -17,7 +17,9 @@ const PAGE_MASK = 2 ** PAGE_BITS - 1;
 const NONE = -1;
 const MIN_BUCKETS = 64;
 
-/** A message is stored until its transaction commits, then queued. A deleted one waits to leave its heap. */
+/**
+ * A message is stored until its transaction commits, and is then queued. A deleted one is removed from its heap lazily.
+ */
 const State = { STORED: 0, QUEUED: 1, DELETED: 2 } as const;
 
 /** An array that grows by pages, so that growing neither copies it nor doubles its memory. */
@@ -172,7 +174,7 @@ export class MessageIndex {
     this.#slotCount = 0;
   }
 
-  /** The modulus is odd, so that IDs at a regular distance do not share a few buckets. */
+  /** The modulus is odd, so that evenly spaced IDs do not cluster in a few buckets. */
   #bucketOf(id: number): number {
     return id % (this.#buckets.length - 1);
   }

@@ -34,8 +34,9 @@ const EXPIRY_INTERVAL_MS = 60_000;
 const MAX_EXPIRED_RECEIPTS = 20_000;
 const MAX_CONCURRENT_DELIVERIES = 64;
 /**
- * How far batches that are already in their target's log may exceed the limit. Refusing them fails only part of a
- * batch, but they need a bound too: a producer can add scheduled records to a duplicate.
+ * The factor by which the limit may be exceeded if the rest of a batch is already in the target's log. Refusing such
+ * records would fail only part of a batch, but a bound is still needed: a producer can add scheduled records to a
+ * duplicate.
  */
 const APPENDED_LIMIT_FACTOR = 1.5;
 
@@ -60,7 +61,9 @@ export class MessageScheduler implements Coordinator {
   readonly #stale = new Map<number, number>();
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
   readonly #upkeep: BackgroundTasks;
-  /** Upkeep starts with the first election, because a broker without scheduled messages needs no timers. */
+  /**
+   * Periodic maintenance starts with the first election, because a broker without scheduled messages needs no timers.
+   */
   #mayBeginUpkeep = true;
 
   constructor(options: MessageSchedulerOptions) {
@@ -91,7 +94,10 @@ export class MessageScheduler implements Coordinator {
     return partitionForKey(key, this.#options.numPartitions());
   }
 
-  /** Resolves at once: loading can take seconds, and requests to other coordinators wait for all elections. */
+  /**
+   * Resolves without waiting for the load, because it can take seconds, and requests to other coordinators wait for
+   * all elections.
+   */
   async elect(partition: number, leaderEpoch: number): Promise<void> {
     if (this.#mayBeginUpkeep) this.#beginUpkeep();
     if (this.#stale.delete(partition)) this.#runtime.resign(partition, null);
@@ -120,7 +126,7 @@ export class MessageScheduler implements Coordinator {
 
   /**
    * Resolves when the outcome is committed. COORDINATOR_LOAD_IN_PROGRESS means that nothing was stored; after other
-   * retriable errors, that is unknown.
+   * retriable errors, the outcome is unknown.
    */
   async handle(partition: number, request: SchedulerRequest): Promise<SchedulerResponse> {
     const { clock, expiryClock, image } = this.#options;
@@ -176,7 +182,7 @@ export class MessageScheduler implements Coordinator {
     return { byTopic, overdueMs };
   }
 
-  /** One topic may use only half of the limit, so that it cannot lock out the others. */
+  /** One topic may use only half of the limit, so that it cannot starve other topics. */
   #refusal(topicId: string, factor = 1): string | null {
     const { maxMessages } = this.#options;
     const usage = (of?: string): number =>

@@ -53,7 +53,7 @@ export class SchedulerClient {
   }
 
   /**
-   * Throws if the target's scheduler last refused messages, and then asks it again in the background. Call it before a
+   * Throws if the target's scheduler refused the last request, and rechecks it in the background. Call it before a
    * batch with scheduled records is appended, because the append cannot be undone.
    */
   checkAccepts(target: TargetPartition): void {
@@ -128,7 +128,7 @@ export class SchedulerClient {
       return baseOffset;
     }
     const error = errorName(errorCode);
-    // The scheduler's broker does not know its own topic yet.
+    // The scheduler's broker has not yet received the metadata for __scheduled_messages.
     if (error === 'UNKNOWN_TOPIC_ID') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} is being created`);
     if (error === 'POLICY_VIOLATION') throw refuse(new KafkaError(error, errorMessage ?? `${where} is full`));
     // The records were validated by this broker, so only a broker without a scheduler rejects them.

@@ -56,7 +56,7 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     onLoaded();
   }
 
-  /** The index has no snapshots to revert to, because they would cost more memory than the index itself. */
+  /** Reloads instead of reverting, because snapshots of the index would cost more memory than the index itself. */
   onReverted(): void {
     if (!this.#isCurrent) return;
     this.onUnloaded();

@@ -17,7 +17,7 @@ export interface Target {
   delivery: Delivery | null;
 }
 
-/** The memory of a producer's receipts, in messages. */
+/** A producer's receipts count towards the limit as this many messages, which take about as much memory. */
 const RECEIPTS_WEIGHT = 10;
 
 export class SchedulerState {

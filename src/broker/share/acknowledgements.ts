@@ -15,7 +15,7 @@ export interface Acknowledgement extends OffsetRange {
   readonly type: number;
   /** The error that the worker reported. */
   readonly error?: Buffer | undefined;
-  /** For a release: the records reached no handler (ADR 0109). */
+  /** For a release: whether the records were never passed to a handler (ADR 0109). */
   readonly isUnused?: boolean;
 }
 

@@ -17,7 +17,9 @@ import type { ShareGroup, SharePorts } from './share-ports.ts';
 import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
-/** A queue with a single attempt has a delivery count limit of 2, which is Kafka's minimum. */
+/**
+ * Must exceed 2, because a queue with a single attempt also has a delivery count limit of 2, which is Kafka's minimum.
+ */
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 
 /** Share coordinator errors that invalidate the in-memory state, mapped to the errors that clients receive. */
@@ -140,7 +142,7 @@ export class SharePartition {
     const { stateEpoch, startOffset, stateBatches } = await persister.read(this.#key, this.#leaderEpoch);
     const isNew = startOffset === UNINITIALIZED;
     if (this.#failure !== undefined || (stateEpoch === this.#stateEpoch && !isNew)) return;
-    // A retry topic is created by its first record, so the group must never skip what it holds.
+    // A retry topic is created when its first record is written, so the group must read it from the beginning.
     const settings = this.#isRetryTopic ? { offsetReset: 'earliest' as const } : this.group.settings();
     const first = isNew ? await firstOffsetOf(this.partition, settings, clock.now()) : startOffset;
     if (this.#failure !== undefined) return;
@@ -199,8 +201,8 @@ export class SharePartition {
   }
 
   /**
-   * Whether a member may acquire records before it can start them. A crash then costs them an attempt, so only records
-   * on their first delivery qualify, and only if several attempts follow (ADR 0109).
+   * Whether a member may acquire records before it is ready to process them. A crash would use up one of their
+   * attempts, so this applies only to first deliveries, and only if several attempts remain (ADR 0109).
    */
   get allowsPrefetch(): boolean {
     if (this.#isRetryTopic || this.group.settings().deliveryCountLimit < MIN_ATTEMPTS_FOR_PREFETCH) return false;

@@ -10,7 +10,8 @@ const LOCALHOST = /(?:^|\.)localhost\.?$/;
 const MDNS_NAME = /(?<!\.cluster)\.local\.?$/;
 
 /**
- * A rebound page sends its GET requests without `Origin` or `Sec-Fetch-Site`, so only its host name reveals it.
+ * After DNS rebinding, a page sends its GET requests without `Origin` or `Sec-Fetch-Site`, so only its host name
+ * reveals it.
  * @param host the host of `--control`
  * @param boundAddress the IP address that the server listens on
  */
@@ -35,7 +36,7 @@ export function rejectBrowsers(
     if (!isLocalName(name) || MDNS_NAME.test(name))
       reject(`the host name ${name}; use an IP address or a service name`);
   }
-  // The LAN can also claim a service name, and a container's port may be published on the loopback address of a desktop.
+  // A LAN host can also spoof a service name, and a container's port may be published on a desktop's loopback address.
   if (String(headers['user-agent']).startsWith('Mozilla/'))
     reject(`browsers that use the name ${name}; use an IP address`);
 }

@@ -88,7 +88,7 @@ function urlsOf(source: Pick<ClusterBroker, 'httpUrl' | 'schemaRegistryUrl'>) {
   return { httpUrl: urlOrNull('httpUrl'), schemaRegistryUrl: urlOrNull('schemaRegistryUrl') };
 }
 
-/** A wait rejects with the last reason why its condition did not hold. Report all of them as timeouts. */
+/** A wait rejects with the last reason why its condition was not met. Any such rejection is reported as a timeout. */
 async function waiting<T>(request: Fields, wait: (options: WaitOptions) => Promise<T>): Promise<T> {
   const options = request.has('timeoutMs') ? { timeout: request.integer('timeoutMs') } : {};
   try {

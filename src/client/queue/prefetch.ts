@@ -3,9 +3,9 @@
 const MAX_PREFETCH = 32;
 /** The number of consecutive fast handlers after which prefetching begins. */
 const WARM_UP = 32;
-/** Slower handlers gain little, because a fetch takes about this long. */
+/** The threshold for a fast handler. A fetch takes about this long, so slower handlers gain little from prefetching. */
 const FAST_MS = 1;
-/** One slow handler may just have been interrupted, by garbage collection or the operating system. */
+/** A single slow run is tolerated, because garbage collection or the operating system may have paused the handler. */
 const MAX_COST = 16;
 
 /**

@@ -197,7 +197,8 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
           await new Promise<void>((proceed, reject) => {
             unconfirmed.push(this.#handle(delivery, proceed).then(proceed, reject));
           });
-          // Normally confirmed along with this delivery. If the broker cannot persist outcomes, take no more messages.
+          // Stop taking messages while earlier outcomes are unconfirmed. They are normally confirmed along with this
+          // delivery.
           while (unconfirmed.length > 1 + this.#prefetch.count) await unconfirmed.shift();
         }
       }

@@ -36,7 +36,7 @@ export type Offsets = readonly (readonly Range[])[];
 /** One read from a partition of the dead-letter topic. */
 export interface Chunk {
   readonly partition: number;
-  /** The wanted offsets that the read covered. */
+  /** The requested offsets that the read covered. */
   readonly covered: readonly Range[];
   /** The queue's dead letters at those offsets. Other queues may share the topic. */
   readonly letters: readonly ConsumedMessage[];
@@ -129,7 +129,7 @@ function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {
   } catch (failure) {
     cause = failure;
   }
-  const sentence = `${topic} has an invalid record. Deleting that topic lists all dead letters again, also resolved ones`;
+  const sentence = `${topic} has an invalid record. If you delete that topic, resolved dead letters are listed again`;
   throw new KafkaError('INVALID_RECORD', sentence, { cause });
 }
 
@@ -159,7 +159,7 @@ export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Of
   }
 }
 
-/** One of Kafka's headers of a dead letter. */
+/** Reads one of the headers that Kafka defines for dead letters. */
 export function dlqHeader(letter: ConsumedMessage, name: string): string | undefined {
   return headerOf(letter, DLQ_HEADER_PREFIX + name);
 }

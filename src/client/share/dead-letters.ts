@@ -31,7 +31,7 @@ import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRet
 import { shareOffsets } from './share-offsets.ts';
 
 const DEFAULT_PAGE_SIZE = 100;
-/** A count, a page or a transaction stops reading after this many offsets or bytes. */
+/** Each count, page or transaction stops reading after this many offsets or bytes. */
 const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
 /** Small segments keep the compacted topic short, since every count reads all of it. */
@@ -93,7 +93,7 @@ export function deadLetterPage(
       for (const letter of chunk.letters) {
         if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES)
           return { letters, next: letters.at(-1)!.id };
-        // A user who may not read the queue's topic can still list what the dead letter has.
+        // Without Read on the queue's topic, a user still sees the data that the dead letter itself contains.
         const original = await originals.of(letter).catch((failure: unknown) => void requestError(failure));
         letters.push(describe(letter, original));
       }
@@ -121,8 +121,9 @@ export async function listDeadLetters(
 }
 
 /**
- * The number of unresolved dead letters. Reads a bounded amount and counts the remaining offsets unread, so the result
- * is too high if another queue has thousands of dead letters in the same topic. Does not retry transient errors.
+ * The number of unresolved dead letters. Reads a bounded amount and counts the remaining offsets without reading them,
+ * so the result is too high if another queue has thousands of dead letters in the same topic. Does not retry transient
+ * errors.
  */
 export async function countDeadLetters(cluster: Cluster, queue: string): Promise<number> {
   const log = await findLog(cluster, queue);
@@ -140,8 +141,8 @@ export async function countDeadLetters(cluster: Cluster, queue: string): Promise
 
 /**
  * Retries or discards dead letters, and resolves with their number. Skips those that are already resolved. A retried
- * message goes to the queue's retry topic, with all of its attempts. If some cannot be found or restored, resolves the
- * others and then rejects with RESOURCE_NOT_FOUND.
+ * message goes to the queue's retry topic, with its attempt count reset. If some cannot be found or restored, resolves
+ * the others and then rejects with RESOURCE_NOT_FOUND.
  */
 export async function resolveDeadLetters(
   cluster: Cluster,
@@ -216,7 +217,9 @@ class Resolution {
     if (this.failureCount++ === 0) this.firstFailure = `dead letter ${idOf(place)} ${why}`;
   }
 
-  /** Returns the offsets that it dealt with: only the first of the chunk if their originals are large. */
+  /**
+   * Returns the offsets that were processed, which are only a prefix of the chunk if the original records are large.
+   */
   async #resolve({ partition, covered, letters }: Chunk): Promise<readonly Range[]> {
     const maxBytes = this.#originals.bytes + MAX_SCANNED_BYTES;
     const retries = new Map<number, Message>();
@@ -275,7 +278,7 @@ class Resolution {
     throw new KafkaError('NON_EMPTY_GROUP', `${why}: stop its workers for the first retry`);
   }
 
-  /** Random, so that two operations do not keep fencing each other. */
+  /** The backoff is random, so that two operations do not keep fencing each other. */
   #backoffMs(cause: unknown, retries: number): number {
     if (!(cause instanceof KafkaError) || !FENCED.includes(cause.error)) throw cause;
     if (retries < MAX_FENCED_ATTEMPTS)
@@ -336,7 +339,7 @@ class Originals {
     return original !== undefined && (!hasCopy(letter) || equal(original.value, letter.value)) ? original : undefined;
   }
 
-  /** The message to deliver again, or why there is none. */
+  /** Returns the message to redeliver, or the reason why it cannot be restored. */
   async toRetry(letter: ConsumedMessage): Promise<ConsumedMessage | string> {
     if (!(await this.#isOfQueue(letter))) return `is not from a topic of queue ${this.#queue}`;
     const original = await this.of(letter);

@@ -89,7 +89,7 @@ export async function checkDrained(cluster: Cluster, queue: string): Promise<Job
     const advice = delayed > 0 ? '. Advance the clock to deliver delayed messages' : '';
     throw new Error(`queue ${queue} has ${waiting} waiting, ${active} active and ${delayed} delayed messages${advice}`);
   }
-  // A message that moved between two reads, as from the scheduler to its topic, has changed an end offset.
+  // A message that moved between the reads, for example from the scheduler to its topic, changes an end offset.
   if (before !== (await ends())) throw new Error(`queue ${queue} is still receiving messages`);
   return counts;
 }

@@ -18,7 +18,7 @@ export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
-  /** Undefined if it is one of `#topics`. */
+  /** Undefined if `#topics` already includes the retry topic. */
   readonly #retryTopic: string | undefined;
   #ignoresRetryTopic = false;
   #hasRetryTopic = false;

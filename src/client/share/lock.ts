@@ -4,7 +4,7 @@ import { partitionName, type TopicIdPartition } from '../../../protocol/topic-pa
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
-/** `unused` is a release of a message that reached no handler. */
+/** `unused` releases a message that was never passed to a handler. */
 export type Acknowledge = Lowercase<keyof typeof AcknowledgeType> | 'unused';
 
 /** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
@@ -38,7 +38,7 @@ export interface LockOptions {
 export class Lock {
   readonly partition: TopicIdPartition;
   readonly offset: number;
-  /** May handle a release, and then resolves with the outcome to send instead. See `Retries`. */
+  /** Can intercept a release, in which case it resolves with the outcome to send instead. See `Retries`. */
   beforeRelease: ((delayMs: number | undefined) => Promise<Outcome> | undefined) | undefined;
   #releasing: Promise<Outcome> | undefined;
   readonly #clock: Clock;
@@ -84,7 +84,7 @@ export class Lock {
     return this.#releasing.then((instead) => this.#send(this, instead, error));
   }
 
-  /** Releases a message that reached no handler. Apache Kafka counts that as an attempt; Samsa does not. */
+  /** Releases a message that was never passed to a handler. Apache Kafka counts that as an attempt; Samsa does not. */
   releaseUnused(): void {
     // If the release fails, the lock expires.
     this.#send(this, 'unused').catch(() => {});

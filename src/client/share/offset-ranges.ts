@@ -1,4 +1,4 @@
-/** Sets of offsets, as ascending ranges that do not touch. */
+/** Sets of offsets, represented as ascending ranges that neither overlap nor adjoin. */
 
 /** The start is inclusive and the end is exclusive. */
 export type Range = readonly [start: number, end: number];

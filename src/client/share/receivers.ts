@@ -4,7 +4,7 @@ import type { Delivery } from './lock.ts';
 
 /** How long an unclaimed message waits for a new receiver before it is released. */
 const UNCLAIMED_MS = 1000;
-/** The same for a prefetched message, which another worker could be processing. */
+/** How long an unclaimed prefetched message is held. It is short, because another worker could process the message. */
 const PREFETCHED_MS = 100;
 
 export interface ReceiveOptions {

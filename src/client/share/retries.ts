@@ -1,6 +1,7 @@
 /**
- * Retries that are delayed or beyond the broker's limits: the worker schedules a copy for the queue's retry topic, and
- * then accepts the message. A message that waited in its share partition would hold up the others (ADR 0098).
+ * Implements retries that are delayed or exceed the broker's limits. The worker schedules a copy for the queue's retry
+ * topic, and then accepts the message. A message that waited in its share partition would hold up the others (ADR
+ * 0098).
  */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -20,12 +21,12 @@ import {
   toRetry,
 } from './retry-topic.ts';
 
-/** How long a busy worker may use outdated settings. */
+/** How often a busy worker refreshes the queue's settings. */
 const REFRESH_MS = 5_000;
 
 export interface RetriesOptions {
   readonly groupId: string;
-  /** Called when the retry topic may be new to the consumer. */
+  /** Called when the consumer may not have discovered the retry topic yet. */
   readonly onTopic: () => void;
   readonly onTrouble: (failure: unknown) => void;
 }
@@ -75,7 +76,7 @@ export class Retries {
     return `this user lacks the permission Read for topic ${retryTopicOf(this.#options.groupId)}`;
   }
 
-  /** Reads the queue's settings. A user who may not read them gets undefined, and the broker's retries. */
+  /** Reads the queue's settings. Returns undefined if the user may not read them; the broker then handles retries. */
   async #refresh(): Promise<ReadonlyMap<string, string | null> | undefined> {
     this.#nextRefreshMs = this.#cluster.ports.clock.monotonic() + REFRESH_MS;
     const group = { type: ConfigResourceType.GROUP, name: this.#options.groupId };
@@ -92,8 +93,8 @@ export class Retries {
   }
 
   /**
-   * Presents a copy as another delivery of its original, and takes over its release. Returns nothing for a message
-   * whose last attempt ended without an outcome, which is rejected.
+   * Presents a retry copy as a redelivery of the original message, and intercepts its release. If a message's last
+   * attempt ended without an outcome, rejects the message and returns nothing.
    */
   admit(fetched: Delivery): Delivery[] {
     // After a failure, the last known settings apply until the next refresh.

@@ -10,7 +10,9 @@ import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
 export { retryTopicOf };
 
-/** The queue's topics may allow more than the broker's default, and a copy has additional headers. */
+/**
+ * Generous, because the queue's topics may allow larger messages than the broker default, and a copy has extra headers.
+ */
 const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
 
@@ -50,7 +52,9 @@ export async function storeRetryStartOffset(cluster: Cluster, queue: string): Pr
   }
 }
 
-/** Deletes the retry topic, and with it the scheduled retries. Does nothing if it is missing or the user may not. */
+/**
+ * Deletes the retry topic, and with it the scheduled retries. Does nothing if the topic is missing or access is denied.
+ */
 export async function deleteRetryTopic(cluster: Cluster, queue: string): Promise<void> {
   const name = retryTopicOf(queue);
   if ((await cluster.metadata([name])).topics[0]!.errorCode !== ErrorCode.NONE) return;
@@ -60,7 +64,7 @@ export async function deleteRetryTopic(cluster: Cluster, queue: string): Promise
 
 /**
  * The copy of a message for the retry topic.
- * @param deliveries how often the message has been delivered; 0 gives it all attempts again
+ * @param deliveries the number of deliveries so far; 0 resets the attempt count
  */
 export function toRetry(message: ConsumedMessage, deliveries: number): Message {
   const { topic, partition, offset, timestamp, key, value, headers } = message;

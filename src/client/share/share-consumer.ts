@@ -338,7 +338,7 @@ export class ShareConsumer {
       if (!isEmpty) leader.deliveredMs = this.#clock.monotonic();
       else if (errors.length === 0) for (const { asked } of receivers) asked.add(nodeId);
       const admitted = deliveries.flatMap((each) => this.#retries.admit(each));
-      // Only first deliveries may be left waiting, whatever the order of the partitions in the response.
+      // Hand out redeliveries first, so that only first deliveries wait in the prefetch buffer.
       if (prefetch > 0) admitted.sort((a, b) => b.deliveryCount - a.deliveryCount);
       this.#receivers.deliver(admitted, receivers, prefetch > 0);
       if (this.hasEnded) this.#receivers.releaseUnclaimed();

@@ -393,7 +393,7 @@ export class ShareSession {
       await sleep(this.#cluster.ports.clock, RETRY_MS);
   }
 
-  /** Settles each acknowledgement with its partition's result. Returns whether some are retried after a backoff. */
+  /** Settles each acknowledgement with its partition's result. Returns whether any must be retried after a backoff. */
   #settle(byPartition: ByPartition, results: ReadonlyMap<string, AcknowledgeResult>, lockMs: number): boolean {
     let mustPause = false;
     for (const [key, list] of byPartition) {

@@ -8,13 +8,16 @@ import type { ConfigKey } from './catalogue/key.ts';
 const PREFIX = 'samsa.mirror.';
 
 export const MIRROR_TOPIC_KEYS = {
-  /** The mirror that the topic belongs to. Set when the topic is created; the topic is read-only until it is removed. */
+  /**
+   * The mirror that the topic belongs to. Set when the topic is created; the topic is read-only until this config is
+   * removed.
+   */
   name: `${PREFIX}name`,
   /** Identifies what is being copied, such as the source's topic ID. */
   source: `${PREFIX}source`,
   /** Set once promotion has begun. Nothing is copied from then on. */
   stopping: `${PREFIX}stopping`,
-  /** Why copying has stopped for good. */
+  /** The error that permanently stopped the copying. */
   error: `${PREFIX}error`,
 } as const;
 
@@ -46,7 +49,7 @@ export const MIRROR_NAME = /^[\w-]{1,64}$/;
 
 /**
  * The cluster-wide broker configs of a mirror (ADR 0094). They are not in the catalogue, so DescribeConfigs treats them
- * as sensitive and never returns their values. `promoting` requests a promotion, and `stopping` is the decision.
+ * as sensitive and never returns their values. `promoting` requests a promotion, and `stopping` makes it irrevocable.
  */
 export const MIRROR_FIELDS = ['definition', 'promoting', 'stopping'] as const;
 export type MirrorField = (typeof MIRROR_FIELDS)[number];

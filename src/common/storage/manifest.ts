@@ -136,7 +136,7 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
   }
 }
 
-/** What a segment's manifest says about it. A restore has no other metadata. */
+/** The segment metadata in a manifest, which is the only metadata available to a restore. */
 export interface StoredSegment
   extends Manifest,
     Pick<SegmentDescription, 'startOffset' | 'endOffset' | 'leaderEpochs' | 'eventTimestampMs'> {

@@ -256,7 +256,7 @@ export class S3Store implements Store {
     request: (client: S3Client, sending: SendOptions) => Promise<T>,
   ): Promise<T> {
     signal?.throwIfAborted();
-    // The SDK caches the credentials. Resolving them first keeps an error from STS apart from one from S3.
+    // The SDK caches the credentials. Resolving them first distinguishes STS errors from S3 errors.
     await this.#client.config.credentials().catch((error: unknown) => {
       throw credentialsFailure(error);
     });
@@ -306,12 +306,12 @@ function ensureHome(): void {
   try {
     homedir();
   } catch {
-    // Nobody can create `.aws` below this path.
+    // Use a path under which nobody can create an `.aws` directory.
     process.env.HOME = devNull;
   }
 }
 
-/** Yields at least one part. Each is valid only until the next, since they share a buffer. */
+/** Yields at least one part. The parts share a buffer, so each is valid only until the next is read. */
 async function* partsOf(source: Source, options: PutOptions): AsyncGenerator<Part> {
   const memory = Buffer.allocUnsafe(Math.min(source.sizeBytes, PART_BYTES));
   let hash = createHash('md5');

@@ -1,6 +1,6 @@
 /**
  * The HTTP handler of the AWS SDK. Unlike the SDK's own, `HttpClient` honours proxies, and downloads into pooled
- * buffers without garbage (ADR 0060).
+ * buffers to avoid allocations (ADR 0060).
  */
 import { Readable } from 'node:stream';
 import { PIECE_BYTES } from '../platform/files/file-system.ts';
@@ -61,7 +61,7 @@ function urlOf({ protocol, hostname, port, path, query = {} }: SdkRequest): URL 
   return url;
 }
 
-/** The inactivity timeout applies to each piece. */
+/** Splits a request body, so that the inactivity timeout applies to each piece. */
 function* piecesOf(body: Buffer | string = ''): Generator<Buffer> {
   const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);

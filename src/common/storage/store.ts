@@ -17,7 +17,9 @@ export interface PutOptions {
   readonly signal?: AbortSignal | undefined;
   /** Awaited before each chunk of at most 1 MiB, to limit bandwidth. */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
-  /** For a small object that several processes may write at once. The last write wins, so it is not read back. */
+  /**
+   * Set for a small object that several processes may write concurrently. The last write wins, so it is not read back.
+   */
   readonly isShared?: boolean;
 }
 

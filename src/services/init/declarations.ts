@@ -1,4 +1,4 @@
-/** Validates a source and converts it to what the requests need. All checks that need no broker happen here. */
+/** Validates the declared state and converts it to request parameters. All checks that need no broker are done here. */
 import { resolve } from 'node:path';
 import { Ajv } from 'ajv';
 import {
@@ -52,7 +52,7 @@ export interface Declarations {
   readonly acls: readonly (Declared & { readonly creations: Parameters<typeof createAcls>[1] })[];
 }
 
-/** Rejects with an `InitError` that names the place of the first mistake. */
+/** Rejects with an `InitError` that gives the location of the first error. */
 export async function declarationsOf(source: Source): Promise<Declarations> {
   const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = validated(source);
   const placeAt =

@@ -32,7 +32,7 @@ export interface ApplyOptions {
   readonly clientId: string;
   /** The listener on which other brokers are reached. Advertised client addresses may not work between brokers. */
   readonly listenerName: string;
-  /** Whether other brokers may still be starting, so that a replication factor that is too high is worth waiting for. */
+  /** Whether other brokers may still be starting. If so, wait until there are enough for the replication factor. */
   readonly expectsBrokers?: boolean;
   readonly signal?: AbortSignal;
 }
@@ -48,7 +48,7 @@ export class Init {
   readonly #declared: Declarations;
 
   /**
-   * Reads and validates the state. Rejects with an `InitError` that names the place of the first mistake.
+   * Reads and validates the state. Rejects with an `InitError` that gives the location of the first error.
    * @param given the path of an init file, or its content
    * @param env its `KAFKA_CREATE_TOPICS` adds the topics that `given` does not declare
    */
@@ -119,7 +119,7 @@ function checkSettings({ topics, schemas, acls: [acl] }: Declarations, settings:
     const fix = 'set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users';
     throw new InitError(`${acl.place()} would have no effect without an authorizer; ${fix}`);
   }
-  // Otherwise the first start could succeed, and its ACLs would then lock out the second.
+  // Without a super user, the ACLs created by the first start could lock out the next start.
   if (superUserOf(settings) === undefined) throw new InitError(`${acl.place()}: ${SUPER_USER_ADVICE}`);
 }
 
@@ -140,7 +140,7 @@ class InitRun {
     this.#logger = broker.loggerNamed('samsa.broker');
   }
 
-  /** ACLs precede records, so that seed records are never readable without them. */
+  /** ACLs are created first, so that seed records are never readable without them. */
   async all(): Promise<void> {
     const { topics, acls } = this.#declared;
     await this.createTopics();
@@ -272,7 +272,7 @@ class InitRun {
     }
   }
 
-  /** Retries idempotent work while the cluster is forming, and prefixes errors with the place of the declaration. */
+  /** Retries idempotent work while the cluster is forming, and prefixes errors with the location of the declaration. */
   #step<T>({ place }: Declared, work: () => Promise<T>): Promise<T> {
     const { clock } = this.#client.cluster.ports;
     const { expectsBrokers = false, signal } = this.#options;

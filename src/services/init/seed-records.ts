@@ -26,7 +26,7 @@ export async function seedRecords(
   throwIfFailed(metadata, `topic ${topic}`);
   const partitions = metadata.partitions.map((_, partition) => ({ topic, partition }));
   const { found, failure } = await listOffsetsOnce(cluster, partitions, LATEST_TIMESTAMP);
-  // End offsets never decrease, so this also holds after retention, and even if some partitions are offline.
+  // End offsets never decrease, so this check stays valid after retention, and even if some partitions are offline.
   if ([...found.values()].reduce((sum, offset) => sum + offset, 0) >= records.length) return;
   if (failure !== undefined) throw failure;
 

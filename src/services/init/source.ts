@@ -1,4 +1,7 @@
-/** Reads declared state from a file, an object or `KAFKA_CREATE_TOPICS`, and names places in it for error messages. */
+/**
+ * Reads declared state from a file, an object or `KAFKA_CREATE_TOPICS`, and provides source locations for error
+ * messages.
+ */
 import { dirname } from 'node:path';
 import { InitError } from '../../common/config/config-error.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
@@ -7,7 +10,7 @@ import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 export type Path = readonly (string | number)[];
 
 export interface Source {
-  /** Not validated yet. */
+  /** The parsed content, before validation. */
   readonly content: unknown;
   /** The base directory of relative paths in the content. */
   readonly directory: string;
@@ -50,7 +53,7 @@ export async function fileSource(file: string): Promise<Source> {
   try {
     return { content: document.toJS() ?? {}, directory: dirname(file), locate: (path) => at(offsetOf(path)) };
   } catch (cause) {
-    // An alias is undefined, or expands to too many nodes.
+    // A YAML alias is undefined, or expands to too many nodes.
     throw new InitError(`${file}: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
 }

@@ -6,7 +6,7 @@ import { Archive } from '../../../src/admin/backup/archive.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
 
-test('the index in a directory is intact after several backups have written it at once', async () => {
+test('the index of a directory archive stays intact when several backups write it concurrently', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-backup-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const archive = new Archive(new DirectoryStore(new NodeFileSystem(), directory, 'backups'));

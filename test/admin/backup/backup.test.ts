@@ -81,7 +81,7 @@ test('after the loss of all disks, a restore from S3 brings back records, groups
   expect((await fresh.run('restore', '--from', 's3://bucket/prod')).stderr).toContain('never overwrites a topic');
 });
 
-test('a restore to a point in time ends within a batch, and has the group offsets of that time', async () => {
+test('a point-in-time restore can end within a batch, and restores the group offsets of that time', async () => {
   const { broker, cluster, read, runbook, json } = await startNode({ topics: { orders: 1 } });
   const values = { [BACKUPS]: pathToFileURL(temporaryDirectory()).href };
   const commit = (group: string, offset: number) =>
@@ -109,7 +109,7 @@ test('a restore to a point in time ends within a batch, and has the group offset
   expect(await read('orders')).toHaveLength(4);
 });
 
-test('verify, restore and prune name a damaged or missing object, and change nothing', async () => {
+test('verify, restore and prune report a damaged or missing object, and change nothing', async () => {
   const { broker, run, json } = await startNode({ topics: { orders: 1 } });
   const directory = temporaryDirectory();
   for (const value of ['a', 'b']) {
@@ -170,7 +170,7 @@ test('an interrupted backup and an interrupted restore resume where they stopped
   expect(await read('copy')).toEqual(await read('orders'));
 });
 
-test('a tiered storage bucket alone brings back a deleted topic', async () => {
+test('a deleted topic can be restored from a tiered storage bucket alone', async () => {
   const bucket = temporaryDirectory();
   const url = pathToFileURL(bucket).href;
   const configs = { 'samsa.remote.storage': url, 'rlmm.config.remote.log.metadata.topic.num.partitions': 1 };
@@ -199,7 +199,7 @@ test('a tiered storage bucket alone brings back a deleted topic', async () => {
   expect(await read('orders')).toEqual(values.slice(0, 3).map((value, offset) => `0:${offset}:${value}`));
 });
 
-test('a tiered storage bucket that lacks a whole partition exposes no part of a transaction', async () => {
+test('a restore from tiered storage has no partial transactions if a whole partition is missing', async () => {
   const bucket = temporaryDirectory();
   const url = pathToFileURL(bucket).href;
   const configs = { 'samsa.remote.storage': url, 'rlmm.config.remote.log.metadata.topic.num.partitions': 1 };
@@ -314,7 +314,7 @@ test('a restored topic keeps the retention and compaction lag that it inherited 
   });
 });
 
-test('a backup leaves out a topic of the previous one only with --full, or if the topic was deleted', async () => {
+test('a backup omits a previously backed-up topic only with --full, or if the topic was deleted', async () => {
   const { run, json } = await startNode({ topics: { audit: 1, orders: 1, payments: 1 } });
   const backup = ['backup', '--to', temporaryDirectory()];
   await json(...backup);

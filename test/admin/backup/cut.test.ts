@@ -41,7 +41,7 @@ async function endsOf(partitions: SourcePartition[], options: Partial<CutOptions
   return { ends: partitions.map((each) => scans.get(each)!.endOffset), warnings };
 }
 
-test('a time between the markers of a KIP-890 transaction includes it in all partitions', async () => {
+test('a cut between the markers of a KIP-890 transaction includes the transaction in all partitions', async () => {
   const partitions = [
     log(data(0), commit(1, 100), data(1), commit(2, 200)),
     log(data(0), commit(1, 190), data(1), commit(2, 201)),
@@ -78,7 +78,7 @@ test('a transaction that only some partitions have uploaded is left out', async 
   });
 });
 
-test('a transaction is left out if a partition that has none of its records was not uploaded that far', async () => {
+test('a transaction is left out if any partition, even one without its records, lags in its upload', async () => {
   const ahead = log(data(0), commit(1, 100), data(1), commit(2, 200));
   const plain = log(buildBatch([{ timestamp: 150, key: null, value: null }]));
   expect((await endsOf([ahead, plain], { hasUnevenEnds: true })).ends).toEqual([2, 1]);

@@ -103,7 +103,7 @@ describe('with flush.messages=1, a power failure', () => {
   it.each([30, 70, 200])('loses nothing after %i appends that reuse a journal of bounded size', async (count) => {
     const machine = new Machine();
     const log = await machine.start();
-    // A log that is no longer written must not lose its entries when they are overwritten.
+    // The entries of an idle log must not be lost when the journal wraps around.
     await write(await machine.logs.getOrCreate(OTHER, TOPIC_ID), 'idle0', 'idle1');
     const written = values('v', count).map((value, index) => value.padEnd((index % 5) * 1500));
     await write(log, ...written);
@@ -154,7 +154,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(values('v', 8));
   });
 
-  it('keeps the segments that follow a preallocated one, which a graceful shutdown has trimmed', async () => {
+  it('keeps the segments that follow a preallocated segment trimmed by a graceful shutdown', async () => {
     const machine = new Machine({ preallocate: true, segmentBytes: 250, segmentMs: 1000 });
     await write(await machine.start(), 'a');
     await machine.logs.close();
@@ -163,7 +163,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b']);
   });
 
-  it('keeps the records after a corrupt batch whose entry a checkpoint has freed', async () => {
+  it('keeps the records that follow a corrupt batch whose journal entry was freed by a checkpoint', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'rotten', ...values('v', 100));
     await machine.logs.checkpointOffsets();
@@ -192,7 +192,7 @@ describe('with flush.messages=1, a power failure', () => {
   it.each([
     ['a re-created topic', 'AAAAAAAAAAAAAAAAAAAAAQ'],
     ['a replica that was removed and added again', TOPIC_ID],
-  ])('does not give %s the records of its predecessor', async (_, topicId) => {
+  ])("does not restore the old log's records into %s", async (_, topicId) => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'c', 'd');
     await machine.logs.delete([TP]);
@@ -253,7 +253,7 @@ describe('an append with flush.messages=1', () => {
     expect(await machine.find('raised')).toBe(-1);
   });
 
-  it.each(['write', 'sync'] as const)('fails the directory if the %s of the journal fails', async (operation) => {
+  it.each(['write', 'sync'] as const)('takes the directory offline if a journal %s fails', async (operation) => {
     const machine = new Machine();
     const log = await machine.start();
     const other = await machine.logs.getOrCreate(OTHER, TOPIC_ID);
@@ -265,7 +265,7 @@ describe('an append with flush.messages=1', () => {
     expect(await machine.reboot()).toEqual(['a', 'b']);
   });
 
-  it('fails the directory, and keeps the journal, if a checkpoint cannot flush a segment', async () => {
+  it('takes the log directory offline, and keeps the journal, if a checkpoint cannot flush a segment', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'first');
@@ -348,7 +348,7 @@ describe('the journal file', () => {
   });
 });
 
-describe('replay', () => {
+describe('journal replay', () => {
   it('ignores a torn last block', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'torn');
@@ -415,7 +415,7 @@ describe('replay', () => {
     expect(await machine.fs.exists(`${JOURNAL}.damaged`)).toBe(true);
   });
 
-  it('uses the second copy of a corrupt header', async () => {
+  it('uses the second copy of the header if the first is corrupt', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b');
     expect(await machine.reboot(() => machine.overwrite(JOURNAL, 20, Buffer.alloc(8)))).toEqual(['a', 'b']);
@@ -468,7 +468,7 @@ describe('replay', () => {
     ],
   ];
 
-  it.each(changes)('leaves the log alone if a broker that ignores journals has %s', async (_, change, expected) => {
+  it.each(changes)('skips the log if a broker without journal support has %s', async (_, change, expected) => {
     const machine = new Machine({ segmentMs: 1000 });
     const { fs } = machine;
     await write(await machine.start(), 'a', 'b', 'c');

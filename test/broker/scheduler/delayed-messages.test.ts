@@ -18,7 +18,7 @@ const valuesIn = async (from: Pick<EmbeddedBroker, 'consume'>, topic: string) =>
 const eventually = (topic: string, from: Pick<EmbeddedBroker, 'consume'> = broker) =>
   expect.poll(() => valuesIn(from, topic), { timeout: POLL_TIMEOUT_MS });
 
-test('delayed messages arrive in due order, not early, and not if they were cancelled', async () => {
+test('delayed messages arrive in order of due time, never early, and not at all if cancelled', async () => {
   const jobs = broker.queue<number>('jobs');
   const last = await jobs.add(3, { at: new Date(broker.clock.now() + 3 * HOUR_MS) });
   const cancelled = await jobs.add(2, { delayMs: HOUR_MS });
@@ -33,7 +33,7 @@ test('delayed messages arrive in due order, not early, and not if they were canc
   expect(await jobs.cancel(last.id!)).toBe(false);
 });
 
-test('a recreated topic does not get the messages of its predecessor', async () => {
+test('a recreated topic does not receive messages scheduled for the deleted topic', async () => {
   await broker.produce('jobs', { value: 'old', delayMs: HOUR_MS });
   await broker.deleteTopic('jobs');
   await broker.produce('jobs', { value: 'new', delayMs: 2 * HOUR_MS });
@@ -41,7 +41,7 @@ test('a recreated topic does not get the messages of its predecessor', async () 
   await eventually('jobs').toEqual(['new']);
 });
 
-test('a Kafka producer schedules with a header, in mixed batches and in transactions', async () => {
+test('a Kafka producer can schedule records with a header, including in mixed batches and transactions', async () => {
   await broker.createTopic('orders');
   const kafka = new Kafka({ brokers: [`127.0.0.1:${broker.port}`], logLevel: logLevel.NOTHING });
   const options = { transactionalId: 'shop', idempotent: true, createPartitioner: Partitioners.DefaultPartitioner };

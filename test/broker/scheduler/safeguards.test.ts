@@ -43,7 +43,7 @@ function recordWith(headers: Record<string, string>) {
   return { timestamp: 1000, key: null, value: Buffer.alloc(100), headers: entries };
 }
 
-test('a schedule header of the original does not delay its dead letter', async () => {
+test('a schedule header on the original record does not delay its dead letter', async () => {
   // This config stores the header, as a mirror or Apache Kafka does.
   const broker = await start({ 'samsa.log.check.compressed.records': 'false' });
   const record = recordWith({ 'samsa-delay-ms': String(HOUR_MS), trace: 'a' });
@@ -152,7 +152,7 @@ test('counts() needs no permission for the retry topic', async () => {
   expect(await jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });
 });
 
-test('a worker that is granted the retry topic while it runs reads the retries that it writes', async () => {
+test('a running worker that is granted access to the retry topic receives the retries that it writes', async () => {
   const { jobs, allow } = await restrictedQueue();
   const seen: number[] = [];
   const worker = jobs.process(({ deliveryCount }) => {

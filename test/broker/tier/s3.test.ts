@@ -136,7 +136,7 @@ describe('S3 error handling', () => {
 
 describe('uploads', () => {
   const small = Buffer.from('pay 100');
-  /** Two parts. */
+  /** Large enough to be uploaded in two parts. */
   const large = Buffer.alloc(9 << 20, 'a pattern of 23 letters');
   const flipBit = (body: Buffer) => body.writeUInt8(body[4]! ^ 8, 4);
   const sizes = [
@@ -155,7 +155,7 @@ describe('uploads', () => {
     }
   });
 
-  test.for(sizes)('repeat a part that was corrupted in transit: %s', async ([, content]) => {
+  test.for(sizes)('resend a part that was corrupted in transit: %s', async ([, content]) => {
     const store = await storeOn(fakeS3({ tamper: vi.fn().mockImplementationOnce(flipBit) }));
     await store.put('a', bytesSource(content));
     expect((await store.read('a')).equals(content)).toBe(true);
@@ -177,7 +177,7 @@ describe('uploads', () => {
     expect(methods).toEqual(expected);
   });
 
-  test('repeat only the part that got a 503', async () => {
+  test('resend only the part that got a 503 response', async () => {
     setEnvironment({ AWS_MAX_ATTEMPTS: '2' });
     const s3 = fakeS3();
     const parts: string[] = [];
@@ -190,7 +190,7 @@ describe('uploads', () => {
     expect((await store.read('a')).equals(large)).toBe(true);
   });
 
-  test('leave no parts after a failure, and those of a killed broker are deleted with the object', async () => {
+  test('leave no parts after a failure, and parts left by a killed broker are deleted with the object', async () => {
     const uploads = new Map([
       ['killed', { key: 'a & b+c/a', parts: [] }],
       ['other', { key: 'a & b+c/ab', parts: [] }],
@@ -223,7 +223,7 @@ describe('proxies', () => {
     expect(seen).toEqual(Array(2).fill(`s3.invalid Basic ${btoa('me:p@ss')}`));
   });
 
-  test('HTTPS_PROXY is asked for a tunnel to the regional endpoint', async () => {
+  test('HTTPS requests to the regional endpoint are tunnelled through HTTPS_PROXY', async () => {
     const targets: unknown[] = [];
     const proxy = createServer().listen(0, '127.0.0.1');
     proxy.on('connect', ({ url }, socket) => targets.push(url) && socket.end('HTTP/1.1 407 No\r\n\r\n'));
@@ -322,7 +322,7 @@ describe('credentials', () => {
     expect([await signed(), requests]).toEqual([['role', 'us-east-1', 'session'], 1]);
   });
 
-  test('that are invalid get advice that reveals no secrets', async () => {
+  test('that are invalid produce an error with advice and without secrets', async () => {
     writeFileSync(join(home, 'config'), '[default]\ncredential_process = echo very-secret\n');
     const { message } = await (await signer({})).signed().catch((error) => error);
     expect(message).toMatch(/^there are no credentials for S3 .* Set samsa.remote.storage.s3/);

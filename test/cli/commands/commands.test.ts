@@ -32,7 +32,7 @@ describe('samsa topic', () => {
     expect(JSON.parse((await cli(port, ['topic', 'list', '--json'])).stdout)).toEqual([]);
   });
 
-  test('delete asks on a terminal, and needs --yes without one', async () => {
+  test('delete prompts for confirmation on a terminal, and requires --yes otherwise', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 'a']);
     const typing = (text: string) => ({ stdin: Object.assign(Readable.from([text]), { isTTY: true }) });

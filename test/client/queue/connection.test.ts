@@ -128,7 +128,7 @@ test('a worker with long retries does not start without Read for the retry topic
   await failureOf('long', options);
 });
 
-test('a worker that could miss retried dead letters names the missing ACL', async () => {
+test('a worker that could miss retried dead letters reports the missing ACL', async () => {
   const options = { ...(await withoutRetryTopic('dead')), deadLetterTopic: 'dlq.dead' };
   await letAlice(AclOperation.ALL, ResourceType.TOPIC, 'dlq.dead');
   const worker = open('dead', options).process(() => {});

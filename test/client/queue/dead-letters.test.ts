@@ -107,7 +107,7 @@ test('a client that crashes before it commits a retry neither loses nor duplicat
   expect(await drain()).toEqual(['1 a 1']);
 });
 
-test('a retry of dead letters without a copy holds only a few megabytes of originals at a time', async () => {
+test('retrying dead letters that have no copy keeps only a few megabytes of original records in memory', async () => {
   const jobs = await withDeadLetters([0]);
   await jobs.discardDeadLetters('all');
   for (let offset = 1; offset <= 7; offset++) {
@@ -135,7 +135,7 @@ test('a scheduled message counts as delayed until it is cancelled or delivered',
   expect(await broker.records('jobs')).toHaveLength(1);
 });
 
-test('counts() works before the first worker, and tells active from delayed messages', async () => {
+test('counts() works before the first worker joins, and distinguishes active from delayed messages', async () => {
   const jobs = broker.queue<number>('jobs', { retryDelayMs: 60_000 });
   for (const value of [1, 2, 3]) await jobs.add(value);
   expect(await jobs.counts()).toEqual({ waiting: 3, active: 0, delayed: 0, dead: 0 });

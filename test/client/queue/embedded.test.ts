@@ -122,7 +122,7 @@ async function backlogOf(count: number) {
   return { jobs, values };
 }
 
-test('a backlog is acknowledged with the fetches, and each message completes before the next starts', async () => {
+test('in a backlog, fetches carry acknowledgements, and each message completes before the next starts', async () => {
   const { jobs, values } = await backlogOf(20);
   const separate = broker.faults.inject({ api: 'ShareAcknowledge', delayMs: 0 });
   const events: string[] = [];

@@ -66,7 +66,7 @@ test.each([
   }),
 );
 
-test.each(['hangs', 'closes'])('when a worker %s, others get its prefetched messages with all attempts', (what) =>
+test.each(['hangs', 'closes'])('if a worker %s, others get its prefetched messages with no attempt used', (what) =>
   Scene.of(OPTIONS, async (scene) => {
     await scene.produce(JOBS);
     const jobs = open(scene, { retryDelayMs: 60_000 });

@@ -105,7 +105,7 @@ describe('a broker', () => {
     ['the seed records of one partition', [{ value: 'b', partition: 1 }], SEEDED],
     ['as many records as are declared for a partition', [{ value: 'x', partition: 1 }], ['1:0 x']],
     ["a client's records", [1, 1].map((partition) => ({ value: 'x', partition })), ['1:0 x', '1:1 x']],
-  ])('after an earlier run has left %s', async (_, left, expected) => {
+  ])('seeds only what is safe to add after an earlier run has left %s', async (_, left, expected) => {
     const storage = { directory: directory() };
     const first = await start({ storage, topics: { orders: 3 } });
     await first.produce('orders', left);
@@ -201,7 +201,7 @@ describe('a broker', () => {
     expect((await admin.fetchTopicOffsets('orders')).map(({ high }) => high).sort()).toEqual(['1', '1', '2']);
   });
 
-  test('a start that waits for more brokers can be aborted', async () => {
+  test('a startup that is waiting for more brokers can be aborted', async () => {
     const { config } = loadBrokerConfig({ set: [`log.dirs=${directory()}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
     const stopping = new AbortController();
     const info = (_: object, text: string) =>
@@ -244,7 +244,7 @@ test('records and schemas are written once if all brokers apply the state concur
   expect((await cluster.getTopicMetadata('_schemas')).partitions[0]!.replicaNodes).toHaveLength(3);
 });
 
-describe('errors name the place', () => {
+describe('errors give the location in the declared state', () => {
   test.each([
     ['topics:\n  - name: a\n    partitons: 3', ':3:5: topics[0] has no property "partitons"; did you mean partitions?'],
     ['{"topics": [\n{"name": "a", "partitions": 0}]}', ':2:15: topics[0].partitions must be >= 1, not 0'],
@@ -282,7 +282,7 @@ describe('errors name the place', () => {
     expect(failure.message).toMatch(message);
   });
 
-  test('ACLs need a super user, or they could lock out the next start', async () => {
+  test('declared ACLs require a super user, because they could lock out the next startup', async () => {
     const acls = [{ principal: 'User:a', operations: ['ALL'], resourceType: 'CLUSTER' }];
     const configs = { ...AUTHORIZER, 'allow.everyone.if.no.acl.found': true };
     await expect(startBroker({ configs, init: { acls } })).rejects.toThrow(/^init: acls\[0\]: .*set super.users/);
@@ -291,7 +291,7 @@ describe('errors name the place', () => {
   test.each([
     ['a:1:1,b:x', 'KAFKA_CREATE_TOPICS: "b:x" is invalid. Use name:partitions:replicas'],
     ['a:1:1,b c:1:1', 'KAFKA_CREATE_TOPICS "b c:1:1": topics[1].name'],
-  ])('KAFKA_CREATE_TOPICS=%s', async (KAFKA_CREATE_TOPICS, message) => {
+  ])('rejects KAFKA_CREATE_TOPICS=%s', async (KAFKA_CREATE_TOPICS, message) => {
     await expect(Init.load(undefined, { KAFKA_CREATE_TOPICS })).rejects.toThrow(message);
   });
 });

@@ -70,7 +70,7 @@ it.each([
     const copy = new MemoryFileSystem({ now: () => 0 });
     copy.copyFrom(machine.disk);
     await copy.writeFile(segment, Buffer.concat(kept.map((batch) => batch.bytes())));
-    // Its replay would restore the record.
+    // Remove the journal, whose replay would restore the record.
     await copy.remove(`${LOG_DIR}/.samsa-journal`);
     machine.disk.copyFrom(copy);
   }

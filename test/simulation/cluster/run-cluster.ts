@@ -66,7 +66,7 @@ export interface ClusterRun {
 /** Hooks for running the same history on a different kind of cluster. */
 export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
-  /** The settings make every append durable, so no loss is excused. */
+  /** Whether every append is durable, in which case any loss is a failure. */
   readonly isDurable?: boolean;
   /** Runs once, before the disks are cached for all histories. */
   prepare?(world: BrokerCluster): Promise<void>;

@@ -84,7 +84,7 @@ describe('a mirror topic', () => {
     expect(await read()).toEqual(['0:a', '1:b']);
   });
 
-  it('is read-only, also for the markers of local transactions and for the legacy AlterConfigs API', async () => {
+  it('rejects writes, markers of local transactions, and changes through the legacy AlterConfigs API', async () => {
     const { world, client, logs } = await start();
     const resources = [{ resourceType: RESOURCE.type, resourceName: 'orders', configs: [] }];
     const link = await world.finish(client.any());
@@ -104,7 +104,7 @@ describe('a mirror topic', () => {
     expect(transactionState!.transactionState).toBe('CompleteAbort');
   });
 
-  it('can only be promoted in order, and never becomes a mirror topic again', async () => {
+  it('must go through the promotion steps in order, and cannot become a mirror topic again', async () => {
     const { world, client, writer } = await start();
     const change = (name: string, value: string | null) =>
       world.finish(
@@ -122,7 +122,7 @@ describe('a mirror topic', () => {
     await expect(world.finish(writer.append(batch(['late'])))).rejects.toThrow('has been promoted');
   });
 
-  it('aborts open transactions on promotion, and accepts local producers with the IDs of the source', async () => {
+  it("aborts open transactions on promotion, and accepts local producers that reuse the source's IDs", async () => {
     const { world, client, writer, read } = await start({ 'retention.ms': '-1', 'min.insync.replicas': '7' });
     // Each broker takes producer IDs from its own block of 1,000.
     const idempotent = [0, 1000, 2000].map((producerId, baseOffset) =>

@@ -42,7 +42,10 @@ async function start(bytesPerSecond: number | null = null) {
 describe('a mirror', () => {
   it('has the records of its source after faults on both sides', forSeeds(1), () => overSeeds(1, runMirror));
 
-  it.each(Object.entries(plantedMirrorBugs))('is caught if %s', async (_, bug) => void (await catchBug(bug, 1)));
+  it.each(Object.entries(plantedMirrorBugs))(
+    'fails the simulation with the planted bug: %s',
+    async (_, bug) => void (await catchBug(bug, 1)),
+  );
 
   it('follows new partitions and configs, reports its lag, and hides its credentials', async () => {
     const { world, source, destination, definition, status, log } = await start();
@@ -72,7 +75,7 @@ describe('a mirror', () => {
     expect(() => sourceConfig({ ...definition, properties })).toThrow('cannot read files');
   });
 
-  it("keeps records for as long as its source, whatever this cluster's defaults", async () => {
+  it("retains records for as long as its source does, regardless of this cluster's defaults", async () => {
     const { world, destination, log } = await start();
     const changes = Object.entries({
       'log.retention.ms': '1000',
@@ -121,7 +124,7 @@ describe('a mirror', () => {
     expect([(await status()).notes, log().logEndOffset]).toEqual([[], 3]);
   });
 
-  it('is throttled', async () => {
+  it('respects its fetch rate limit', async () => {
     const { world, produce, log } = await start(10_000);
     await produce(...Array(10).fill('x'.repeat(10_000)));
     await world.run(4000);
@@ -168,7 +171,7 @@ describe('a mirror', () => {
   });
 });
 
-it('a mirror copies schemas with their IDs and the ACLs of clients, and revokes what the source revokes', async () => {
+it("a mirror copies schemas with their IDs, and applies the source's ACL grants and revocations", async () => {
   const { world, source, destination, definition } = await TwoClusters.start(1, 1, AUTHORIZER);
   const rule = { principal: 'User:alice', host: '*', operation: AclOperation.ALL, permissionType: AclPermission.ALLOW };
   const patternType = PatternType.LITERAL;
@@ -232,7 +235,7 @@ it.each<Record<string, string>>([
   const { world, destination, definition: plain } = await TwoClusters.start(1, 1);
   const definition = { ...plain, properties: { ...plain.properties, 'security.protocol': 'SASL_SSL', ...sasl } };
   await expect(world.finish(startMirror(destination, 'old', definition))).rejects.toThrow('without an authorizer');
-  // A client can skip that check.
+  // A client can bypass that check by writing the definition directly, so the brokers must check it too.
   await world.finish(setMirrorFields(destination, 'old', { definition: JSON.stringify(definition) }));
   await world.run(1000);
   const { problems } = await world.finish(describeMirror(destination, 'old'));

@@ -19,7 +19,7 @@ const LONG_MS = 300_000;
 const SETTINGS = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' };
 const TIMEOUTS = { 'request.timeout.ms': '3000', 'socket.connection.setup.timeout.ms': '1000' };
 
-/** The source has the nodes from 1, and the destination those from 4. */
+/** The source's node IDs start at 1, and the destination's at 4. */
 export class TwoClusters extends BrokerCluster {
   static async start(seed: number, size: number, settings: Readonly<Record<string, string>> = {}) {
     const world = new TwoClusters(seed);

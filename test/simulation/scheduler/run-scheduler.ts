@@ -144,7 +144,7 @@ export const plantedSchedulerBugs = {
     run: runScheduler,
     violation: /ms early/,
     plant() {
-      // Both the index and the stored due time, which is checked again before the delivery.
+      // Change the due time both in the index and in the stored message, which is checked again before delivery.
       const restoreIndex = replace(
         SchedulerState.prototype,
         'replay',

@@ -17,7 +17,7 @@ it.each([0, 1, -1])('a record that is scheduled with acks=%i and a timeout of 0 
   const headers = [{ key: 'samsa-delay-ms', value: Buffer.from('100') }];
   const batch = buildBatch([{ timestamp: 0, key: null, value: Buffer.from('later'), headers }]);
   const topicData = [{ name: 'orders', partitionData: [{ index: 0, records: batch }] }];
-  // There is no response with acks=0, and acks=all cannot be met in no time.
+  // There is no response with acks=0, and acks=all cannot succeed with a timeout of 0.
   const sent = link.send(api.produce, { acks, timeoutMs: 0, topicData }, { maxVersion: 12 }).catch(() => undefined);
   await world.run(3000);
   if (acks === 1) expect((await sent)?.responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.NONE);

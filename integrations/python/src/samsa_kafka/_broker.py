@@ -135,7 +135,7 @@ class Transaction:
         self._records.append({"topic": topic, **encode_record(NewRecord(value, key, headers, partition, timestamp))})
 
     def commit_offset(self, group: str, topic: str, partition: int, offset: int) -> None:
-        """`offset` is that of the next record for the group to read."""
+        """Adds a group offset to commit: the offset of the next record that the group should read."""
         self._offsets.append({"group": group, "topic": topic, "partition": partition, "offset": offset})
 
 

@@ -18,11 +18,11 @@ from urllib.parse import quote, urlencode, urlsplit
 from ._errors import SamsaError, SamsaTimeoutError
 
 Duration = float | timedelta
-"""A number is in seconds."""
+"""A number of seconds, or a `timedelta`."""
 
 CONTROL_VERSION = 1
 HANG_TIMEOUT_S = 120
-"""Limits startup, shutdown and requests. It only ends hangs, so it is long enough for an overloaded machine."""
+"""The timeout for startup, shutdown and requests. It only guards against hangs, so it is generous."""
 MAX_LOG_LINES = 1000
 
 

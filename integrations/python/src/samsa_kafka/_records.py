@@ -13,7 +13,7 @@ Headers = Mapping[str, Data] | Sequence[tuple[str, Data]]
 
 @dataclass(frozen=True)
 class NewRecord:
-    """A record to produce. Without `partition`, it is partitioned as by the Java client."""
+    """A record to produce. Without `partition`, the Java client's default partitioning applies."""
 
     value: Data
     key: Data = None
@@ -44,7 +44,7 @@ class Record:
     key: bytes | None
     value: bytes | None
     headers: list[tuple[str, bytes | None]]
-    """Pairs, as in the Python Kafka clients. Use `dict(record.headers)` if no key is repeated."""
+    """Key-value pairs, as in the Python Kafka clients. Use `dict(record.headers)` if no key is repeated."""
 
     def text(self) -> str:
         """The value decoded as UTF-8. Raises `ValueError` for a tombstone."""

@@ -31,8 +31,8 @@ export interface Shard<R> {
 
 export interface RecordSerde<R> {
   /**
-   * `startsBatch` begins a new batch within the same append, even inside an indivisible decision. A new leader may then
-   * have the earlier records without this one.
+   * `startsBatch` begins a new batch within the same append, even within an otherwise atomic decision. A new leader may
+   * then have the earlier records without this one.
    */
   encode(record: R): { readonly key: Buffer; readonly value: Buffer | null; readonly startsBatch?: boolean };
   /** Returns null for unknown records that can be skipped. Throws for corrupt records. */

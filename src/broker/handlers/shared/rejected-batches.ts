@@ -1,6 +1,6 @@
 /**
- * An idempotent producer has up to five batches in flight. If one is rejected with a retriable error, and the cause
- * ends before the next one arrives, that one is out of sequence. Apache Kafka responds with
+ * An idempotent producer has up to five batches in flight. If one is rejected with a retriable error, and the error
+ * clears before the next batch arrives, that batch is out of sequence. Apache Kafka responds with
  * OUT_OF_ORDER_SEQUENCE_NUMBER. librdkafka then bumps its epoch and renumbers all its unacknowledged batches, which
  * duplicates batches already in a log (https://github.com/confluentinc/librdkafka/issues/4953).
  */

@@ -12,9 +12,9 @@ import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
-/** Enough to create the scheduler's topic. */
+/** Long enough to create the scheduler's topic. */
 const MIN_TIMEOUT_MS = 5_000;
-/** Outlasts a failover of the scheduler, because a producer with acks=0 does not retry. It often sends a timeout of 0. */
+/** Long enough for a scheduler failover. A producer with acks=0 does not retry, and often sends a timeout of 0. */
 const MIN_UNACKNOWLEDGED_TIMEOUT_MS = 30_000;
 const MAX_CANCEL_BYTES = 256;
 
@@ -108,7 +108,8 @@ function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }
 function cancelledIdOf(batch: BatchView): number | undefined {
   if (batch.count !== 1 || batch.sizeInBytes > MAX_CANCEL_BYTES) return undefined;
   const [record] = records(batch);
-  // A scheduled record may carry this header too, for example the retry of another user's message.
+  // Only a lone cancel header counts: a scheduled record, such as the retry of another user's message, may carry one
+  // too.
   const [header, second] = record!.headers;
   if (header?.key !== CANCEL_HEADER || second !== undefined) return undefined;
   if (/^\d{1,15}$/.test(String(header.value)) && !batch.isTransactional) return Number(String(header.value));

@@ -38,7 +38,7 @@ export interface AppendListener {
   readonly client?: string;
   /**
    * Receives the scheduled records that were taken out of a client batch, before the rest is appended. The listener
-   * must store them. It may throw to reject the batch, unless that is a duplicate.
+   * must store them. It may throw to reject the batch, unless the batch is a duplicate.
    */
   scheduled?(records: Buffer, isDuplicate: boolean): void;
   appended(info: AppendInfo): void;
@@ -81,8 +81,8 @@ interface StagedAppend {
 
 const MAX_WRITE_BYTES = 1024 ** 2;
 /**
- * An append that spans more offsets is not cached. A read from the cache can cross segments, and a follower must be able
- * to put all that it fetches into one segment, whose offsets have 31 bits.
+ * Appends that span more offsets than this are not cached. A read from the cache can cross segments, and a follower
+ * must be able to put all that it fetches into one segment, whose offsets have 31 bits.
  */
 const MAX_CACHED_OFFSETS = 2 ** 18;
 
@@ -323,8 +323,8 @@ export class Appender {
       for (const batch of found) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
     }
     const isNeeded = this.#log.active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, this.#log.config);
-    // A follower puts a compaction gap at the start of the new segment. At the end of the old one, recovery and the scrub
-    // would take it for a lost tail, because this replica may never have been compacted itself (ADR 0087).
+    // A follower puts a compaction gap at the start of the new segment. At the end of the old one, recovery and the
+    // scrub would mistake it for a lost tail, because this replica may never have been compacted itself (ADR 0087).
     const { nextOffset } = this.#log;
     const isTooFar = lastOffset - nextOffset > MAX_RELATIVE_OFFSET;
     this.#rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);

@@ -37,8 +37,8 @@ export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay
 
 export interface SplitBatch {
   /**
-   * The other records, uncompressed. As after compaction, the batch keeps its offsets and sequence numbers, even if it
-   * is empty.
+   * The unscheduled records, uncompressed. As after compaction, the batch keeps its offsets and sequence numbers, even
+   * if it is empty.
    */
   readonly rest: BatchView;
   readonly scheduled: Buffer;
@@ -61,7 +61,7 @@ export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes
       if (timestamp > keptMaxTimestamp) keptMaxTimestamp = timestamp;
       continue;
     }
-    // It is delivered without compression, and possibly alone.
+    // A scheduled record is delivered uncompressed, so it must fit into a batch by itself.
     if (BATCH_HEADER_BYTES + end - start > maxMessageBytes) {
       const why = `exceeds max.message.bytes (${maxMessageBytes})`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record of ${end - start} bytes before compression ${why}`);

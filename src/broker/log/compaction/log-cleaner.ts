@@ -71,8 +71,8 @@ class Stopped extends CompactionAborted {}
 type Work = 'compaction' | 'retention';
 
 /**
- * What may remove the cause of a failure: a new config (such as `max.decompressed.message.bytes`), or the repair,
- * deletion or truncation of a corrupt batch.
+ * The conditions whose change may resolve a failure: a new config (such as `max.decompressed.message.bytes`), or the
+ * repair, deletion or truncation of a corrupt batch.
  */
 function conditionsOf({ config, repairs, localStartOffset, truncations }: Log): readonly unknown[] {
   return [config, repairs, localStartOffset, truncations];

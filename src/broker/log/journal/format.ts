@@ -26,10 +26,10 @@ const HEADER_CRC_AT = 40;
 const ENTRY_FIELD_BYTES = 18;
 
 export interface JournalHeader {
-  /** Random, so that record values left in the ring cannot pass for blocks. */
+  /** Random, so that record values left in the ring cannot be mistaken for blocks. */
   readonly salt: Buffer;
   readonly capacityBytes: number;
-  /** The segments hold everything before this position durably. */
+  /** All entries before this position have been flushed to their segments. */
   readonly start: number;
 }
 
@@ -81,8 +81,8 @@ export function encodeHeader({ salt, capacityBytes, start }: JournalHeader): Buf
 }
 
 /**
- * Undefined if neither copy is valid. If a crash left them different, either will do, because space is reused only
- * after both are durable.
+ * Returns undefined if neither header copy is valid. If they differ after a crash, either can be used, because space is
+ * reused only after both are durable.
  */
 export function decodeHeader(file: Buffer): JournalHeader | undefined {
   if (file.length < RING_AT) return undefined;

@@ -53,7 +53,7 @@ class Round {
 }
 
 const MAX_CAPACITY_BYTES = 128 * 1024 ** 2;
-/** The capacity on very small disks, and in memory, where checkpoints cost nothing. */
+/** The minimum capacity, used on very small disks and in memory, where checkpoints are cheap. */
 const MIN_CAPACITY_BYTES = 256 * 1024;
 const MAX_PART_OF_DISK = 1 / 50;
 /** A block of this size always fits into an empty ring, even if it must skip the end of the file. */
@@ -149,7 +149,7 @@ export class Journal {
     await this.#writing;
     await this.#checkpointing;
     const file = await this.#file?.catch(() => undefined);
-    // Every write is already durable or has failed.
+    // Ignore errors on close, because every write is already durable or has already failed.
     await file?.close().catch(() => {});
   }
 

@@ -37,7 +37,7 @@ export class JournaledSegment implements JournalClient {
    */
   append(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
     const { sizeInBytes, stagedBytes } = this.#segment;
-    // Appends were not flushed while `flush.messages` had another value.
+    // Earlier appends may be unflushed if `flush.messages` had a different value then.
     if (sizeInBytes !== this.#durableBytes) return undefined;
     const flushed = this.#journal.append(this, sizeInBytes, buffers);
     if (flushed === undefined) return undefined;
@@ -54,9 +54,9 @@ export class JournaledSegment implements JournalClient {
     await this.#sync();
   }
 
-  /** The segment must be flushed. */
+  /** Call this only after the segment has been flushed. */
   async release(): Promise<void> {
-    // Without entries, the journal may have no file, because the disk is nearly full.
+    // Skip the journal if it has no entries to cancel. Its file may not exist if the disk is nearly full.
     if (this.#hasEntries) await this.#journal.release(this);
   }
 }

@@ -117,7 +117,7 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   }
   const { topicId = key.topicId } = topicIdIn(fs, directory);
   const isLast = fs.startup.list(directory).every(({ name }) => (offsetOfFile(name, '.log') ?? 0) <= key.baseOffset);
-  // Samsa removes its journal before it writes the marker, so if both exist, another broker has run since.
+  // Samsa removes its journal before it writes the clean shutdown marker, so if both exist, another broker has run.
   const wasCleanlyClosed = await fs.exists(`${options.directory}/${CLEAN_SHUTDOWN}`);
   let mayWrite = !wasCleanlyClosed && isLast && topicId === key.topicId;
   const unapplied: Buffer[] = [];

@@ -40,7 +40,8 @@ export function alterConfigs(
     if (missing.length > 0) throw nullValues(missing);
     const changes = new Map(configs.map(({ name, value }) => [name, value]));
     for (const name of state.configs(resource.resourceType, resource.resourceName).keys()) {
-      // Tools that replace all configs do not know about mirrors, and cannot read a mirror's credentials.
+      // Tools that replace all configs are unaware of mirrors and cannot read their credentials, so the mirror configs
+      // are kept.
       if (!changes.has(name) && !isMirrorKey(name)) changes.set(name, null);
     }
     return alterResource(state, config, { ...resource, changes, isNew: false });

@@ -23,6 +23,6 @@ function transitionFault(before: Configs | null, after: Configs): string | undef
   if (before === null) return undefined;
   if (from === null) return 'already exists; only a new topic can be a mirror topic';
   if (from.mirror !== to.mirror || from.source !== to.source) return 'cannot change its mirror or its source';
-  // Its partitions may already end with abort markers that the source does not have.
+  // The topic's partitions may already end with abort markers that the source does not have.
   return from.isStopping && !to.isStopping ? 'is being promoted, and cannot resume mirroring' : undefined;
 }

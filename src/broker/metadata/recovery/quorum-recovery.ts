@@ -72,7 +72,10 @@ export interface RecoveryPlan {
   apply(nowMs: number): Promise<void>;
 }
 
-/** Changes nothing. Returns undefined if a majority of the voters has survived. Throws `DirectoryError`. */
+/**
+ * Plans the recovery without changing any file. Returns undefined if a majority of the voters has survived. Throws
+ * `DirectoryError`.
+ */
 export function planRecovery(fs: FileSystem, options: RecoveryOptions): RecoveryPlan | undefined {
   const interrupted = readMarker(fs, options.nodes);
   const keep = interrupted?.keep ?? options.keep;
@@ -220,7 +223,10 @@ function chooseVoter(
   );
 }
 
-/** Derived from the survivor, so that a dry run shows the real ID and two survivors never get the same one. */
+/**
+ * The cluster ID is derived from the survivor, so that a dry run shows the real ID and two survivors never get the same
+ * one.
+ */
 function newClusterId({ image, directoryId }: StoredNode): string {
   return derivedClusterId([image.clusterId, directoryId, image.epoch, image.offset].join());
 }

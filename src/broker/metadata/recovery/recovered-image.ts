@@ -59,7 +59,8 @@ export function recoveredImage(
     outcomes.push({ topic, partition, state, replicasBefore: old.replicas, replicas });
     // This is the state after all brokers have shut down, so the controller elects leaders by its usual rules.
     const lastLeader = inSync[0] ?? replicas[0]!;
-    // A broker does not recreate a log that only it can have had, and the log cannot be created on another machine.
+    // A broker never recreates a log of which it was the only replica, and recovery cannot create one on another
+    // machine.
     const isCreatedElsewhere = state === 'empty' && localBrokers.length === 0;
     const candidates = isElrEnabled(before)
       ? { isr: [], elr: inSync, lastKnownElr: [isCreatedElsewhere ? old.replicas[0]! : lastLeader] }

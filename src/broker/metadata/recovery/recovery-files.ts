@@ -166,7 +166,7 @@ function filesIn(fs: FileSystem, directory: string): string[] {
 
 export type OnProgress = (progress: { label: string; done: number; total: number; bytes: number }) => void;
 
-/** Starts to report a pass over these metadata logs. Call the result with the number of bytes that are newly done. */
+/** Starts reporting the progress of a pass over these metadata logs. Call the result with each increment, in bytes. */
 export function trackProgress(
   fs: FileSystem,
   label: string,

@@ -107,7 +107,9 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** Replicated like the state of queues. Unclean leader election is disabled, because it could repeat deliveries. */
+/**
+ * Replicated like the share group state topic. Unclean leader election is disabled, because it could repeat deliveries.
+ */
 export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     ...shareStateTopic(config),

@@ -1,6 +1,6 @@
 /**
- * The part of a mirror that one broker does for the whole cluster: it copies the metadata, and promotes the mirror on
- * request. It keeps no state that its successor needs.
+ * The cluster-wide part of a mirror, which runs on one broker. It syncs the metadata, and promotes the mirror on
+ * request. It keeps no state that a successor would need.
  */
 import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
@@ -20,7 +20,7 @@ const SYNC_INTERVAL_MS = 5_000;
 const PROMOTION_INTERVAL_MS = 500;
 /** How long the source must have been idle before a promotion. */
 const IDLE_MS = 2_000;
-/** With open transactions: a commit may be decided while its markers still wait for a coordinator failover. */
+/** The idle time if transactions are open. The markers of a decided commit can be delayed by a coordinator failover. */
 const IDLE_WITH_TRANSACTIONS_MS = 15_000;
 const MAX_REPORTED = 5;
 const MAX_REPORTED_CHARS = 400;
@@ -35,7 +35,7 @@ export class MirrorCoordinator {
   #result: SyncResult | undefined;
   #syncedAtMs: number;
   #waitingFor: string | null = null;
-  /** The source's end offsets during a promotion, and since when they have been the same. */
+  /** The source's end offsets during a promotion, and when they last changed. */
   #idle: { readonly endOffsets: string; readonly sinceMs: number } | undefined;
   #wasPromoting = false;
   #wake = (): void => {};

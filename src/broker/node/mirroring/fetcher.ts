@@ -29,7 +29,9 @@ import type { MirrorPorts, MirrorSource } from './ports.ts';
 
 const MAX_BYTES = 16 * 1024 ** 2;
 const MAX_PARTITION_BYTES = 2 * 1024 ** 2;
-/** Requests have no fetch session, so a trickle of records should not cause a request per record. */
+/**
+ * Fetch sessions are not used, so requests are expensive. A trickle of records should not cause one request per record.
+ */
 const MIN_BYTES = 64 * 1024;
 const MAX_WAIT_MS = 250;
 const FIRST_BACKOFF_MS = 100;
@@ -132,7 +134,7 @@ export class MirrorFetcher {
     this.#isLookingUp = false;
   }
 
-  /** Stops the topic on all brokers, and keeps it stopped after a restart, when the evidence may be gone. */
+  /** Stops mirroring the topic on all brokers. The error is persisted, since it may be undetectable after a restart. */
   async #storeFailure(topic: string, copies: readonly PartitionCopy[]): Promise<void> {
     const value = copies.find((copy) => copy.failure !== null && copy.isCurrent)?.failure;
     if (value == null || this.#closing.signal.aborted) return;

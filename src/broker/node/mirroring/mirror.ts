@@ -1,4 +1,4 @@
-/** One mirror on one broker: fetches for the partitions that the broker leads, and perhaps coordinates the mirror. */
+/** One mirror on one broker: fetches for the partitions that the broker leads, and may also coordinate the mirror. */
 import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
@@ -22,7 +22,7 @@ export class Mirror {
   readonly settings: MirrorSettings;
   readonly #ports: MirrorPorts;
   readonly #destination: Cluster;
-  /** Undefined while it is being opened. */
+  /** Undefined while the source is being opened. */
   #source: MirrorSource | Error | undefined;
   #fetcher: MirrorFetcher | undefined;
   #coordinator: MirrorCoordinator | undefined;

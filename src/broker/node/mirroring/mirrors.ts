@@ -6,7 +6,9 @@ import type { MetadataImage } from '../../metadata/image/image.ts';
 import { Mirror } from './mirror.ts';
 import type { MirrorPorts } from './ports.ts';
 
-/** A report is a config value of at most 32,767 bytes. The rest is for the other fields. */
+/**
+ * A report is a config value, which is limited to 32,767 bytes. This limit leaves room for the report's other fields.
+ */
 const MAX_TOPIC_REPORT_BYTES = 16_000;
 
 export class Mirrors {
@@ -35,7 +37,7 @@ export class Mirrors {
 
   #applyDefinitions(image: MetadataImage): void {
     const defined = mirrorFields(image.configs(ConfigResourceType.BROKER, ''));
-    // A mirror that begins to stop is replaced, which cancels its requests to a source that may be gone.
+    // A stopping mirror gets a new instance. That cancels the old one's requests, since the source may be unreachable.
     this.#retain(({ name, settings }) => {
       const fields = defined.get(name);
       return fields?.get('definition') === settings.definition && fields.has('stopping') === settings.isStopping;

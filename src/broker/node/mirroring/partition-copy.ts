@@ -1,6 +1,6 @@
 /**
- * Copies one source partition into the mirror partition that this broker leads. The log end offset is the only position
- * there is, so a new leader resumes without any stored state.
+ * Copies one source partition into the mirror partition that this broker leads. The copy position is simply the log end
+ * offset, so a new leader resumes without any stored state.
  */
 
 import { mirrorAppends } from '../../../../protocol/mirror.ts';
@@ -27,12 +27,12 @@ export interface Fetched {
 
 export class PartitionCopy {
   readonly partition: Partition;
-  /** The local leader epoch. Another epoch needs another copy, since the log may have been truncated in between. */
+  /** The local leader epoch. A new epoch needs a new instance, since the log may have been truncated in between. */
   readonly leaderEpoch: number;
   readonly sourceTopicId: string;
   /** Whether a fetch for this partition is in flight. */
   isBusy = false;
-  /** Why no progress is being made; null if all is well. */
+  /** Why the copy is stalled; null if it is not. */
   problem: string | null = null;
   /** Set once the source's history is known to differ from what was copied. Nothing more is appended. */
   failure: string | null = null;
@@ -56,7 +56,7 @@ export class PartitionCopy {
     this.#buffers = buffers;
   }
 
-  /** Undefined while it has to be looked up. */
+  /** The partition's leader in the source; undefined until it has been looked up. */
   get leader(): SourceLeader | undefined {
     return this.#leader;
   }
@@ -82,7 +82,7 @@ export class PartitionCopy {
     this.#missingSinceMs = undefined;
   }
 
-  /** After any error, the source may have another leader with another log. */
+  /** Forgets the source leader. After any error, there may be a new leader with a different log. */
   interrupt(problem: string): void {
     this.problem = problem;
     this.#leader = undefined;
@@ -90,7 +90,7 @@ export class PartitionCopy {
     this.#sourceStartOffset = 0;
   }
 
-  /** Like `interrupt`, but fails the partition if the source keeps contradicting the copy. */
+  /** Like `interrupt`, but fails the partition if the mismatch with the source persists. */
   doubt(reason: string): void {
     const nowMs = this.#clock.monotonic();
     this.#doubtSinceMs ??= nowMs;
@@ -98,7 +98,7 @@ export class PartitionCopy {
     if (nowMs - this.#doubtSinceMs >= DOUBT_MS) this.failure = reason;
   }
 
-  /** Like `interrupt`, but once the topic has been missing for long enough, there is nothing left to copy. */
+  /** Like `interrupt`, but treats the copy as complete once the topic has been missing for long enough. */
   missing(reason: string): void {
     const nowMs = this.#clock.monotonic();
     this.#missingSinceMs ??= nowMs;

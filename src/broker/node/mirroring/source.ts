@@ -8,7 +8,7 @@ import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../../common/config/mirror-key
 import { parsePropertiesFile } from '../../config/sources/properties-file.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 
-/** Returns an error, which any client that may describe the mirror can read, if the source cannot be used. */
+/** Returns an error if the source cannot be used. Any client that may describe the mirror can read that error. */
 export async function openSource(ports: MirrorPorts, name: string, text: string): Promise<MirrorSource | Error> {
   const { clock, random, network, config } = ports;
   try {
@@ -24,7 +24,7 @@ export async function openSource(ports: MirrorPorts, name: string, text: string)
   }
 }
 
-/** The operator has written the file, so it may refer to other files and to any token endpoint. */
+/** The file comes from the operator, so it is trusted to refer to other files and to any token endpoint. */
 async function configFromFile(
   { fs, loggers }: MirrorPorts,
   directory: string,
@@ -44,7 +44,7 @@ async function configFromFile(
     return { properties, client: clientConfig(properties, (path) => stores.get(path)!) };
   };
   const { properties, client } = await read().catch((err) => {
-    // Only logged, because a syntax error may quote the credentials.
+    // The cause is only logged, not returned, because a syntax error may quote the credentials.
     loggers.named('samsa.replication').error({ err, mirror: name }, `failed to load ${join(directory, file)}`);
     throw new Error(`${file} in samsa.mirror.config.dir is missing or invalid; see the broker log`);
   });

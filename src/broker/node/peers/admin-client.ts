@@ -22,8 +22,8 @@ export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, 
 }
 
 /**
- * The broker that does such work: the active controller if that node is a live broker, or else the live broker with the
- * lowest ID. A controller-only node has no credentials for the inter-broker listener.
+ * The broker that runs cluster-wide background work: the active controller if that node is a live broker, or else the
+ * live broker with the lowest ID. A controller-only node has no credentials for the inter-broker listener.
  */
 export function adminBrokerOf({ brokers, controllerId }: MetadataImage): number {
   const live = [...brokers.values()].flatMap(({ id, fenced, inControlledShutdown }) =>

@@ -141,7 +141,7 @@ export class HttpClient {
         let bytes = 0;
         awaitServer();
         incoming.on('error', fail).on('data', (chunk: Buffer) => {
-          // A retry may be using the same memory by now.
+          // Stop writing after an abort, because a retry may already be using the same buffer.
           if (ended.signal.aborted) return;
           awaitServer();
           if (bytes + chunk.length > maxBytes) return fail(new Error(`the response exceeds ${maxBytes} bytes`));

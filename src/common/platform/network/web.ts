@@ -19,7 +19,9 @@ export interface WebRequest {
 const MAX_BYTES = 1024 * 1024;
 /** How much of the error response to a GET is included in the message. */
 const SHOWN_CHARS = 200;
-/** All that is shown of the error response to a POST, whose URL may come from a client (RFC 6749, section 5.2). */
+/**
+ * Only these OAuth error codes (RFC 6749, section 5.2) are quoted from a failed POST, whose URL may come from a client.
+ */
 const OAUTH_ERROR = /\b(?:invalid_(?:request|client|grant|scope)|unauthorized_client|unsupported_grant_type)\b/;
 /** Java's `http.maxRedirects`. */
 const MAX_REDIRECTS = 20;

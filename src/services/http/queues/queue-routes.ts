@@ -21,7 +21,7 @@ import { abortSignalOf } from '../server/lifecycle.ts';
 import { listAsJson } from '../sliced-json.ts';
 import { workerRoutes } from './worker-routes.ts';
 
-/** The estimated peak of a dead letter request: one bounded read of letters and of their originals, and a copy. */
+/** The estimated peak memory of a dead letter request: one bounded read of letters and their originals, plus a copy. */
 const DEAD_LETTER_BYTES = 16 * 1024 * 1024;
 
 interface QueueRoute {

@@ -49,7 +49,7 @@ export class SimulatedDisk {
   snapshots: readonly Snapshot[] = [];
   /** The incarnation number. Operations started by an earlier incarnation have no effect. */
   life = 0;
-  /** Added to every operation. */
+  /** Latency that is added to every disk operation. */
   extraLatencyMs = 0;
   readonly #lies: DiskLies;
 

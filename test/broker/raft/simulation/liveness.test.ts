@@ -62,12 +62,12 @@ describe(`a record is committed at least every ${WITHIN_MS} ms for each of ${SEE
   });
 });
 
-describe('a leader is elected when a write takes longer than the election timeout', () => {
+describe('when disk writes take longer than the election timeout', () => {
   it.each([
     { slow: [1, 2, 3], writeMs: 120 },
     { slow: [1, 2, 3], writeMs: 250 },
     { slow: [2, 3], writeMs: 250 },
-  ])('$writeMs ms on voters $slow', async ({ slow, writeMs }) => {
+  ])('a leader is elected with $writeMs ms writes on voters $slow', async ({ slow, writeMs }) => {
     for (const seed of SEEDS) {
       const quorum = world(seed, 3, { delayMs: [1, 4] });
       for (const { key, disk } of quorum.nodes) if (slow.includes(key.id)) disk.extraLatencyMs = writeMs;
@@ -75,7 +75,7 @@ describe('a leader is elected when a write takes longer than the election timeou
     }
   });
 
-  it('and the next failover takes the usual time', async () => {
+  it('the failover after the disks recover takes the usual time', async () => {
     const quorum = world(1, 3, { delayMs: [1, 4] });
     for (const { disk } of quorum.nodes) disk.extraLatencyMs = 250;
     await quorum.progresses(10_000, 10_000);
@@ -97,7 +97,7 @@ describe.each([DAY_MS, -DAY_MS])('after the wall clock jumps by %i ms', (skewMs)
     return { quorum, leader, epoch: leader.epoch };
   }
 
-  it('the leader stays, and describes the quorum in the new time', async () => {
+  it('the leader keeps its role, and reports quorum timestamps in the new time', async () => {
     const { quorum, leader, epoch } = await jumped();
     await quorum.scheduler.run(2 * WITHIN_MS, () => {});
     expect([leader.state, leader.epoch]).toEqual(['leader', epoch]);

@@ -23,7 +23,7 @@ import java.util.Locale;
 import java.util.Optional;
 import java.util.Properties;
 
-/** Finds the {@code samsa} executable: by a setting, on the PATH, or by downloading the release of this jar. */
+/** Finds the {@code samsa} executable: through a setting, on the PATH, or by downloading the matching release. */
 final class Executable {
   private static final String OS = System.getProperty("os.name").toLowerCase(Locale.ROOT);
   private static final boolean WINDOWS = OS.startsWith("windows");
@@ -119,7 +119,7 @@ final class Executable {
     return WINDOWS ? "samsa-windows-" + cpu + ".exe" : "samsa-" + (MAC ? "macos" : OS) + "-" + cpu;
   }
 
-  /** The directory in which the executable also unpacks itself. */
+  /** The cache directory, which the executable also uses to unpack itself. */
   private static Path cacheDirectory() {
     var home = Path.of(System.getProperty("user.home"));
     var ofUser = MAC

@@ -72,7 +72,7 @@ public final class Fault {
     return with("count", count);
   }
 
-  /** Processes the request and affects only its response, so it takes effect without the client finding out. */
+  /** Applies the fault only to the response, so the request takes effect without the client knowing. */
   public Fault afterProcessing() {
     return with("after", true);
   }

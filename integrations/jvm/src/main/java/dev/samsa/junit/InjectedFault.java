@@ -10,12 +10,12 @@ public final class InjectedFault implements AutoCloseable {
     this.path = "/faults/" + id;
   }
 
-  /** Returns the number of requests that it has affected. */
+  /** Returns the number of requests that the fault has affected. */
   public int fired() {
     return broker.process.get(path).integer("fired");
   }
 
-  /** Waits until it has affected this many requests. */
+  /** Waits until the fault has affected this many requests. */
   public void waitUntilFired(int times) {
     broker.process.await(path + "/wait", broker.waitTimeout(), "times", times);
   }

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
 
-/** A JSON value of the control interface. A JSON library would conflict with that of the project under test. */
+/** A JSON value of the control interface. A JSON library could conflict with the one in the project under test. */
 record Json(Object value) {
   static Json parse(String text) {
     return new Json(new Parser(text).value());

@@ -57,7 +57,7 @@ public final class Message {
     return this;
   }
 
-  /** Sets the partition. By default it is chosen as by Kafka's Java client. */
+  /** Sets the partition. The default is the one that Kafka's Java client would choose. */
   public Message partition(int partition) {
     return with("partition", partition);
   }

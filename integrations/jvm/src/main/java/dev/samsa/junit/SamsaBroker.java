@@ -21,7 +21,7 @@ import java.util.function.Consumer;
 import java.util.function.UnaryOperator;
 
 /**
- * A Kafka broker in a child process, on free ports of 127.0.0.1. It exits with the JVM at the latest. Get one from
+ * A Kafka broker in a child process, on free ports of 127.0.0.1. It never outlives the JVM. Get one from
  * {@link SamsaTest} or {@link #builder()}.
  *
  * <p>All methods are thread-safe, and throw {@link SamsaException} if the broker rejects them or a wait times out.
@@ -94,7 +94,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     return Instant.ofEpochMilli(process.get("/clock").number("now"));
   }
 
-  /** Moves the broker's time, and fires the timers that become due: retention, session timeouts and delays. */
+  /** Advances the broker's clock, and fires the timers that become due: retention, session timeouts and delays. */
   public Instant advanceClock(Duration duration) {
     return Instant.ofEpochMilli(process.post("/clock/advance", "ms", duration.toMillis()).number("now"));
   }
@@ -159,7 +159,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
         .list("records", Produced::of);
   }
 
-  /** Starts to collect records and offsets that are written atomically. */
+  /** Begins a transaction, which writes records and offsets atomically. */
   public Transaction transaction() {
     return new Transaction(process);
   }
@@ -269,7 +269,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     }
   }
 
-  /** Ends all injected failures, and keeps the data. */
+  /** Clears all injected failures, but keeps the data. */
   void recover() {
     clearFaults();
   }
@@ -279,7 +279,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
       try {
         createTopic(topic, partitions);
       } catch (SamsaException e) {
-        // The init file declares it too, or a connected client has created it automatically.
+        // The init file also declares the topic, or a connected client has auto-created it.
         if (!"TOPIC_ALREADY_EXISTS".equals(e.error())) throw e;
       }
     }
@@ -296,7 +296,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
   /** Whether the records of open and aborted transactions are hidden. */
   public enum Isolation { READ_COMMITTED, READ_UNCOMMITTED }
 
-  /** One broker at the time of the call. Its URLs are null while it is down. */
+  /** A snapshot of one broker's state. Its URLs are null while it is down. */
   public record Node(int nodeId, String address, boolean isRunning, String httpUrl, String schemaRegistryUrl) {
     static Node of(Json json) {
       return new Node(json.integer("nodeId"), json.string("address"), (Boolean) json.get("isRunning").value(),
@@ -360,13 +360,13 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
       return this;
     }
 
-    /** Sets a broker config. An unknown key fails the start. */
+    /** Sets a broker config. An unknown key makes startup fail. */
     public Builder config(String key, Object value) {
       configs.put(key, String.valueOf(value));
       return this;
     }
 
-    /** Reads broker configs from a location as for {@link #init}. Unknown keys in it only cause warnings. */
+    /** Reads broker configs from a file or resource (see {@link #init}). Unknown keys only cause warnings. */
     public Builder configFile(String location) {
       propertiesLocation = location;
       return this;
@@ -407,7 +407,7 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
       return (SamsaCluster) launch(brokers);
     }
 
-    /** Starts what an annotation describes. {@code resolve} replaces placeholders. */
+    /** Starts the broker or cluster that an annotation describes. {@code resolve} replaces placeholders. */
     SamsaBroker start(SamsaTest annotation, UnaryOperator<String> resolve) {
       if (annotation.partitions() != 0) partitions(annotation.partitions());
       for (var topic : annotation.topics()) topics(resolve.apply(topic));

@@ -21,7 +21,7 @@ import java.util.concurrent.TimeoutException;
 /** A {@code samsa start --test} process and its control interface (docs/test-mode.md). */
 final class SamsaProcess {
   private static final int CONTROL_VERSION = 1;
-  /** Bounds the start, the shutdown and each request, in case the process hangs. */
+  /** The timeout for startup, shutdown and each request, in case the process hangs. */
   private static final int TIMEOUT_SECONDS = 60;
   private static final int MAX_LOG_CHARS = 8192;
 
@@ -31,7 +31,7 @@ final class SamsaProcess {
 
   SamsaProcess(List<String> options) {
     var executable = Executable.find();
-    // The broker watches the JVM, so there is no shutdown hook, which would race with those that close clients.
+    // The broker exits with the JVM by itself. A shutdown hook would race with the hooks that close clients.
     var parent = "--parent-pid=" + ProcessHandle.current().pid();
     var command = new ArrayList<>(List.of(executable, "start", "--test", parent));
     command.addAll(options);
@@ -67,7 +67,7 @@ final class SamsaProcess {
     }
   }
 
-  /** Copies the log to {@code System.err}, which test runners capture. Returns its end once the process has exited. */
+  /** Copies the log to {@code System.err}, which test runners capture. Returns its tail once the process exits. */
   private String forwardLog() throws IOException {
     var tail = new StringBuilder();
     try (var log = process.errorReader(UTF_8)) {

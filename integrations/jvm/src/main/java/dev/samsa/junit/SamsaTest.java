@@ -37,7 +37,7 @@ public @interface SamsaTest {
    */
   int partitions() default 0;
 
-  /** Broker configs as {@code key=value}. An unknown key fails the start. */
+  /** Broker configs as {@code key=value}. An unknown key makes startup fail. */
   String[] brokerProperties() default {};
 
   /** A file or classpath resource with broker configs. {@link #brokerProperties()} take precedence. */

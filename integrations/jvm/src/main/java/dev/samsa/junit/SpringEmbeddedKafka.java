@@ -19,7 +19,7 @@ final class SpringEmbeddedKafka implements EmbeddedKafkaBroker {
   private static final Duration ASSIGNMENT_TIMEOUT = Duration.ofMinutes(1);
 
   private final SamsaBroker broker;
-  /** As in the original, these are the declared and added topics, and not those that the application creates. */
+  /** As in Spring's implementation, only declared and added topics, not those that the application creates. */
   private final Set<String> knownTopics = ConcurrentHashMap.newKeySet();
 
   private SpringEmbeddedKafka(SamsaBroker broker) {
