@@ -1,6 +1,6 @@
 /**
- * Runs every code block of the README and the quick start in order, in a copy of the clone, as a newcomer would. Only
- * the ports are changed. Prints `ok PAGE` or `not ok PAGE: why`.
+ * Runs every code block of the README and two quick starts in order, in a copy of the clone, as a newcomer would.
+ * Only the ports are changed. Prints `ok PAGE` or `not ok PAGE: why`.
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
@@ -13,8 +13,9 @@ import { run } from './support/tools.mjs';
 
 /** Expected output per page, with one sample for each documented way to use the broker. */
 const pages = {
-  'README.md': ['en says Hello', 'partition 0, offset 0: Hello, Samsa', 'tea: 2', '"value":"Hello"'],
-  'docs/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'en says Hello'],
+  'README.md': ['pass 1', 'en says Hello', '"value":"Hello"'],
+  'docs/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'partition 0, offset 0: Hello, Samsa'],
+  'docs/quick-start-node.md': ['1 passed'],
 };
 /** npm contacts the registry only for packages that are not cached. */
 const quickNpm = { npm_config_audit: 'false', npm_config_fund: 'false', npm_config_prefer_offline: 'true' };
@@ -62,17 +63,24 @@ async function follow(page, clone, printed) {
   const text = readFileSync(join(clone, page), 'utf8')
     .replaceAll(':9092', `:${port}`)
     .replaceAll(':8082', `:${httpPort}`);
-  const [start, ...blocks] = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];
-  if (start[2] !== 'npm start\n') throw new Error(`the first block is ${start[2]}`);
+  const blocks = [...text.matchAll(/^```(\w+)\n([\s\S]*?)^```$/gm)];
+  const paste = () => {
+    const script = ['set -eo pipefail', ...blocks.map(([, language, block]) => pasted(language, block))].join('\n');
+    const done = spawnSync('bash', ['-c', script], { cwd: clone, env, encoding: 'utf8', timeout: pageLimitMs });
+    if (done.status !== 0) throw new Error(`${done.stdout.slice(-2000)}\n${done.stderr.slice(-4000)}`);
+    for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
+  };
+  if (page === 'docs/quick-start-node.md') return paste();
+  // The README's first block also has `npm test`, which CI runs anyway.
+  const [, , start] = blocks.shift();
+  const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
+  if (start.replaceAll(/ +#.*/g, '') !== expected) throw new Error(`the first block is ${start}`);
   // Uses a separate process group, so that no process is left behind.
   const broker = spawn('npm', ['start'], { cwd: clone, env, stdio: 'ignore', detached: true });
   try {
     const isReady = async () => (await fetch(`http://localhost:${httpPort}/ready`).catch(() => null))?.ok === true;
     await until('npm start to be ready', isReady, startLimitMs);
-    const script = ['set -eo pipefail', ...blocks.map(([, language, block]) => pasted(language, block))].join('\n');
-    const done = spawnSync('bash', ['-c', script], { cwd: clone, env, encoding: 'utf8', timeout: pageLimitMs });
-    if (done.status !== 0) throw new Error(`${done.stdout.slice(-2000)}\n${done.stderr.slice(-4000)}`);
-    for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
+    paste();
   } finally {
     process.kill(-broker.pid, 'SIGKILL');
   }

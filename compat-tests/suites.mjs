@@ -132,7 +132,7 @@ export const suites = {
     short: '--brokers samsa',
   },
   'first-steps': {
-    does: 'every code block in the README and the quick start, run as a new user would paste it',
+    does: 'every code block in the README and the broker and Node quick starts, run as a new user would paste it',
     programs: ['first-steps.mjs'],
     short: '',
   },

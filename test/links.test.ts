@@ -48,3 +48,10 @@ test('docs/README.md lists every page', () => {
   const pages = readdirSync(join(root, 'docs')).filter((name) => /(?<!^README|^index)\.md$/.test(name));
   expect(pages.filter((name) => !contents.includes(`](${name})`))).toEqual([]);
 });
+
+test('the npm package contains exactly the pages and images that the README links to', () => {
+  const { files }: { files: string[] } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
+  const linked = new Set(proseOf('README.md').match(/(?<=\]\()[^)#:]+(?=[)#])/g));
+  // npm always packs the license.
+  expect(linked).toEqual(new Set(['LICENSE', ...files.filter((path) => !/^!?dist/.test(path))]));
+});

@@ -1,7 +1,8 @@
 /**
  * `npm run test:compat -- embedded`: tests the published package. The `npm pack` tarball is installed into an empty
- * project without running scripts. The examples of the README and docs/testing.md then run verbatim, along with the
- * tests in `project/`: vitest, jest, node:test, TypeScript, `npx samsa`. Node 22 and 24 each get a fresh install.
+ * project without running scripts. The examples of docs/quick-start-node.md and docs/testing.md then run verbatim,
+ * along with the tests in `project/`: vitest, jest, node:test, TypeScript, `npx samsa`. Node 22 and 24 each get a fresh
+ * install.
  *
  *   --limits   also fails if a start or a reset takes longer than documented; needs an idle machine
  */
@@ -57,8 +58,12 @@ let failed = 0;
 try {
   await scenario('npm pack: the tarball has the expected contents and size', pack);
   await scenario('npm install: succeeds in an empty project, without scripts and with the engines check', install);
-  await scenario('README: the example passes with vitest', () => runExample('README.md', 'greetings.test.mjs', vitest));
-  await scenario('README: the example passes with jest', () => runExample('README.md', 'greetings.test.js', jest));
+  await scenario('docs/quick-start-node.md: the example passes with vitest', () =>
+    runExample('docs/quick-start-node.md', 'greetings.test.mjs', vitest),
+  );
+  await scenario('docs/testing.md: greetings.test.js passes with jest', () =>
+    runExample('docs/testing.md', 'greetings.test.js', jest),
+  );
   await scenario('docs/testing.md: billing.test.mjs passes with vitest', () =>
     runExample('docs/testing.md', 'billing.test.mjs', vitest),
   );
@@ -114,7 +119,7 @@ function pack() {
   const clone = join(project, 'clone');
   mkdirSync(clone);
   const files = ['LICENSE', 'README.md', 'CHANGELOG.md', 'package.json', 'package-lock.json', 'tsconfig.json'];
-  for (const name of [...files, 'console', 'dist', 'protocol', 'scripts', 'src']) {
+  for (const name of [...files, 'CONTRIBUTING.md', 'console', 'dist', 'docs', 'protocol', 'scripts', 'src']) {
     cpSync(join(root, name), join(clone, name), { recursive: true });
   }
   symlinkSync(join(root, 'node_modules'), join(clone, 'node_modules'), 'junction');
@@ -122,9 +127,12 @@ function pack() {
     run('npm', ['pack', '--json', '--silent', '--pack-destination', project], { cwd: clone }).replace(/^[^[]*/, ''),
   );
   const paths = packed.files.map(({ path }) => path);
+  const linked = readFileSync(join(root, 'README.md'), 'utf8').match(/(?<=\]\()[^)#:]+(?=[)#])/g);
+  for (const path of linked) assert.ok(paths.includes(path), `the README links to ${path}, which is not packed`);
   const stray = paths.filter(
     (path) =>
-      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|br|gz)|dist\/THIRD-PARTY-LICENSES\.txt|README\.md|CHANGELOG\.md|LICENSE|package\.json)$/.test(
+      !linked.includes(path) &&
+      !/^(dist\/.*\.(js|cjs|d\.c?ts)|dist\/console\/.*\.(html|br|gz)|dist\/THIRD-PARTY-LICENSES\.txt|dist\/init\.schema\.json|README\.md|CHANGELOG\.md|LICENSE|package\.json)$/.test(
         path,
       ),
   );
@@ -183,7 +191,7 @@ async function onOtherNode(name, binary) {
       furnish(directory);
       cpSync(join(project, 'greetings.test.js'), join(directory, 'greetings.test.js'));
     });
-    await scenario(`Node ${name}: the README's jest example and the dependency-free tests pass`, () => {
+    await scenario(`Node ${name}: the documented jest example and the dependency-free tests pass`, () => {
       there('--test', 'node-test.test.mjs', 'common-js.test.cjs');
       there(join(tools, 'jest', 'bin', 'jest.js'), '--rootDir', directory, '--runTestsByPath', 'greetings.test.js');
     });

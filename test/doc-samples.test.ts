@@ -1,0 +1,22 @@
+/** Some pages repeat samples that a compat suite runs from another file. The copies must not drift. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+
+const read = (path: string): string => readFileSync(join(import.meta.dirname, '..', path), 'utf8');
+
+test.each([
+  ['docs/index.md', 'js', 'README.md'],
+  ['docs/quick-start-python.md', 'python', 'integrations/python/README.md'],
+  ['docs/quick-start-java.md', 'xml', 'integrations/jvm/README.md'],
+  ['docs/quick-start-java.md', 'java', 'integrations/jvm/src/test/java/example/OrderTest.java'],
+])('%s: the %s sample is copied from %s', (page, language, source) => {
+  const samples = [...read(page).matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter((match) => match[1] === language);
+  expect(samples).toHaveLength(1);
+  expect(read(source)).toContain(samples[0]![2]);
+});
+
+test.each(['quick-start-node', 'quick-start-java', 'installing'])('docs/%s.md names the current version', (page) => {
+  const versions = read(`docs/${page}.md`).match(/(?<=samsa-(junit-)?)\d+\.\d+\.\d+/g);
+  expect(new Set(versions)).toEqual(new Set([JSON.parse(read('package.json')).version]));
+});
