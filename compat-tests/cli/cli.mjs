@@ -83,7 +83,9 @@ async function script(address) {
   responses['topic create for an existing topic'] = await failure('topic', 'create', 'orders');
   responses['topic create with a bad config'] = await failure('topic', 'create', 'x', '-c', 'retention.ms=soon');
   responses['topic create with a bad name'] = await failure('topic', 'create', 'a b');
-  await eventually(async () => (await json('topic', 'list')).some(({ topic }) => topic === 'orders'));
+  await eventually(async () =>
+    (await json('topic', 'list')).some(({ topic, bytes }) => topic === 'orders' && bytes === 0),
+  );
   responses['topic list'] = await json('topic', 'list');
   await json('topic', 'alter', 'orders', '-p', '4');
   responses['topic alter to fewer partitions'] = await failure('topic', 'alter', 'orders', '-p', '1');

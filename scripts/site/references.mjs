@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { root } from '../bootstrap.mjs';
+import { subcommandsIn } from './subcommands.mjs';
 
 const dist = join(root, 'dist');
 
@@ -17,16 +18,9 @@ export async function cliReference() {
 
 async function helpOf(command) {
   const { stdout } = await promisify(execFile)(process.execPath, [join(dist, 'cli', 'main.js'), ...command, '--help']);
-  // Commands are listed in sections with indented names. Options start with a dash, and examples with `samsa` or `$`.
-  const names = stdout
-    .split(/\n(?=\S)/)
-    .filter((section) => /^[^\n]*:\n/.test(section) && !/^(Arguments|Examples|Environment)/.test(section))
-    .flatMap((section) => [...section.matchAll(/^ {2}([a-z][a-z-]*)(?:\|\S+)?(?: [[<]| {2})/gm)])
-    .map(([, name]) => name)
-    .filter((name) => name !== 'help');
   const heading = `${command.length < 2 ? '##' : '###'} ${['samsa', ...command].join(' ')}`;
   let text = `${heading}\n\n\`\`\`text\n${stdout}\`\`\`\n\n`;
-  for (const name of names) text += await helpOf([...command, name]);
+  for (const name of subcommandsIn(stdout)) text += await helpOf([...command, name]);
   return text;
 }
 

@@ -2,7 +2,7 @@
 import { KafkaError } from '../../protocol/errors.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster, TopicMetadata } from '../client/cluster.ts';
-import { throwIfFailed } from '../client/errors.ts';
+import { throwIfTopicFailed, unknownTopic } from '../client/errors.ts';
 
 export type NamedTopic = TopicMetadata & { readonly name: string };
 export type ChosenPartition = TopicPartition & TopicMetadata['partitions'][number];
@@ -58,11 +58,17 @@ export async function matchTopics(cluster: Cluster, patterns: readonly string[])
     const matches = matchers.get(pattern);
     return matches === undefined ? !existing.has(pattern) : !names.some(matches);
   });
-  if (unmatched !== undefined) throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `no topic matches ${unmatched}`);
+  if (unmatched !== undefined) throw noMatch(unmatched);
   const tests = [...matchers.values(), (name: string) => wanted.size === 0 || wanted.has(name)];
   const chosen = named.filter(({ name }) => tests.some((matches) => matches(name)));
-  for (const topic of chosen) throwIfFailed(topic, `topic ${topic.name}`);
+  for (const topic of chosen) throwIfTopicFailed(topic);
   return chosen.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** The error for a name or pattern that matches no topic. */
+export function noMatch(pattern: string): KafkaError {
+  if (!pattern.includes('*')) return unknownTopic(pattern);
+  return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `no topic matches ${pattern}`);
 }
 
 /**

@@ -11,7 +11,7 @@ import { ConnectionError } from '../common/net/client-socket.ts';
 import { type Api, BrokerConnection, type ClientPorts, type SendOptions } from './broker-connection.ts';
 import type { Address, ClientConfig } from './client-config.ts';
 import { type BrokerLink, ConnectionPool } from './connection-pool.ts';
-import { throwIfFailed } from './errors.ts';
+import { throwIfFailed, throwIfTopicFailed, unknownTopic } from './errors.ts';
 import { PacedLink } from './paced-link.ts';
 import { Throttles } from './throttles.ts';
 
@@ -184,7 +184,7 @@ export class Cluster {
       const found = topics[0]!;
       const isMissing = found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
       if (isMissing && !allowAutoTopicCreation) throw new UnknownTopicError(name);
-      throwIfFailed(found, `topic ${name}`);
+      throwIfTopicFailed(found);
       return found;
     });
   }
@@ -316,6 +316,6 @@ function isWrongBroker(failure: unknown): boolean {
 /** The topic does not exist and will not be auto-created, so retrying is pointless. */
 class UnknownTopicError extends KafkaError {
   constructor(name: string) {
-    super('UNKNOWN_TOPIC_OR_PARTITION', `there is no topic ${name}`);
+    super('UNKNOWN_TOPIC_OR_PARTITION', unknownTopic(name).message);
   }
 }

@@ -31,6 +31,31 @@ export function throwIfFailed(...args: Parameters<typeof errorOf>): void {
   if (error !== null) throw error;
 }
 
+const NO_TOPIC = 'there is no topic ';
+
+/** The error for a topic that does not exist. Brokers word it differently for each API. */
+export function unknownTopic(name: string): KafkaError {
+  return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${NO_TOPIC}${name}`);
+}
+
+export function isUnknownTopic({ error, message }: KafkaError): boolean {
+  return error === 'UNKNOWN_TOPIC_OR_PARTITION' && message.startsWith(NO_TOPIC);
+}
+
+/** Like `errorOf`, for the part of a response that is about a whole topic. */
+export function topicErrorOf(
+  topic: Parameters<typeof errorOf>[0] & { readonly name: string | null },
+): KafkaError | null {
+  const isMissing = topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  return isMissing ? unknownTopic(topic.name ?? '') : errorOf(topic, `topic ${topic.name}`);
+}
+
+/** Throws the result of `topicErrorOf`, if any. */
+export function throwIfTopicFailed(topic: Parameters<typeof topicErrorOf>[0]): void {
+  const error = topicErrorOf(topic);
+  if (error !== null) throw error;
+}
+
 /** Converts a request failure to a `KafkaError`. Rethrows errors unrelated to the broker. */
 export function requestError(failure: unknown): KafkaError {
   if (failure instanceof KafkaError) return failure;

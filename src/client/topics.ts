@@ -2,6 +2,7 @@ import { ErrorCode } from '../../protocol/errors.ts';
 import { CREATE_TOPICS, type createTopicsResponse } from '../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS, type deleteTopicsResponse } from '../../protocol/schema/20-delete-topics.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
+import { plainValue } from '../common/config/units.ts';
 import type { Api } from './broker-connection.ts';
 import type { Cluster } from './cluster.ts';
 import { throwIfFailed } from './errors.ts';
@@ -49,7 +50,7 @@ export async function createTopics(
       name,
       numPartitions,
       replicationFactor,
-      configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
+      configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: plainValue(key, String(value)) })),
     })),
   };
   return (await send(CREATE_TOPICS, CREATE_TOPICS_VERSION, body)).topics;

@@ -14,6 +14,7 @@ import type { Store } from '../../common/storage/store.ts';
 import { readTopics, type TopicDefinition, topicMatcher } from '../copy/topics.ts';
 import { count } from '../health/finding.ts';
 import { recordBackup } from '../health/last-backup.ts';
+import { noMatch } from '../topic-patterns.ts';
 import {
   Archive,
   type ArchivedLog,
@@ -173,7 +174,7 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
   const matches = topicMatcher(patterns);
   const found = await readTopics(cluster, (name) => name === schemasTopic || matches(name), [schemasTopic]);
   const unmatched = patterns.find((pattern) => !found.some(({ name }) => topicMatcher([pattern])(name)));
-  if (unmatched !== undefined) throw new BackupError(`no topic matches ${unmatched}`);
+  if (unmatched !== undefined) throw noMatch(unmatched);
   // To a user without permissions, a cluster looks empty.
   if (found.length === 0 && (await forbiddenTopics(cluster, [GROUP_METADATA_TOPIC])).length > 0) {
     throw new BackupError(`this user may not describe any topic. ${GRANT_ADVICE}`);

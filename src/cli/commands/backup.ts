@@ -13,7 +13,7 @@ import { NodeFileSystem } from '../../common/platform/files/node-file-system.ts'
 import { openStore } from '../../common/storage/open-store.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { ExitCode } from '../exit-code.ts';
-import { parseAssignment, type Session, UsageError } from './session.ts';
+import { parseAssignment, parseConfig, type Session, UsageError } from './session.ts';
 
 const STORE_TIMEOUT_MS = 30_000;
 
@@ -103,7 +103,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     backupId: flags.backup,
     topics: patternsOf(flags),
     renames: new Map(flags.rename?.map(parseAssignment)),
-    configs: new Map(flags.config?.map(parseAssignment)),
+    configs: new Map(flags.config?.map(parseConfig)),
     schemasTopic: flags.schemas ? flags.schemasTopic : null,
     replicationFactor,
     partialTransactions,

@@ -1,5 +1,6 @@
 /** Declares the commands that connect to a cluster. Their implementations are loaded lazily. */
-import { type Command, InvalidArgumentError } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { plainValue } from '../../common/config/units.ts';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
 import { DATA_DIR, PORT } from '../node-options.ts';
 import type * as Actions from './actions.ts';
@@ -25,6 +26,7 @@ export function addClientCommands(program: Command, host: CommandHost): void {
   addTopicCommands(program, run);
   addGroupCommands(program, run);
   addQueueCommands(program, run);
+  addSchemaCommands(program, run);
   addConfigCommands(program, run);
   addAclCommands(program, run);
   addUserCommands(program, run);
@@ -57,7 +59,7 @@ function addTopicCommands(program: Command, run: Run): void {
     .argument('<topic>')
     .option('-p, --partitions <n>', 'number of partitions (default: num.partitions on the broker)', integer)
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
-    .option('-c, --config <key=value>', 'a topic configuration value', collect)
+    .option('-c, --config <key=value>', 'a topic config, such as retention.ms=7d', collect)
     .option('--if-not-exists', 'do not fail if the topic exists')
     .option('--validate-only', 'only check whether the topic could be created')
     .action(run((actions) => actions.createTopic));
@@ -81,9 +83,9 @@ function addTopicCommands(program: Command, run: Run): void {
 }
 
 function addGroupCommands(program: Command, run: Run): void {
-  const group = program.command('group').description('list, describe, reset and delete groups of all types');
+  const group = program.command('group').description('show consumer lag, reset offsets and delete groups');
   withClientOptions(group.command('list'))
-    .description('list groups with their types and states')
+    .description('list groups with their state and lag')
     .option('--type <type>', 'only groups of this type, such as classic, consumer, streams or share', collect)
     .option('--state <state>', 'only groups in this state, such as Stable or Empty', collect)
     .action(run((actions) => actions.listGroups));
@@ -128,9 +130,44 @@ function addQueueCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.discardDeadLetters));
 }
 
+function addSchemaCommands(program: Command, run: Run): void {
+  const schema = program.command('schema').description('list, show, register and check schemas');
+  const command = (name: string): Command =>
+    withClientOptions(schema.command(name)).option(
+      SCHEMAS_TOPIC[0],
+      "the schema registry topic (default: the broker's)",
+    );
+  const withFile = (name: string): Command =>
+    command(name)
+      .argument('<subject>', 'such as orders-value, for the values of the topic orders')
+      .argument('<file>', 'the schema file, or - for standard input')
+      .option(
+        '-t, --type <type>',
+        "avro, json or protobuf (default: by the extension .avsc or .proto, or else the subject's type)",
+        (text) => choice('avro', 'json', 'protobuf')(text.toLowerCase()),
+      )
+      .option('-r, --reference <name=subject@version>', 'a schema that this one imports or refers to', collect)
+      .option('--normalize', 'normalize the schema first');
+  command('list')
+    .description('list subjects with their latest version and compatibility level')
+    .action(run((actions) => actions.listSchemas));
+  command('show')
+    .description('print a schema')
+    .argument('<subject>', 'SUBJECT for its latest version, SUBJECT@VERSION, or a schema ID')
+    .action(run((actions) => actions.showSchema));
+  withFile('register')
+    .description('add a version to a subject, if it is compatible')
+    .option('--force', "write to the registry topic even if Samsa's registry is not known to manage it")
+    .action(run((actions) => actions.registerSchema));
+  withFile('check')
+    .description('check compatibility without registering; exits with 1 if incompatible')
+    .action(run((actions) => actions.checkSchema));
+}
+
 function addConfigCommands(program: Command, run: Run): void {
   const config = program
     .command('config')
+    .summary('show and change topic, broker and group configs')
     .description('show and change the configuration of topics, brokers, broker-loggers, groups and client-metrics');
   withClientOptions(config.command('get'))
     .description('show the values that are set, and their sources')
@@ -268,7 +305,11 @@ function addMirrorCommands(program: Command, run: Run): void {
     .description('wait until the mirror has caught up, then make its topics writable')
     .argument('<name>')
     .option('--force', 'promote what has been copied so far; for a source that is gone')
-    .option('--timeout <seconds>', 'cancel the promotion if the mirror has not caught up by then', integer)
+    .option(
+      '--timeout <time>',
+      'give up if the mirror has not caught up by then: seconds, or a duration such as 5m',
+      (text) => integer(plainValue('timeout.seconds', text)),
+    )
     .action(run((actions) => actions.promoteMirror));
   withDryRun(withClientOptions(mirror.command('stop')))
     .description('stop copying, and leave the topics read-only')
@@ -323,6 +364,7 @@ function addBackupCommands(program: Command, run: Run): void {
 
 function addProduceCommand(program: Command, run: Run): void {
   withClientOptions(program.command('produce'))
+    .summary('send each line of standard input as a message')
     .description('send each line of standard input as a message; with --json a line is {"key", "value", "headers" …}')
     .argument('<topic>')
     .option('-p, --partition <n>', 'the partition (default: chosen by key, or at random)', integer)
@@ -529,10 +571,17 @@ type Run = (
 ) => (this: Command) => Promise<void>;
 
 function withClientOptions(command: Command): Command {
+  const option = (flags: string, description: string) =>
+    new Option(flags, description).helpGroup('Connection options:');
   return command
-    .option('-b, --bootstrap-server <host:port,…>', 'the cluster (default: SAMSA_BOOTSTRAP_SERVER, or localhost:9092)')
-    .option('--command-config <file>', "a file of client properties, as for Kafka's own tools")
-    .option('-X, --set <key=value>', 'one client property, such as security.protocol=SSL', collect)
+    .addOption(
+      option(
+        '-b, --bootstrap-server <host:port,…>',
+        'the cluster (default: SAMSA_BOOTSTRAP_SERVER, or localhost:9092)',
+      ),
+    )
+    .addOption(option('--command-config <file>', "a file of client properties, as for Kafka's own tools"))
+    .addOption(option('-X, --set <key=value>', 'one client property, such as security.protocol=SSL').argParser(collect))
     .option('-J, --json', 'print JSON')
     .showHelpAfterError('See --help for usage.');
 }

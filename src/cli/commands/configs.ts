@@ -1,9 +1,12 @@
 /** `samsa config`: shows and changes the configuration of topics, brokers, groups and other resources. */
+
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { alterConfigs, type ConfigChange, type ConfigResource, describeConfigs } from '../../client/configs.ts';
+import { unknownTopic } from '../../client/errors.ts';
 import { byText } from './output.ts';
-import { parseAssignment, type Session, UsageError } from './session.ts';
+import { parseConfig, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
 /** Resource type names on the command line: the singular forms of `kafka-configs --entity-type`. */
@@ -79,6 +82,15 @@ export function resource(typeText: string, nameText: string): ConfigResource {
   return { type, name: type === ConfigResourceType.BROKER && nameText === 'default' ? '' : nameText };
 }
 
+/** A `catch` handler that reports a missing topic as the other commands do. */
+function rethrowFor({ name }: ConfigResource): (failure: unknown) => never {
+  return (failure) => {
+    throw failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION'
+      ? unknownTopic(name)
+      : failure;
+  };
+}
+
 export interface GetConfigFlags {
   readonly all?: boolean;
   readonly doc?: boolean;
@@ -93,7 +105,7 @@ export async function getConfig(
 ): Promise<void> {
   const wanted = resource(typeText, nameText);
   const options = { keys: keys.length === 0 ? null : keys, documentation: flags.doc === true };
-  const entries = await configEntries(cluster, wanted, options);
+  const entries = await configEntries(cluster, wanted, options).catch(rethrowFor(wanted));
   const shown = entries.filter(({ isSet }) => flags.all === true || keys.length > 0 || isSet).sort(byText('name'));
   if (output.isJson) {
     output.json(
@@ -135,7 +147,7 @@ export async function setConfig(
     : flags.subtract
       ? AlterConfigOp.SUBTRACT
       : AlterConfigOp.SET;
-  const configs = assignments.map(parseAssignment).map(([name, value]) => ({ name, value, configOperation }));
+  const configs = assignments.map(parseConfig).map(([name, value]) => ({ name, value, configOperation }));
   await alter(session, resource(typeText, nameText), configs, flags);
 }
 
@@ -164,7 +176,7 @@ async function alter(
     }));
     (await systemTopicsOf(cluster)).rejectConfigChanges(wanted.name, results);
   }
-  await alterConfigs(cluster, wanted, changes, { validateOnly });
+  await alterConfigs(cluster, wanted, changes, { validateOnly }).catch(rethrowFor(wanted));
   const names = changes.map(({ name }) => name);
   output.json({ changed: validateOnly ? [] : names });
   output.line(validateOnly ? 'the change would be accepted' : `changed: ${names.join(', ')}`);

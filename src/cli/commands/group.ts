@@ -3,14 +3,8 @@
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
 import type { Member } from '../../client/groups/descriptions.ts';
-import {
-  deleteGroup,
-  findGroup,
-  type Lag,
-  lagsOf,
-  listGroups as listGroupsOf,
-  totalLag,
-} from '../../client/groups/groups.ts';
+import { summarizeGroups } from '../../client/groups/group-summaries.ts';
+import { deleteGroup, findGroup, type Lag, lagsOf, totalLag } from '../../client/groups/groups.ts';
 import { formatPartitions } from '../../client/groups/partition-ranges.ts';
 import { moveOffsets, planReset } from '../../client/groups/reset-offsets.ts';
 import { describeQueue, type QueueState } from '../../client/share/queue-state.ts';
@@ -27,16 +21,18 @@ export interface ListFlags {
 export async function listGroups({ cluster, output }: Session, flags: ListFlags): Promise<void> {
   const passes = (wanted: readonly string[] | undefined, value: string): boolean =>
     wanted?.some((each) => each.toLowerCase() === value.toLowerCase()) ?? true;
-  const rows = (await listGroupsOf(cluster))
+  const rows = (await summarizeGroups(cluster))
     .filter(({ type, state }) => passes(flags.type, type) && passes(flags.state, state))
-    .map(({ groupId: group, type, protocolType: protocol, state, coordinator }) => ({
+    .map(({ groupId: group, type, protocolType: protocol, state, coordinator, members, lag }) => ({
       group,
       type,
       protocol,
       state,
       coordinator,
+      members,
+      lag,
     }));
-  output.table(rows.sort(byText('group')), ['group', 'type', 'protocol', 'state', 'coordinator']);
+  output.table(rows.sort(byText('group')), ['group', 'type', 'protocol', 'state', 'coordinator', 'members', 'lag']);
 }
 
 export async function describeGroups(session: Session, groupIds: readonly string[]): Promise<void> {

@@ -45,7 +45,7 @@ export class Schemas {
   async *decode(messages: readonly ConsumedMessage[]): AsyncGenerator<readonly DecodedMessage[]> {
     if (!messages.some(mayHaveSchema)) return yield messages;
     const { decodeMessages } = await import('../../services/schema-registry/load.ts');
-    const registry = await this.#loaded();
+    const registry = await this.registry();
     for (let rest = messages; rest.length > 0; ) {
       const decoded = await decodeMessages(registry, this.#cluster, rest, TASK_OPTIONS, PIECE_BYTES);
       yield decoded;
@@ -66,7 +66,7 @@ export class Schemas {
       valueSchema: schema === undefined ? undefined : { ...choiceOf(schema), message },
     };
     const { SchemaValues } = await import('../../services/schema-registry/load.ts');
-    const values = await SchemaValues.read(await this.#loaded(), this.#cluster, TASK_OPTIONS);
+    const values = await SchemaValues.read(await this.registry(), this.#cluster, TASK_OPTIONS);
     const encode = (messages: Message[], firstLine: number) =>
       values.encodeAll(messages, choices, {
         maxBytes: MAX_ENCODED_BYTES,
@@ -76,7 +76,7 @@ export class Schemas {
     return encode;
   }
 
-  async #loaded(): Promise<SchemaRegistry> {
+  async registry(): Promise<SchemaRegistry> {
     const loaded = await import('../../services/schema-registry/load.ts');
     // Idle threads do not keep the process alive, so the sandbox does not need to be closed.
     this.#registry ??= new loaded.SchemaRegistry(
@@ -89,7 +89,7 @@ export class Schemas {
   }
 }
 
-function choiceOf(text: string): SchemaChoice {
+export function choiceOf(text: string): SchemaChoice {
   if (/^\d+$/.test(text)) return { id: Number(text) };
   const [, subject, version] = /^(.+)@(\d+)$/.exec(text) ?? [];
   return subject === undefined ? { subject: text } : { subject, version: Number(version) };

@@ -4,8 +4,10 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
+import { isUnknownTopic } from '../../client/errors.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../client/offset-spec.ts';
 import { ConfigError } from '../../common/config/config-error.ts';
+import { plainValue } from '../../common/config/units.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import { SystemClock } from '../../common/platform/clock.ts';
 import { printable } from '../../common/platform/printable.ts';
@@ -113,7 +115,13 @@ function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<strin
   if (env.SAMSA_BOOTSTRAP_SERVER !== undefined) properties.set('bootstrap.servers', env.SAMSA_BOOTSTRAP_SERVER);
   for (const [key, value] of (flags.set ?? []).map(parseAssignment)) properties.set(key, value);
   if (flags.bootstrapServer !== undefined) properties.set('bootstrap.servers', flags.bootstrapServer);
-  return properties;
+  return new Map([...properties].map(([key, value]) => [key, plainValue(key, value)]));
+}
+
+/** Parses a config's `key=value`, and converts a duration or size such as `7d` to a plain number. */
+export function parseConfig(text: string): [key: string, value: string] {
+  const [key, value] = parseAssignment(text);
+  return [key, plainValue(key, value)];
 }
 
 /** Parses `key=value`. The value may contain equals signs. */
@@ -139,7 +147,10 @@ function explain(failure: unknown): { text: string; code: number } {
   if (failure instanceof UsageError || failure instanceof ClientConfigError) {
     return { text: failure.message, code: ExitCode.USAGE };
   }
-  if (failure instanceof KafkaError) return { text: `${failure.error}: ${failure.message}`, code: ExitCode.FAILED };
+  if (failure instanceof KafkaError) {
+    const hint = isUnknownTopic(failure) ? '. List the topics with `samsa topic list`.' : '';
+    return { text: `${failure.error}: ${failure.message}${hint}`, code: ExitCode.FAILED };
+  }
   if (failure instanceof ConnectionError) {
     const why = failure.cause instanceof Error ? `: ${failure.cause.message}` : '';
     const hint = 'Is a broker running there? Run `samsa doctor HOST:PORT` to diagnose.';

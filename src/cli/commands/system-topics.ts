@@ -4,19 +4,22 @@ import type { Cluster } from '../../client/cluster.ts';
 import { describeConfigs } from '../../client/configs.ts';
 import { SCHEMAS_TOPIC, SystemTopics } from '../../common/config/system-topics.ts';
 
-const SCHEMAS_KEY = 'schema.registry.topic';
-
 export interface ForceFlag {
   /** Allows changes that can destroy a system topic. */
   readonly force?: boolean;
 }
 
-/**
- * Queries a broker for its schema registry topic. Falls back to the default, since Apache Kafka has no such setting and
- * the user may not be authorized to read it.
- */
 export async function systemTopicsOf(cluster: Cluster): Promise<SystemTopics> {
-  const schemasTopic = await cluster.retrying(async () => {
+  return new SystemTopics(await schemasTopicOf(cluster), 'If you are sure, add --force');
+}
+
+export async function schemasTopicOf(cluster: Cluster): Promise<string> {
+  return (await brokerSetting(cluster, 'schema.registry.topic')) ?? SCHEMAS_TOPIC;
+}
+
+/** Queries a broker for a Samsa setting. Undefined if it is not set, or the user is not authorized to read it. */
+export function brokerSetting(cluster: Cluster, key: string): Promise<string | undefined> {
+  return cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);
     // Prefer a bootstrap broker: any other may be down but not yet fenced.
     const isBootstrap = ({ host, port }: (typeof brokers)[number]): boolean =>
@@ -25,12 +28,11 @@ export async function systemTopicsOf(cluster: Cluster): Promise<SystemTopics> {
     if (broker === undefined) return undefined;
     try {
       const resource = { type: ConfigResourceType.BROKER, name: String(broker.nodeId) };
-      const configs = await describeConfigs(cluster, resource, { keys: [SCHEMAS_KEY] });
-      return configs.find(({ name }) => name === SCHEMAS_KEY)?.value;
+      const configs = await describeConfigs(cluster, resource, { keys: [key] });
+      return configs.find(({ name }) => name === key)?.value ?? undefined;
     } catch (failure) {
       if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') return undefined;
       throw failure;
     }
   });
-  return new SystemTopics(schemasTopic ?? SCHEMAS_TOPIC, 'If you are sure, add --force');
 }

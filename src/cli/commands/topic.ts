@@ -12,19 +12,24 @@ import {
   type TopicChange,
 } from '../../admin/topic-changes.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
-import { errorOf, throwIfFailed } from '../../client/errors.ts';
+import { throwIfFailed, throwIfTopicFailed, topicErrorOf } from '../../client/errors.ts';
+import { leadersBytes, sumOf } from '../../client/log-dirs.ts';
 import { listOffsets } from '../../client/offsets.ts';
+import { waitAtMost } from '../../common/async/sleep.ts';
+import { roughly } from '../../common/config/units.ts';
 import { ExitCode } from '../exit-code.ts';
 import { type MoveFlags, rateOf, runInterruptible, showEvent } from './cluster/balance.ts';
 import { showTransfers } from './cluster/reassignments.ts';
 import { configEntries } from './configs.ts';
 import { isConfirmed } from './confirm.ts';
 import { byText, type Output } from './output.ts';
-import { parseAssignment, type Session, UsageError } from './session.ts';
+import { parseConfig, type Session, UsageError } from './session.ts';
 import { type ForceFlag, systemTopicsOf } from './system-topics.ts';
 
 /** The last DeleteTopics version that identifies topics only by name. */
 const DELETE_TOPICS_VERSION = 5;
+/** If a broker does not respond within this time, `topic list` omits the sizes. */
+const SIZES_TIMEOUT_MS = 10_000;
 
 export interface CreateTopicFlags {
   readonly partitions?: number;
@@ -44,21 +49,30 @@ export interface AlterTopicFlags
 export async function listTopics({ cluster, output }: Session, flags: { internal?: boolean }): Promise<void> {
   const { topics } = await cluster.metadata(null);
   const hidden = flags.internal === true ? undefined : await systemTopicsOf(cluster);
-  const rows = topics
-    .filter(({ name }) => hidden?.has(name ?? '') !== true)
+  const shown = topics.filter(({ name }) => hidden?.has(name ?? '') !== true);
+  const partitionsOf = ({ name, partitions }: Pick<TopicMetadata, 'name' | 'partitions'>) =>
+    partitions.map(({ partitionIndex: partition }) => ({ topic: name ?? '', partition }));
+  let bytes = new Map<string, number>();
+  const measuring = leadersBytes(cluster, shown.flatMap(partitionsOf)).then((found) => {
+    bytes = found;
+  });
+  await waitAtMost(cluster.ports.clock, SIZES_TIMEOUT_MS, measuring);
+  const rows = shown
     .map(({ name, partitions }) => ({
       topic: name ?? '',
       partitions: partitions.length,
       replicas: Math.max(0, ...partitions.map(({ replicaNodes }) => replicaNodes.length)),
       'under-replicated': partitions.filter(isUnderReplicated).length,
+      bytes: sumOf(partitionsOf({ name, partitions }).map((each) => bytes.get(partitionName(each)))),
     }))
     .sort(byText('topic'));
-  output.table(rows, ['topic', 'partitions', 'replicas', 'under-replicated']);
+  const withSizes = rows.map((row) => ({ ...row, size: row.bytes === null ? null : roughly(row.bytes, 'bytes') }));
+  output.table(output.isJson ? rows : withSizes, ['topic', 'partitions', 'replicas', 'under-replicated', 'size']);
 }
 
 export async function describeTopics({ cluster, output }: Session, names: readonly string[]): Promise<void> {
   const { topics } = await cluster.metadata(names);
-  for (const topic of topics) throwIfFailed(topic, `topic ${topic.name}`);
+  for (const topic of topics) throwIfTopicFailed(topic);
   const partitions = topics.flatMap(({ name, partitions: all }) =>
     all.filter(({ leaderId }) => leaderId >= 0).map((each) => ({ topic: name ?? '', partition: each.partitionIndex })),
   );
@@ -124,7 +138,7 @@ function describe(
 
 export async function createTopic({ cluster, output }: Session, name: string, flags: CreateTopicFlags): Promise<void> {
   const { partitions = -1, replicationFactor = -1, validateOnly = false } = flags;
-  const configs = (flags.config ?? []).map(parseAssignment).map(([key, value]) => ({ name: key, value }));
+  const configs = (flags.config ?? []).map(parseConfig).map(([key, value]) => ({ name: key, value }));
   const topic = { name, numPartitions: partitions, replicationFactor, configs };
   const body = { timeoutMs: cluster.config.requestTimeoutMs, validateOnly, topics: [topic] };
   const response = await cluster.retrying(async () => {
@@ -163,7 +177,7 @@ export async function alterTopics(
   }
   if (replicationFactor === 0) throw new UsageError('--replication-factor must be at least 1');
   const bytesPerSecond = rateOf(flags);
-  const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseAssignment)]);
+  const configs = Object.fromEntries([...unset.map((key) => [key, null]), ...config.map(parseConfig)]);
   const request = { topics, partitions, replicationFactor, configs };
   const plan = await planTopicChanges(cluster, request);
   if (flags.force !== true) refuseSystemTopicChanges(plan, await systemTopicsOf(cluster));
@@ -205,7 +219,7 @@ export async function deleteTopics(
     : (await (await cluster.any()).send(DELETE_TOPICS, body, { maxVersion: DELETE_TOPICS_VERSION })).responses;
   const outcomes = responses.map((response) => {
     const isMissing = response.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-    const error = isMissing && flags.ifExists === true ? null : errorOf(response, `topic ${response.name}`);
+    const error = isMissing && flags.ifExists === true ? null : topicErrorOf(response);
     return { topic: response.name ?? '', isMissing, deleted: !dryRun && response.errorCode === ErrorCode.NONE, error };
   });
   output.json(outcomes.map(({ topic, deleted, error }) => ({ topic, deleted, error: error?.error ?? null })));
@@ -214,6 +228,7 @@ export async function deleteTopics(
       output.line(`${topic} ${isMissing ? 'does not exist' : dryRun ? 'would be deleted' : 'deleted'}`);
   }
   const failed = outcomes.filter(({ error }) => error !== null);
+  if (failed.length === 1 && failed[0]!.isMissing) throw failed[0]!.error;
   if (failed.length > 0) {
     const sentences = failed.map(({ topic, error }) => `${topic} was not deleted: ${error!.message}`);
     throw new KafkaError(failed[0]!.error!.error, sentences.join('; '));

@@ -3,7 +3,7 @@ import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../p
 import { alterQuotas, describeQuotas } from '../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
 import { byText } from './output.ts';
-import { parseAssignment, type Session, UsageError } from './session.ts';
+import { parseConfig, type Session, UsageError } from './session.ts';
 
 export interface AddUserFlags {
   readonly password?: string;
@@ -73,8 +73,11 @@ export async function quota(
   if (changes.length > 0) {
     if ((user ?? clientId ?? ip) === undefined)
       throw new UsageError("specify the quota entity: --user, --client-id or --ip, each with a name or 'default'");
-    const values = changes.map(parseAssignment).map(([key, text]) => {
-      if (!Number.isFinite(Number(text))) throw new UsageError(`invalid value '${text}' for ${key}: expected a number`);
+    const values = changes.map(parseConfig).map(([key, text]) => {
+      if (!Number.isFinite(Number(text)))
+        throw new UsageError(
+          `invalid value '${text}' for ${key}: expected a number, or for a byte rate a size such as 1MB`,
+        );
       return [key, text === '' ? null : Number(text)] as const;
     });
     await alterQuotas(cluster, owner, values);

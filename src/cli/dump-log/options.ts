@@ -1,5 +1,6 @@
 /** Validates the command line and converts it to options. */
 
+import { withoutUnit } from '../../common/config/units.ts';
 import {
   type BytesDecoder,
   bytesDecoders,
@@ -87,7 +88,8 @@ function bytesDecoder(className = 'StringDecoder'): BytesDecoder {
 
 function wholeNumber(option: string, text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const value = Number(text);
-  if (/^\d+$/.test(text) && value <= MAX_INT) return value;
+  const digits = withoutUnit(text, 'bytes');
+  const value = Number(digits);
+  if (/^\d+$/.test(digits) && value <= MAX_INT) return value;
   throw new UsageError(`${option} is "${text}"; it must be a whole number up to ${MAX_INT}`);
 }

@@ -17,6 +17,7 @@ import type { NewTopic } from '../../client/topics.ts';
 import { InitError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey } from '../../common/config/settings.ts';
 import { rejectUnknownTopicConfigs } from '../../common/config/topic-keys.ts';
+import { plainValue } from '../../common/config/units.ts';
 import { readTextFile } from '../../common/platform/files/read-text-file.ts';
 import { invalid } from '../http/invalid.ts';
 import { toBytes, toHeaders } from '../http/json-values.ts';
@@ -73,7 +74,7 @@ export async function declarationsOf(source: Source): Promise<Declarations> {
       // As in Kafka, the broker would store an unknown dynamic config without complaint.
       const isKnown = name.startsWith('listener.name.') || (findBrokerKey(name) ?? findThrottleKey(name)) !== undefined;
       if (!isKnown) throw new InitError(`${place()} is not a broker config`);
-      return { place, name, value: String(value) };
+      return { place, name, value: plainValue(name, String(value)) };
     }),
     schemas: await Promise.all(schemas.map((each, at) => declaredSchema(each, placeAt('schemas', at), source))),
     users: users.map(({ name, password, mechanisms }, at) => ({
@@ -120,7 +121,7 @@ function declaredTopic(topic: InitTopic, place: Declared['place']): DeclaredTopi
     name,
     ...(partitions !== undefined && { numPartitions: partitions }),
     ...(replicationFactor !== undefined && { replicationFactor }),
-    configs,
+    configs: Object.fromEntries(Object.entries(configs).map(([key, value]) => [key, plainValue(key, String(value))])),
     keySchema,
     valueSchema,
     records: records.map(({ key, value, headers, partition, timestamp }, at) => {

@@ -15,8 +15,8 @@ describe('samsa topic', () => {
     const created = await cli(port, ['topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=1000']);
     expect(created).toEqual({ stdout: 'orders created: 2 partitions, replication factor 1\n', stderr: '', code: 0 });
     expect((await cli(port, ['topic', 'list'])).stdout.split('\n')).toEqual([
-      'TOPIC   PARTITIONS  REPLICAS  UNDER-REPLICATED',
-      'orders           2         1                 0',
+      'TOPIC   PARTITIONS  REPLICAS  UNDER-REPLICATED  SIZE',
+      'orders           2         1                 0  0 bytes',
       '',
     ]);
     expect((await cli(port, ['topic', 'alter', 'orders', '-p', '3', '-r', '1'])).code).toBe(0);
@@ -54,8 +54,8 @@ describe('samsa topic', () => {
     expect((await cli(port, ['topic', 'create', 'a', '--if-not-exists'])).code).toBe(0);
     const missing = await cli(port, ['topic', 'delete', 'a', 'b', '--yes']);
     expect(missing).toMatchObject({ code: 1, stdout: 'a deleted\n' });
-    expect(missing.stderr).toContain('UNKNOWN_TOPIC_OR_PARTITION: b was not deleted');
-    expect((await cli(port, ['topic', 'describe', 'b'])).stderr).toContain('topic b: there is no such topic');
+    expect(missing.stderr).toContain('UNKNOWN_TOPIC_OR_PARTITION: there is no topic b');
+    expect((await cli(port, ['topic', 'describe', 'b'])).stderr).toContain('there is no topic b');
     expect((await cli(port, ['topic', 'delete', 'b', '--if-exists', '-y'])).code).toBe(0);
     expect((await cli(port, ['topic', 'create', 'x', '-p', 'many'])).code).toBe(2);
   });
@@ -197,7 +197,7 @@ describe('samsa group', () => {
     expect((await cli(port, ['group', 'reset', 'g', '--to', '1'])).code).toBe(0);
     expect((await cli(port, ['consume', 't', '-G', 'g', '-e'])).stdout).toBe('b\nc\nd\n');
     expect(JSON.parse((await cli(port, ['group', 'list', '--json'])).stdout)).toEqual([
-      { group: 'g', type: 'consumer', protocol: 'consumer', state: 'Empty', coordinator: 1 },
+      { group: 'g', type: 'consumer', protocol: 'consumer', state: 'Empty', coordinator: 1, members: 0, lag: 0 },
     ]);
     expect((await cli(port, ['group', 'delete', 'g'])).stdout).toBe('g deleted\n');
     expect((await cli(port, ['group', 'describe', 'g'])).stderr).toMatch(/^samsa: GROUP_ID_NOT_FOUND/);

@@ -29,7 +29,7 @@ test('a consumer group shows its target assignment, and group lists can be filte
     expect.stringMatching(/^a \S+ 2 orders 0-3 orders 0-1$/),
     expect.stringMatching(/^b \S+ 3 none orders 2-3$/),
   ]);
-  expect((await group('list', '--state', 'empty')).slice(1)).toEqual(['idle consumer consumer Empty 1', '']);
+  expect((await group('list', '--state', 'empty')).slice(1)).toEqual(['idle consumer consumer Empty 1 0 0', '']);
   expect((await group('list', '--type', 'classic')).slice(1)).toEqual(['']);
 });
 

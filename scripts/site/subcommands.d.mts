@@ -1,0 +1,1 @@
+export function subcommandsIn(help: string): string[];

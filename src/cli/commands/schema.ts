@@ -1,0 +1,148 @@
+/** `samsa schema`: list, show, register, check. Like `produce` and `consume`, it uses the registry topic directly. */
+import { extname } from 'node:path';
+import { text as streamText } from 'node:stream/consumers';
+import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
+import type { SchemaRequest } from '../../services/schema-registry/registry.ts';
+import type { Reference, SchemaVersion } from '../../services/schema-registry/store/records.ts';
+import type { RegistryState } from '../../services/schema-registry/store/state.ts';
+import { ExitCode } from '../exit-code.ts';
+import { choiceOf, Schemas } from './schemas.ts';
+import { readText, type Session, UsageError } from './session.ts';
+import { brokerSetting, type ForceFlag, schemasTopicOf } from './system-topics.ts';
+
+const TYPES_BY_EXTENSION: Readonly<Record<string, string>> = { '.avsc': 'AVRO', '.proto': 'PROTOBUF' };
+
+interface RegistryFlags {
+  readonly schemasTopic?: string;
+}
+
+interface NewSchemaFlags extends RegistryFlags, ForceFlag {
+  readonly type?: string;
+  readonly reference?: readonly string[];
+  readonly normalize?: boolean;
+}
+
+export async function listSchemas(session: Session, flags: RegistryFlags): Promise<void> {
+  const { state, configIn } = await open(session, flags);
+  const rows = state.subjects().flatMap((subject) =>
+    state
+      .versions(subject)
+      .slice(-1)
+      .map(({ version, id, schemaType: type }) => {
+        const compatibility = String(configIn(state, subject).compatibilityLevel);
+        return { subject, version, id, type, compatibility };
+      }),
+  );
+  session.output.table(rows, ['subject', 'version', 'id', 'type', 'compatibility']);
+}
+
+export async function showSchema(session: Session, name: string, flags: RegistryFlags): Promise<void> {
+  const { output, stderr } = session;
+  const { state, LATEST, versionOf, versionsWithId, withoutAlias } = await open(session, flags);
+  const { id: wantedId, subject: wanted = '', version: wantedVersion = LATEST } = choiceOf(name);
+  const found: SchemaVersion | undefined =
+    wantedId === undefined
+      ? versionOf(state, withoutAlias(state, wanted), wantedVersion, false)
+      : versionsWithId(state, wantedId)[0];
+  if (found === undefined) throw new Error(`there is no schema with ID ${wantedId}`);
+  const { subject, version, id, schemaType: type, schema, references } = found;
+  const versions = state.versions(subject).map((each) => each.version);
+  output.json({ subject, version, id, type, versions, references, schema });
+  if (output.isJson) return;
+  // Standard output gets only the schema, so that it can be redirected to a file.
+  stderr.write(`${subject} version ${version} (versions: ${versions.join(', ')}), ID ${id}, ${type}\n`);
+  for (const each of references) stderr.write(`references ${each.name}=${each.subject}@${each.version}\n`);
+  await output.raw(`${type === 'PROTOBUF' ? schema.trimEnd() : indented(schema)}\n`);
+}
+
+export async function registerSchema(
+  session: Session,
+  subject: string,
+  file: string,
+  flags: NewSchemaFlags,
+): Promise<void> {
+  const { cluster, output } = session;
+  if (flags.force !== true) await requireOwnRegistry(session);
+  const { registry, state } = await open(session, flags);
+  const request = await requestOf(session, state, subject, file, flags);
+  const known = await registry.registered(state, request);
+  const { version, id } = known ?? (await registry.register(cluster, request));
+  output.json({ subject, version, id, created: known === undefined });
+  output.line(
+    `${known === undefined ? 'registered' : 'already registered'} as ${subject} version ${version}, ID ${id}`,
+  );
+}
+
+export async function checkSchema(
+  session: Session,
+  subject: string,
+  file: string,
+  flags: NewSchemaFlags,
+): Promise<number> {
+  const { output } = session;
+  const { registry, state, configIn, withoutAlias } = await open(session, flags);
+  const reasons = await registry.check(state, await requestOf(session, state, subject, file, flags));
+  const target = withoutAlias(state, subject);
+  const compatibility = String(configIn(state, target).compatibilityLevel);
+  const compatible = reasons.length === 0;
+  output.json({ subject, compatible, compatibility, reasons });
+  if (state.versions(target).length === 0) output.line(`valid; ${subject} has no versions to compare with`);
+  else output.line(`${compatible ? 'compatible' : 'not compatible'} with ${subject} (${compatibility})`);
+  for (const reason of reasons) output.line(`  ${reason}`);
+  return compatible ? ExitCode.OK : ExitCode.FAILED;
+}
+
+async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {
+  const registry = await new Schemas(cluster, schemasTopic ?? (await schemasTopicOf(cluster))).registry();
+  const queries = await import('../../services/schema-registry/load.ts');
+  return { ...queries, registry, state: await registry.store.read(cluster) };
+}
+
+/** Another kind of registry assigns schema IDs on its own, so writing to its topic could give two schemas one ID. */
+async function requireOwnRegistry({ cluster }: Session): Promise<void> {
+  // Only Samsa has this report, and it describes `schema.registry` only if it is set.
+  const isSamsa = (await brokerSetting(cluster, REPORT_KEYS.dataSafety)) !== undefined;
+  const mode = isSamsa ? ((await brokerSetting(cluster, 'schema.registry')) ?? 'full') : undefined;
+  if (mode === 'full') return;
+  const why =
+    mode === undefined
+      ? "the cluster is not Samsa, or you may not read its brokers' configs"
+      : `the cluster has schema.registry=${mode}`;
+  throw new Error(
+    `${why}. If another schema registry uses the topic, register the schema there. Otherwise, add --force`,
+  );
+}
+
+async function requestOf(
+  { stdin }: Session,
+  state: RegistryState,
+  subject: string,
+  file: string,
+  { type, reference = [], normalize = false }: NewSchemaFlags,
+): Promise<SchemaRequest> {
+  const schemaType =
+    type?.toUpperCase() ?? TYPES_BY_EXTENSION[extname(file)] ?? state.versions(subject).at(-1)?.schemaType;
+  if (schemaType === undefined) throw new UsageError('specify the schema type: --type avro, json or protobuf');
+  const schema = file === '-' ? await streamText(stdin) : readText(file);
+  // The registry would take an empty schema to mean the latest version.
+  if (schema.trim() === '') throw new UsageError(`${file === '-' ? 'standard input' : file} is empty`);
+  const references = reference.map(referenceOf);
+  return { subject, schemaType, schema, references, normalize, owner: 'cli', force: false };
+}
+
+function referenceOf(text: string): Reference {
+  const [, name, subject, version] = /^(.+)=(.+)@(\d{1,9})$/.exec(text) ?? [];
+  if (name === undefined) throw new UsageError(`--reference ${text} is not of the form NAME=SUBJECT@VERSION`);
+  return { name, subject: subject!, version: Number(version) };
+}
+
+/** Indents compact JSON, unless parsing would change it, as it does with 64-bit numbers. */
+function indented(schema: string): string {
+  try {
+    const parsed: unknown = JSON.parse(schema);
+    return JSON.stringify(parsed) === schema ? JSON.stringify(parsed, null, 2) : schema;
+  } catch {
+    // Other registries store Avro schemas with comments.
+    return schema;
+  }
+}

@@ -1,0 +1,292 @@
+/** Declares the commands of `samsa`. Their implementations are loaded lazily. */
+import type { Command as CommandType } from 'commander';
+import packageJson from '../../package.json' with { type: 'json' };
+import { addDumpLogCommand } from './dump-log/command.ts';
+import type { FormatArguments } from './format.ts';
+
+// Includes Node.js startup time, but not anything that ran earlier in the same process. Bun and Deno have no node timing.
+const startedMs = performance.now() - (performance.nodeTiming?.bootstrapComplete ?? performance.now());
+// Read this first, because the value changes if the parent exits.
+const parentAtStart = process.ppid;
+const { Command, InvalidArgumentError, Option } = await import('commander');
+const { DATA_DIR, HTTP_PORT, PORT, settingsOf } = await import('./node-options.ts');
+
+const COMPLETION_COMMANDS = ['completion', 'complete'];
+
+/** `samsa` without a command starts a broker with HTTP and the console. */
+const DEFAULT_COMMAND = ['start', '--default', 'http.listeners=http://localhost:8082'];
+const PROGRAM_OPTIONS = ['-h', '--help', '-V', '--version'];
+
+const PLAIN_OR_START =
+  'Plain `samsa` starts a broker with the HTTP API and the console on port 8082; `samsa start` serves them only if ' +
+  'you pass --http-port or set http.listeners.';
+
+const DURABLE = 'log.flush.interval.messages=1';
+
+const FILE_HELP = "a configuration file in Kafka's format";
+const SET_HELP = 'a configuration value; overrides the file and KAFKA_* variables';
+const DEFAULT_HELP = 'a configuration value that applies only if the key is not set elsewhere';
+
+interface NodeArguments {
+  set?: string[];
+  readonly default?: string[];
+  readonly dataDir?: string;
+  readonly port?: number;
+  readonly httpPort?: number;
+}
+
+interface StartArguments extends NodeArguments {
+  readonly clusterId?: string;
+  readonly init?: string;
+  readonly durable?: boolean;
+  readonly test?: boolean;
+  readonly control?: string;
+  readonly parentPid?: number;
+  readonly storage?: 'memory' | 'temporary';
+  readonly losesWrites?: boolean;
+  readonly fromEnv?: boolean;
+  readonly brokers?: number;
+  readonly host?: string;
+  readonly join?: string;
+  readonly supervised?: boolean;
+}
+
+interface StorageArguments extends NodeArguments {
+  readonly config?: string;
+}
+
+/** Inserts the default command if the arguments have none. */
+export function withDefaultCommand(args: readonly string[]): string[] {
+  const [first] = args;
+  const hasCommand = first !== undefined && (!first.startsWith('-') || PROGRAM_OPTIONS.includes(first));
+  return [...(hasCommand ? [] : args.includes('--test') ? ['start'] : DEFAULT_COMMAND), ...args];
+}
+
+/** @param args the result of `withDefaultCommand`. To keep broker startup fast, `start` loads no other commands. */
+export async function createProgram(args: readonly string[]): Promise<CommandType> {
+  const program = new Command('samsa')
+    .description(
+      `A Kafka broker, compatible with the Apache Kafka protocol, file formats and KRaft.\n\n${PLAIN_OR_START}`,
+    )
+    .version(packageJson.version)
+    .showHelpAfterError('See --help for usage.')
+    .exitOverride();
+  addStartCommand(program);
+  const [name = ''] = args;
+  if (name !== 'start') {
+    addFileCommands(program);
+    addDumpLogCommand(program);
+    const { addClientCommands, processEnvironment } = await import('./commands/commands.ts');
+    const done = (exitCode: number): void => {
+      process.exitCode = exitCode;
+    };
+    addClientCommands(program, { environment: processEnvironment, done });
+    // Add completion last, since it covers only the commands registered so far. Its shell script calls `samsa complete`.
+    if (COMPLETION_COMMANDS.includes(name)) {
+      const { default: addCompletion } = await import('@bomb.sh/tab/commander');
+      addCompletion(program, { completionCommandName: 'completion' });
+    } else {
+      program
+        .command('completion')
+        .description('print a shell completion script')
+        .argument('<shell>', 'zsh, bash, fish or powershell');
+    }
+  }
+  if (name !== 'start' || args.some((arg) => PROGRAM_OPTIONS.includes(arg))) {
+    (await import('./help.ts')).addHelp(program);
+  }
+  return program;
+}
+
+function addStartCommand(program: CommandType): void {
+  program
+    .command('start')
+    .summary('start a broker, or a cluster of brokers')
+    .description(`start a broker, or a cluster of brokers\n\n${PLAIN_OR_START}`)
+    .argument('[server.properties]', FILE_HELP)
+    .option(...PORT)
+    .option(...HTTP_PORT)
+    .option(...DATA_DIR)
+    .option('-s, --set <key=value>', SET_HELP, collect)
+    .option('--default <key=value>', DEFAULT_HELP, collect)
+    .option('--init <file>', 'create the topics, schemas, users, ACLs and records of a YAML or JSON file, if missing')
+    .option('--cluster-id <id>', 'the cluster ID used to format an empty data directory')
+    .option('--durable', `acknowledge records only once they would survive a power failure (${DURABLE})`)
+    .optionsGroup('Cluster options:')
+    .addOption(new Option('--brokers <n>', 'run a cluster of n brokers on this machine').argParser(brokerCount))
+    .addOption(machineOption('--host <name>', "this machine's host name or address, as advertised to other machines"))
+    .addOption(
+      machineOption('--join <address>', 'join the cluster of another machine: its host, or host:port of a controller'),
+    )
+    .addOption(new Option('--supervised').hideHelp())
+    .optionsGroup('Test mode:')
+    .addOption(
+      new Option(
+        '--test',
+        'run in memory on free ports, print one JSON line, and serve the control interface',
+      ).conflicts('clusterId'),
+    )
+    .option('--control <host:port>', 'the address of the control interface (default: a free port of 127.0.0.1)')
+    .option('--parent-pid <pid>', 'exit when this process does; 0 for never (default: the parent process)', processId)
+    .addOption(
+      new Option('--storage <kind>', 'where to keep the data (default: memory)').choices(['memory', 'temporary']),
+    )
+    .option('--loses-writes', 'a killed broker loses unflushed writes, as in a power failure')
+    .option('--from-env', 'read the KAFKA_* and SAMSA_* variables, which test mode ignores by default')
+    .action(async (file: string | undefined, options: StartArguments, command) => {
+      if (options.durable === true) options.set = collect(DURABLE, options.set);
+      const env = options.clusterId === undefined ? process.env : { ...process.env, CLUSTER_ID: options.clusterId };
+      const { stdout, stderr } = process;
+      const { init, brokers, supervised: isSupervised = false } = options;
+      const common = { file, ...sourcesOf(options), init, env, startedMs, stdout, stderr, signals: process };
+      const { control, parentPid, storage, losesWrites, fromEnv } = options;
+      if (options.test === true) {
+        if (options.dataDir !== undefined) {
+          command.error(
+            'error: test mode discards its data, so it takes no --data-dir; for files on disk, use --storage temporary',
+          );
+        }
+        const { runTestMode } = await import('./test-mode/test-mode.ts');
+        process.exit(
+          await runTestMode({
+            ...common,
+            // The application under test often has its own KAFKA_* variables, such as KAFKA_HOST.
+            env: fromEnv === true ? env : {},
+            parentPid: parentPid ?? parentAtStart,
+            brokers,
+            control,
+            storage,
+            losesWrites,
+            onReady: announceReady,
+          }),
+        );
+      }
+      if ((control ?? parentPid ?? storage ?? losesWrites ?? fromEnv) !== undefined) {
+        command.error('error: the options of test mode need --test');
+      }
+      if (brokers !== undefined) {
+        const { startNodes } = await import('./nodes/start-nodes.ts');
+        const { host, join } = options;
+        process.exit(await startNodes({ ...common, brokers, host, join, onReady: announceReady }));
+      }
+      const { start } = await import('./start.ts');
+      // Shut down if the supervisor dies; see `startNode`.
+      if (isSupervised) process.once('disconnect', () => process.emit('SIGTERM'));
+      const exitCode = await start({
+        ...common,
+        isSupervised,
+        async onReady(address, httpUrl) {
+          if (isSupervised) process.send?.({ address, httpUrl });
+          announceReady();
+          await tuneEngine();
+        },
+      });
+      // Shutdown is complete and the log is flushed, so leftover handles must not keep the process alive.
+      process.exit(exitCode);
+    });
+}
+
+function addFileCommands(program: CommandType): void {
+  storageCommand(program, 'format')
+    .description("format a node's data directories, with the options of kafka-storage format")
+    .option(...PORT)
+    .option(...HTTP_PORT)
+    .option('-t, --cluster-id <id>', 'the cluster ID (default: random)')
+    .option('-s, --standalone', 'make this node the only initial voter (default)')
+    .option('-I, --initial-controllers <list>', 'the initial voters: id@host:port:directory-id, separated by commas')
+    .option('-N, --no-initial-controllers', 'the node will join an existing quorum')
+    .addOption(
+      new Option('--brokers <n>', 'format all nodes of a cluster for samsa start --brokers')
+        .argParser(brokerCount)
+        .conflicts(['standalone', 'initialControllers']),
+    )
+    .option('-r, --release-version <version>', 'the Kafka release that determines the initial feature levels')
+    .option('-f, --feature <name=level>', 'the level of one feature', collect, [])
+    .option('-S, --add-scram <credential>', "a user: 'SCRAM-SHA-256=[name=alice,password=alice-secret]'", collect, [])
+    .option('-g, --ignore-formatted', 'skip already formatted directories instead of failing')
+    .action(async (file: string | undefined, options: StorageArguments & FormatArguments) => {
+      const { format } = await import('./format.ts');
+      const { env, stdout, stderr } = process;
+      process.exitCode = await format(
+        { file: options.config ?? file, ...sourcesOf(options), env, stdout, stderr },
+        options,
+      );
+    });
+
+  storageCommand(program, 'info')
+    .description("show the contents of a node's data directories, like kafka-storage info")
+    .action(async (file: string | undefined, options: StorageArguments) => {
+      const { info } = await import('./format.ts');
+      const { env, stdout, stderr } = process;
+      process.exitCode = await info({ file: options.config ?? file, ...sourcesOf(options), env, stdout, stderr });
+    });
+
+  program
+    .command('wire')
+    .summary('decode captured Kafka protocol messages')
+    .description(
+      'decode captured messages: read JSON lines {name, type, version, hex}, write {name, version, json, hex}',
+    )
+    .option('--frame', 'treat hex as a complete request or response, including its header')
+    .action(async ({ frame = false }: { frame?: boolean }) => {
+      const { wire } = await import('./wire.ts');
+      const { watchOutputReader } = await import('../common/platform/output-reader.ts');
+      const unread = new AbortController();
+      watchOutputReader(process.stdout.fd, () => unread.abort());
+      await wire(process.stdin, process.stdout, { frame, signal: unread.signal });
+    });
+}
+
+/** Signals readiness to the container image's health check (`deploy/image/entrypoint.mjs`). */
+function announceReady(): void {
+  process.getBuiltinModule('node:diagnostics_channel').channel('samsa:ready').publish({});
+}
+
+function storageCommand(program: CommandType, name: string) {
+  return program
+    .command(name)
+    .argument('[server.properties]', FILE_HELP)
+    .option('-c, --config <file>', 'the same')
+    .option(...DATA_DIR)
+    .option('--set <key=value>', SET_HELP, collect)
+    .option('--default <key=value>', DEFAULT_HELP, collect);
+}
+
+function sourcesOf(options: NodeArguments) {
+  return { set: settingsOf(options), defaults: options.default ?? [], port: options.port, httpPort: options.httpPort };
+}
+
+function machineOption(flags: string, description: string) {
+  return new Option(flags, description).implies({ brokers: 1 }).conflicts('test');
+}
+
+function brokerCount(text: string): number {
+  if (/^[1-9]\d?$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a number from 1 to 99.');
+}
+
+function processId(text: string): number {
+  if (/^\d{1,9}$/.test(text)) return Number(text);
+  throw new InvalidArgumentError('Expected a process ID, or 0.');
+}
+
+function collect(value: string, earlier: string[] = []): string[] {
+  return [...earlier, value];
+}
+
+/**
+ * Sets three V8 flags. Runs only after the broker is ready, because Node.js then recompiles its internal code, which
+ * would delay startup by 15 ms.
+ */
+async function tuneEngine(): Promise<void> {
+  const { setFlagsFromString } = await import('node:v8');
+  // Raise the inlining budget from its default of 920 bytes of bytecode. A request passes through many small functions,
+  // which are slow to call with cold CPU caches. This cuts single-record latency by 8 µs (`latency-1000`).
+  setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
+  // With pretenuring, delayed requests make V8 allocate later request objects in the old generation, where they keep
+  // whole requests alive. The resulting full GCs multiply a work queue's p99 latency.
+  setFlagsFromString('--no-allocation-site-pretenuring');
+  // By default V8 lets the heap grow to four times the live data before collecting, so memory use far exceeds the
+  // configured limits.
+  setFlagsFromString('--heap-growing-percent=100');
+}

@@ -1,0 +1,112 @@
+/** `samsa schema`, and the behaviour that all commands share. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startTestBroker } from '../../support/test-broker.ts';
+import { cli } from './support.ts';
+
+async function start(settings: Record<string, string> = {}) {
+  const { port } = await startTestBroker(settings);
+  const directory = mkdtempSync(join(tmpdir(), 'samsa-cli-'));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const samsa = (line: string, stdin = '') => cli(port, line.split(' '), { stdin });
+  return { samsa, directory, json: async (line: string) => JSON.parse((await samsa(`${line} --json`)).stdout) };
+}
+
+const order = (...fields: object[]) => ({
+  type: 'record',
+  name: 'Order',
+  fields: [{ name: 'id', type: 'int' }, ...fields],
+});
+
+test('samsa schema registers, checks, lists and shows schemas, in the topic that the broker uses', async () => {
+  const { samsa, json, directory } = await start({ 'schema.registry.topic': '_own' });
+  const file = join(directory, 'order.avsc');
+  writeFileSync(file, JSON.stringify(order()));
+  expect((await samsa(`schema check orders-value ${file}`)).stdout).toContain('no versions to compare with');
+  expect((await samsa(`schema register orders-value ${file}`)).stdout).toBe(
+    'registered as orders-value version 1, ID 1\n',
+  );
+  expect(await json(`schema register orders-value ${file}`)).toMatchObject({ version: 1, created: false });
+  const required = JSON.stringify(order({ name: 'note', type: 'string' }));
+  const checked = await samsa('schema check orders-value -', required);
+  expect(checked).toMatchObject({ code: 1, stdout: expect.stringMatching(/^not compatible .*BACKWARD.*note/s) });
+  expect((await samsa('schema register orders-value -', required)).code).toBe(1);
+  const optional = JSON.stringify(order({ name: 'note', type: 'string', default: '' }));
+  expect((await samsa('schema check orders-value -', optional)).code).toBe(0);
+  expect((await samsa('schema register orders-value -', optional)).code).toBe(0);
+  const cart = JSON.stringify({ type: 'record', name: 'Cart', fields: [{ name: 'order', type: 'Order' }] });
+  expect((await samsa('schema register carts -', cart)).stderr).toContain('--type');
+  expect((await samsa('schema register carts - --type avro --reference Order=orders-value@1', cart)).code).toBe(0);
+  expect((await samsa('schema check carts -', '')).stderr).toContain('standard input is empty');
+  expect(await json('schema list')).toEqual([
+    { subject: 'carts', version: 1, id: 3, type: 'AVRO', compatibility: 'BACKWARD' },
+    { subject: 'orders-value', version: 2, id: 2, type: 'AVRO', compatibility: 'BACKWARD' },
+  ]);
+  expect((await samsa('schema show orders-value@1')).stdout).toBe(`${JSON.stringify(order(), null, 2)}\n`);
+  expect(await json('schema show 2')).toMatchObject({ subject: 'orders-value', version: 2, versions: [1, 2] });
+  expect(await samsa('schema show none')).toMatchObject({ code: 1, stderr: "samsa: Subject 'none' not found.\n" });
+  expect((await samsa('topic list --internal')).stdout).toMatch(/^_own /m);
+});
+
+test('samsa schema register does not write to the topic of another registry', async () => {
+  const { samsa, json } = await start({ 'schema.registry': 'read-only' });
+  const refused = await samsa('schema register a - --type avro', '"int"');
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('schema.registry=read-only') });
+  expect(await json('schema list')).toEqual([]);
+});
+
+test('configs and quotas accept durations and sizes', async () => {
+  const { samsa, json } = await start();
+  await samsa('topic create t -c retention.ms=7d -X request.timeout.ms=1m');
+  await samsa('topic alter t -c retention.bytes=1GB');
+  await samsa('config set topic t segment.ms=1.5h');
+  expect((await json('topic describe t'))[0].configs).toEqual({
+    'retention.ms': '604800000',
+    'retention.bytes': '1073741824',
+    'segment.ms': '5400000',
+  });
+  expect(await json('user quota -u alice producer_byte_rate=1MB/s')).toMatchObject([{ value: 1_048_576 }]);
+  expect((await samsa('config set topic t retention.ms=7MB')).code).toBe(1);
+});
+
+test('topic list shows sizes, and group list shows lag', async () => {
+  const { samsa, json } = await start();
+  await samsa('produce t', `${'x'.repeat(2048)}\nb\nc\n`);
+  await samsa('consume t -G g -c 1');
+  const [{ bytes }] = await json('topic list');
+  expect(bytes).toBeGreaterThan(2048);
+  expect((await samsa('topic list')).stdout).toMatch(/ 2\.\d KB\n$/);
+  expect(await json('group list')).toMatchObject([{ group: 'g', members: 0, lag: 2 }]);
+});
+
+test('every command reports a missing topic in the same way', async () => {
+  const { samsa, directory } = await start({ 'auto.create.topics.enable': 'false' });
+  const stderr =
+    'samsa: UNKNOWN_TOPIC_OR_PARTITION: there is no topic typo. List the topics with `samsa topic list`.\n';
+  for (const line of [
+    'topic describe typo',
+    'topic alter typo -p 2',
+    'topic delete typo --yes',
+    'topic delete typo --dry-run',
+    'config get topic typo',
+    'config set topic typo retention.ms=1',
+    'config unset topic typo retention.ms',
+    'produce typo',
+    'consume typo -e',
+    'consume typo -G g',
+    'tail typo',
+    'group reset g --to 0 --topic typo',
+    'cluster elect typo',
+    'cluster moves start typo-0=1',
+    'cluster moves cancel typo',
+    'cluster throttle set 1MB --topic typo',
+    `backup --to ${directory} --topics typo`,
+  ]) {
+    // `produce` waits this long for the topic to be created automatically.
+    const result = await samsa(line === 'produce typo' ? `${line} -X default.api.timeout.ms=1ms` : line, 'x\n');
+    expect.soft(result.code, line).toBe(1);
+    expect.soft(result.stderr.split(/^/m).at(-1), line).toBe(stderr);
+  }
+});
