@@ -5,7 +5,6 @@ import { isBeingRestored } from '../../../protocol/mirror.ts';
 import { partitionKey, partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
-import { scheduledCount } from '../../client/scheduling.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
@@ -14,6 +13,7 @@ import type { Store } from '../../common/storage/store.ts';
 import { readTopics, type TopicDefinition, topicMatcher } from '../copy/topics.ts';
 import { count } from '../health/finding.ts';
 import { recordBackup } from '../health/last-backup.ts';
+import { delayedMessageCount } from '../mirror/delayed-messages.ts';
 import { noMatch } from '../topic-patterns.ts';
 import {
   Archive,
@@ -221,7 +221,7 @@ async function forbiddenTopics(cluster: Cluster, names: readonly string[]): Prom
 
 /** An unavailable scheduler must not prevent a backup. */
 async function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
-  const found = await scheduledCount(cluster, topics).catch((failure: Error) => {
+  const found = await delayedMessageCount(cluster, topics).catch((failure: Error) => {
     warn(`delayed messages are not backed up, and could not be counted: ${failure.message}`);
     return 0;
   });

@@ -7,11 +7,16 @@ import { count } from '../health/finding.ts';
 /** Before Kafka 3.9, brokers look up an unknown special timestamp like any other, and return an offset. */
 const FIRST_STRICT_LIST_OFFSETS_VERSION = 9;
 
+/** Like `scheduledCount`, for a cluster that may run any release of Apache Kafka. */
+export async function delayedMessageCount(source: Cluster, topics: readonly string[]): Promise<number> {
+  const version = (await source.any()).versionOf(listOffsetsRequest) ?? 0;
+  return version < FIRST_STRICT_LIST_OFFSETS_VERSION ? 0 : scheduledCount(source, topics);
+}
+
 /** A warning if delayed messages for these topics are waiting in the source, or might be. */
 export async function delayedMessageWarnings(source: Cluster, topics: readonly string[]): Promise<string[]> {
   try {
-    const version = (await source.any()).versionOf(listOffsetsRequest) ?? 0;
-    const waiting = version < FIRST_STRICT_LIST_OFFSETS_VERSION ? 0 : await scheduledCount(source, topics);
+    const waiting = await delayedMessageCount(source, topics);
     if (waiting === 0) return [];
     return [
       `the source has ${count(waiting, 'delayed message')} waiting; a delayed message is copied only if it is delivered before the promotion`,
