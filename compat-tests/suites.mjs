@@ -158,7 +158,7 @@ export const suites = {
     short: '',
   },
   mirror: {
-    does: 'a Kafka Streams application moves from Apache Kafka to Samsa with a mirror, while both are killed',
+    does: 'Kafka Streams and consumers move from Apache Kafka to three Samsa nodes with a mirror, while brokers are killed',
     programs: ['mirror/mirror.mjs'],
   },
   backup: {

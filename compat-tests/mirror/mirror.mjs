@@ -1,90 +1,153 @@
 /**
- * Moves a running Kafka Streams application from Apache Kafka to Samsa with `samsa mirror`, while both brokers are
- * killed. The application supplies transactions, a compacted changelog and a Java consumer group.
+ * Moves a running Kafka Streams application, a Java consumer and a librdkafka consumer from Apache Kafka to three Samsa
+ * nodes with `samsa mirror`, while brokers on both sides are killed and a topic is compacted. The application supplies
+ * the transactions. The mirror connects with TLS and SCRAM, and has only a consumer's ACLs.
  * `npm run test:compat -- mirror --full`; KAFKA3=3.9.1 uses that release as the source.
  */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { execFile, spawn } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { ensureBuilt, ensureInstalled, root } from '../../scripts/bootstrap.mjs';
-import { startSamsa } from '../support/broker.mjs';
 import { startJavaProcess } from '../support/java-process.mjs';
 import { startJavaService } from '../support/java-service.mjs';
+import { quickJvm } from '../support/jvm.mjs';
 import { startKafka } from '../support/kafka.mjs';
+import { Cluster } from '../support/nodes.mjs';
+import { freePort } from '../support/ports.mjs';
 import { leave, step, until } from '../support/scenarios.mjs';
-import { folder, pythonWith, streamsClassPath } from '../support/tools.mjs';
+import { folder, groupsClassPath, pythonWith, streamsClassPath } from '../support/tools.mjs';
 
 ensureInstalled();
 await ensureBuilt();
 // Imported dynamically, after the build that they depend on.
 const { Raw } = await import('../support/raw.mjs');
-const { committedValues } = await import('../support/read-committed.mjs');
+const { tlsListener } = await import('../support/tls.mjs');
 const { batches, records } = await import('../../dist/protocol/index.js');
 
-const [classPath, python] = [streamsClassPath(), pythonWith('librdkafka')];
+const [classPath, memberClassPath, python] = [streamsClassPath(), groupsClassPath(), pythonWith('librdkafka')];
 const home = mkdtempSync(join(tmpdir(), 'mirror-'));
 const settings = [
   'group.min.session.timeout.ms=1000',
   'offsets.topic.num.partitions=1',
   'transaction.state.log.num.partitions=1',
+  'log.cleaner.backoff.ms=500',
 ];
-const sourceOptions = { settings, logDirs: [join(home, 'source')], kafka3: process.env.KAFKA3 };
-const exec = async (program, ...args) => (await promisify(execFile)(program, args)).stdout;
-const samsa = (at, line) =>
-  exec(process.execPath, join(root, 'dist', 'cli', 'main.js'), ...line.split(' '), '-b', at.address);
+const tls = await tlsListener();
+const secure = { name: 'SASL_SSL', port: await freePort(), protocol: 'SASL_SSL' };
+const sourceOptions = {
+  settings: [
+    ...settings,
+    'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users=User:ANONYMOUS',
+    'ssl.keystore.type=PEM',
+    `ssl.keystore.location=${tls.environment.COMPAT_TLS_KEYSTORE}`,
+    'sasl.enabled.mechanisms=SCRAM-SHA-512',
+    'listener.name.sasl_ssl.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
+  ],
+  listeners: [secure],
+  logDirs: [join(home, 'source')],
+  kafka3: process.env.KAFKA3,
+  startLimitMs: 240_000,
+};
+const clientFile = join(home, 'client.properties');
+writeFileSync(
+  clientFile,
+  `security.protocol=SASL_SSL
+ssl.truststore.location=${tls.environment.COMPAT_TLS_TRUSTSTORE}
+sasl.mechanism=SCRAM-SHA-512
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="mirror" password="secret";`,
+);
+const exec = async (program, args, input) => {
+  const running = promisify(execFile)(program, args);
+  running.child.stdin.end(input);
+  return (await running).stdout;
+};
+const samsa = (at, line, input) =>
+  exec(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...line.split(' '), '-b', at.address], input);
 const read = async (at, count) =>
-  (await exec(python, folder('mirror', 'read.py'), at.address, 'readers', 'lines', `${count}`)).trim().split('\n');
+  (await exec(python, [folder('mirror', 'read.py'), at.address, 'readers', 'lines', `${count}`])).trim().split('\n');
 const startApp = (at, state) =>
   startJavaProcess(classPath, 'WordCount', [at.address, 'count', join(home, state), 'lines', 'counts', 'classic']);
 
-let source, destination, app, words;
+const destination = new Cluster({ settings });
+let source, app, words;
 try {
   source = await startKafka(sourceOptions);
-  destination = await startSamsa({ settings, under: home, startLimitMs: 60_000 });
-  let firstRead;
-  await step('the mirror copies under load, while both brokers are killed', async () => {
+  await destination.start('samsa', 'samsa', 'samsa');
+  await step('a compacted topic is mirrored with its gaps', async () => {
+    await samsa(source, 'user add mirror --password secret');
+    await samsa(source, 'acl add --principal mirror --topic * -o read -o describe_configs');
+    await samsa(source, 'acl add --principal mirror --group * -o describe');
     for (const topic of ['lines', 'counts']) await samsa(source, `topic create ${topic} -p 3`);
+    await samsa(
+      source,
+      'topic create prices -p 1 -c cleanup.policy=compact -c segment.ms=1 -c min.cleanable.dirty.ratio=0',
+    );
+    for (const keys of [10, 20]) await writePrices(keys);
+    await samsa(source, 'produce prices -K :', 'first:end\n');
+    const compacted = await untilCompacted(source, 21);
+    await samsa(destination, `mirror start old --from 127.0.0.1:${secure.port} --from-config ${clientFile}`);
+    await untilCaughtUp();
+    assert.deepEqual((await contents(destination))['prices-0'], compacted);
+  });
+  const firstRead = {};
+  await step('the mirror copies under load, while brokers on both sides are killed', async () => {
     app = startApp(source, 'before');
     words = startJavaService(classPath, 'Words', [], [source.address, 'lines', 'counts']);
-    await samsa(destination, `mirror start old --from ${source.address}`);
     await words.ask('write 1 300 1');
-    await words.ask('complete 120');
-    const written = words.ask('write 2 1200 8');
-    await destination.kill();
-    destination = await startSamsa({ settings, home: destination.home, startLimitMs: 60_000 });
+    await words.ask('complete 240');
+    firstRead.java = await readWithJava(source, 300);
+    const written = words.ask('write 2 1200 20');
+    const { topics } = await ask(destination, 'Metadata', 9, { topics: [{ name: 'prices' }] });
+    const leader = destination.node(topics[0].partitions[0].leaderId);
+    await leader.kill();
+    await writePrices(15);
     await source.kill();
+    await leader.start();
     source = await startKafka({ ...sourceOptions, port: source.home.port });
+    await writePrices(5);
     await written;
-    await words.ask('complete 120');
-    firstRead = await read(source, 500);
+    await words.ask('complete 240');
+    firstRead.librdkafka = await read(source, 500);
     await app.stop();
     const partitions = [{ partitionIndex: 0, offset: 7 }];
-    const topics = [{ name: 'count-KSTREAM-AGGREGATE-STATE-STORE-0000000003-repartition', partitions }];
-    const deleted = await ask(source, 'DeleteRecords', 2, { topics, timeoutMs: 30_000 });
+    const repartition = { name: 'count-KSTREAM-AGGREGATE-STATE-STORE-0000000003-repartition', partitions };
+    const deleted = await ask(source, 'DeleteRecords', 2, { topics: [repartition], timeoutMs: 30_000 });
     assert.ok(deleted.topics[0].partitions[0].lowWatermark >= 7);
+  });
+  await step('both clusters compact the topic to the same records', async () => {
+    // The last record must arrive alone, so that it starts a segment in both clusters.
+    await untilCaughtUp();
+    await samsa(source, 'produce prices -K :', 'second:end\n');
+    const compacted = await untilCompacted(source, 22);
+    await untilCaughtUp();
+    assert.deepEqual(await untilCompacted(destination, 22), compacted);
   });
   let expected;
   await step('the promoted topics have the same records at the same offsets', async () => {
-    await samsa(destination, 'mirror promote old --timeout 120');
+    const { warnings } = JSON.parse(await samsa(destination, 'mirror promote old --timeout 120 --json'));
+    assert.deepEqual(warnings, ["ACLs are not copied, because the source's user lacks DESCRIBE on the cluster"]);
     expected = await contents(source);
     assert.ok(Object.values(expected).flat().length > 10_000);
     assert.deepEqual(await contents(destination), expected);
     await source.kill();
   });
-  await step('a librdkafka group continues with nothing skipped or repeated', async () => {
-    assert.equal(new Set([...firstRead, ...(await read(destination, 1000))]).size, 1500);
-  });
+  for (const [client, readWith] of Object.entries({ librdkafka: read, java: readWithJava })) {
+    await step(`a ${client} group continues with nothing skipped or repeated`, async () => {
+      const all = [...firstRead[client], ...(await readWith(destination, 1500 - firstRead[client].length))];
+      assert.deepEqual([all.length, new Set(all).size], [1500, 1500]);
+    });
+  }
   await step('Kafka Streams continues exactly once, from its mirrored changelog', async () => {
     words.kill();
     app = startApp(destination, 'after');
     words = startJavaService(classPath, 'Words', [], [destination.address, 'lines', 'counts']);
     await words.ask('write 3 100 1');
-    const all = async (topic) =>
-      (await Promise.all([0, 1, 2].map((p) => committedValues((...r) => ask(destination, ...r), topic, p)))).flat();
-    await until('all words to be counted', async () => (await all('counts')).length >= 4800, 120_000);
+    await words.ask('complete 240');
     await app.stop();
     const counts = await samsa(
       destination,
@@ -105,50 +168,119 @@ try {
       4800,
     );
   });
-  await step('Apache Kafka opens the promoted directory', async () => {
+  await step('Apache Kafka opens the promoted directories', async () => {
     expected = await contents(destination);
-    await destination.stop({ keepData: true });
-    source = await startKafka({ settings, logDirs: [destination.home.data] });
-    assert.deepEqual(await until('the logs', () => contents(source).catch(() => undefined), 60_000), expected);
+    await Promise.all(destination.nodes.map((node) => node.stop()));
+    for (const node of destination.nodes) node.kind = 'kafka';
+    await Promise.all(destination.nodes.map((node) => node.start()));
+    assert.deepEqual(await contents(destination), expected);
   });
 } finally {
   words?.kill();
-  await Promise.all([app, source, destination].map((each) => each?.kill()));
+  await Promise.all([app?.kill(), source?.kill(), destination.end()]);
+  tls.remove();
   rmSync(home, { recursive: true, force: true });
 }
 leave();
 
+/** Sends a request to the first broker. */
 async function ask({ address }, ...request) {
-  const raw = await Raw.connect(address, { responseTimeoutMs: 30_000 });
+  const raw = await Raw.connect(address.split(',')[0], { responseTimeoutMs: 30_000 });
   return raw.request(...request).finally(() => raw.close());
 }
 
+/** Returns a function that sends requests to the partition's current leader. */
+async function leaderOf(cluster, topic, partition) {
+  const wanted = { topics: [{ name: topic }], allowAutoTopicCreation: false };
+  const { brokers, topics } = await ask(cluster, 'Metadata', 9, wanted);
+  const { leaderId } = topics[0].partitions.find(({ partitionIndex }) => partitionIndex === partition);
+  const { host, port } = brokers.find(({ nodeId }) => nodeId === leaderId);
+  return (...request) => ask({ address: `${host}:${port}` }, ...request);
+}
+
+/** Repeats a read for as long as leaders change. Rejects with the last error. */
+async function despiteElections(readOnce) {
+  let failure;
+  const attempt = () =>
+    readOnce().catch((error) => {
+      failure = error;
+    });
+  return until('the leaders', attempt, 120_000).catch(() => Promise.reject(failure));
+}
+
+/** Writes 200 records with this many different keys. */
+function writePrices(keys) {
+  return samsa(source, 'produce prices -K :', Array.from({ length: 200 }, (_, at) => `${at % keys}:${at}\n`).join(''));
+}
+
+/** Resolves with the partition's contents once it has one record per key. */
+function untilCompacted(cluster, keys) {
+  const compacted = async () => {
+    const lines = await despiteElections(() => partitionContents(cluster, 'prices', 0));
+    return lines.length === 1 + keys && lines;
+  };
+  return until('compaction', compacted, 120_000);
+}
+
+/** Resolves once the mirror has the last record of `prices`. */
+async function untilCaughtUp() {
+  const last = async (cluster) => (await despiteElections(() => partitionContents(cluster, 'prices', 0))).at(-1);
+  const wanted = await last(source);
+  await until('the mirror', async () => (await last(destination)) === wanted, 240_000).catch(async ({ message }) =>
+    assert.fail(`${message}: ${await samsa(destination, 'mirror status old')}`),
+  );
+}
+
+/** Reads at least `count` records of `lines` as a group of Java's consumer, commits, and returns their positions. */
+async function readWithJava({ address }, count) {
+  const args = [...quickJvm, '-cp', memberClassPath, 'Member', address, 'java-readers', 'lines'];
+  const member = spawn('java', args, { stdio: ['pipe', 'pipe', 'ignore'], timeout: 120_000 });
+  const positions = [];
+  for await (const line of createInterface({ input: member.stdout })) {
+    const [, event, ...read] = line.split(' ');
+    if (event === 'read') positions.push(...read);
+    if (positions.length >= count) member.stdin.end();
+  }
+  return positions;
+}
+
 /** All records and markers from the log start offset, by partition. */
-async function contents(broker) {
-  const found = {};
-  const { topics } = await ask(broker, 'Metadata', 9, { topics: null });
-  for (const { name: topic, partitions } of topics.filter(({ isInternal }) => !isInternal)) {
-    for (const { partitionIndex: partition } of partitions) {
-      const wanted = [{ name: topic, partitions: [{ partitionIndex: partition, timestamp: -2n }] }];
-      const listed = await ask(broker, 'ListOffsets', 6, { replicaId: -1, topics: wanted });
-      let fetchOffset = listed.topics[0].partitions[0].offset;
-      const lines = [`start ${fetchOffset}`];
-      for (;;) {
-        const fetched = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 24 }] }];
-        const { responses } = await ask(broker, 'Fetch', 12, { maxWaitMs: 0, minBytes: 0, topics: fetched });
-        const { errorCode, records: bytes } = responses[0].partitions[0];
-        assert.equal(errorCode, 0);
-        if (!(bytes?.length > 0)) break;
-        for (const batch of batches(bytes)) {
-          for (const { offset, timestamp, key, value } of records(batch)) {
-            if (offset >= fetchOffset)
-              lines.push(`${offset} ${timestamp} ${key?.toString('hex')} ${value?.toString('hex')}`);
-          }
-          fetchOffset = batch.nextOffset;
-        }
+function contents(cluster) {
+  return despiteElections(async () => {
+    const found = {};
+    const { topics } = await ask(cluster, 'Metadata', 9, { topics: null });
+    for (const { name: topic, partitions } of topics.filter(({ isInternal }) => !isInternal)) {
+      for (const { partitionIndex: partition } of partitions) {
+        found[`${topic}-${partition}`] = await partitionContents(cluster, topic, partition);
       }
-      found[`${topic}-${partition}`] = lines;
+    }
+    return found;
+  });
+}
+
+async function partitionContents(cluster, topic, partition) {
+  const request = await leaderOf(cluster, topic, partition);
+  const offsetAt = async (timestamp) => {
+    const topics = [{ name: topic, partitions: [{ partitionIndex: partition, timestamp }] }];
+    const [listed] = (await request('ListOffsets', 6, { replicaId: -1, topics })).topics[0].partitions;
+    assert.equal(listed.errorCode, 0);
+    return listed.offset;
+  };
+  let fetchOffset = await offsetAt(-2n);
+  const lines = [`start ${fetchOffset}`];
+  // A new leader rejects this lookup until its high watermark is up to date.
+  for (const endOffset = await offsetAt(-1n); fetchOffset < endOffset; ) {
+    const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 << 24 }] }];
+    const { responses } = await request('Fetch', 12, { maxWaitMs: 0, minBytes: 0, topics });
+    const { errorCode, records: bytes } = responses[0].partitions[0];
+    assert.ok(errorCode === 0 && bytes.length > 0, `${topic}-${partition} at ${fetchOffset}: error ${errorCode}`);
+    for (const batch of batches(bytes)) {
+      for (const { offset, timestamp, key, value } of records(batch)) {
+        if (offset >= fetchOffset)
+          lines.push(`${offset} ${timestamp} ${key?.toString('hex')} ${value?.toString('hex')}`);
+      }
+      fetchOffset = batch.nextOffset;
     }
   }
-  return found;
+  return lines;
 }

@@ -9,7 +9,6 @@ import { quickJvm } from './jvm.mjs';
 import { freePort } from './ports.mjs';
 import { javaClassPath, kafka3ClassPath, run } from './tools.mjs';
 
-const startLimitMs = 60_000;
 const stopLimitMs = 60_000;
 
 /**
@@ -35,6 +34,7 @@ export async function startKafka({
   kafka3,
   clusterId = randomBytes(16).toString('base64url'),
   log = 'ignore',
+  startLimitMs = 60_000,
   signal,
 } = {}) {
   port ??= await freePort();
