@@ -14,7 +14,7 @@ import type { Store } from '../../common/storage/store.ts';
 import { addAcls, readAcls } from '../copy/acls.ts';
 import { type GroupOffset, writeGroupOffsets } from '../copy/group-offsets.ts';
 import { addSchemas, readSchemas } from '../copy/schemas.ts';
-import { topicMatcher } from '../copy/topics.ts';
+import { topicMatcher, withSourceDefaults } from '../copy/topics.ts';
 import {
   checkMirrorSupport,
   createMirrorTopic,
@@ -97,8 +97,11 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   const targets = selectTargets(source, options, warn);
   await checkMirrorSupport(cluster);
   const { unfinished, isPromoting } = await findUnfinished(cluster, targets);
-  const missing = isPromoting ? [] : targets.filter(({ topic }) => !unfinished.has(topic.name));
-  for (const { topic } of missing) await createMirrorTopic(cluster, topic, { validateOnly: true });
+  const missing: NewMirrorTopic[] = [];
+  for (const { topic } of targets.filter((each) => !isPromoting && !unfinished.has(each.topic.name))) {
+    const effective = await createMirrorTopic(cluster, topic, { validateOnly: true });
+    missing.push({ ...topic, configs: withSourceDefaults(topic.configs, effective) });
+  }
 
   const plan = await planRestore(cluster, source, targets, options, warn);
   const { cut, offsets, acls, schemas, schemasTopic } = plan;
@@ -118,7 +121,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
     if (!isPromoting) {
       // ACLs come first, so that no record is ever readable without them.
       await addAcls(cluster, acls);
-      for (const { topic } of missing) await createMirrorTopic(cluster, topic);
+      for (const topic of missing) await createMirrorTopic(cluster, topic);
       await copyRecords(cluster, targets, cut, plan.endOf, options);
       await addQuotas(cluster, plan.isWhole ? source.state.quotas : [], warn);
       const groupConfigs = source.state.groupConfigs.filter(({ group }) => plan.isWhole || groups.has(group));

@@ -80,6 +80,18 @@ export function readTopics(
   });
 }
 
+/**
+ * Adds Kafka's default for each of the `INHERITED_KEYS` that `configs` omits, if the destination has another default.
+ * @param effective the configs that the topic would have in the destination
+ */
+export function withSourceDefaults(
+  configs: ReadonlyMap<string, string>,
+  effective: Readonly<Record<string, string>>,
+): Map<string, string> {
+  const defaults = [...INHERITED_KEYS].map((key) => [key, String(findTopicKey(key)!.default)] as const);
+  return new Map([...defaults.filter(([key, value]) => (effective[key] ?? value) !== value), ...configs]);
+}
+
 function isCopied({ name, value, configSource }: DescribedConfig): boolean {
   if (configSource === ConfigSource.TOPIC_CONFIG) return true;
   if (!INHERITED_KEYS.has(name)) return false;

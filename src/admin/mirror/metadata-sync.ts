@@ -134,7 +134,10 @@ export class MetadataSync {
     const { name, partitions, topicId: source } = topic;
     const configs = new Map(Object.entries(topic.configs));
     const local = localTopic(name);
-    if (local === undefined) return createMirrorTopic(destination, { name, partitions, configs, mirror, source });
+    if (local === undefined) {
+      await createMirrorTopic(destination, { name, partitions, configs, mirror, source });
+      return;
+    }
     if (this.#copyOf(topic) === undefined) {
       const isOwn = mirrorTopicState(local.configs)?.mirror === mirror;
       const why = isOwn ? 'the source has recreated it' : 'a topic of this name already exists in this cluster';

@@ -56,12 +56,12 @@ export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
   });
 }
 
-/** Rejects with TOPIC_ALREADY_EXISTS if the name is taken. */
+/** Resolves with the topic's effective configs. Rejects with TOPIC_ALREADY_EXISTS if the name is taken. */
 export async function createMirrorTopic(
   cluster: Cluster,
   { name, partitions, configs, mirror, source, replicationFactor = -1 }: NewMirrorTopic,
   { validateOnly = false } = {},
-): Promise<void> {
+): Promise<Record<string, string>> {
   const topic = {
     name,
     numPartitions: partitions,
@@ -77,6 +77,7 @@ export async function createMirrorTopic(
     validateOnly,
   });
   throwIfFailed(created[0]!, `topic ${name}`);
+  return Object.fromEntries((created[0]!.configs ?? []).map((config) => [config.name, config.value ?? '']));
 }
 
 /**

@@ -314,6 +314,18 @@ test('a restored topic keeps the retention and compaction lag that it inherited 
   });
 });
 
+test("a restored topic does not inherit the destination's shorter retention or its compaction", async () => {
+  const directory = temporaryDirectory();
+  const old = await startNode({ topics: { orders: 1 } });
+  await old.json('backup', '--to', directory);
+  const fresh = await startNode({ configs: { 'log.retention.hours': 1, 'log.cleanup.policy': 'compact' } });
+  await fresh.json('restore', '--from', directory);
+  expect((await fresh.json('topic', 'describe', 'orders'))[0].configs).toEqual({
+    'cleanup.policy': 'delete',
+    'retention.ms': '604800000',
+  });
+});
+
 test('a backup omits a previously backed-up topic only with --full, or if the topic was deleted', async () => {
   const { run, json } = await startNode({ topics: { audit: 1, orders: 1, payments: 1 } });
   const backup = ['backup', '--to', temporaryDirectory()];
