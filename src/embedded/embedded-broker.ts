@@ -3,6 +3,7 @@ import type { Broker } from '../broker/node/broker.ts';
 import type { LocalClient } from '../client/local/local-client.ts';
 import type { NewTopic } from '../client/topics.ts';
 import { hostAndPort } from '../common/net/address.ts';
+import type { AdjustableClock } from '../common/platform/adjustable-clock.ts';
 import type { Clock } from '../common/platform/clock.ts';
 import type { Init } from '../services/init/init.ts';
 import type { FaultInjector } from './active-fault.ts';
@@ -32,7 +33,7 @@ export interface EmbeddedParts {
   /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
   readonly init: Init | undefined;
-  readonly clock: Clock & TestClock;
+  readonly clock: AdjustableClock;
   readonly faults: Faults;
   readonly earlierTopics: EarlierTopics;
   /** The wall clock, for code that waits for the broker. */
@@ -58,6 +59,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   #launched: LaunchedBroker;
   readonly #topics: readonly NewTopic[];
   readonly #init: Init | undefined;
+  readonly #clock: AdjustableClock;
   readonly #faults: Faults;
   readonly #earlierTopics: EarlierTopics;
   readonly #cleanUp: () => Promise<void>;
@@ -75,6 +77,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     this.#cleanUp = cleanUp;
     this.brokerClock = clock;
     this.clock = clock;
+    this.#clock = clock;
     this.faults = faults;
     this.#faults = faults;
     this.#earlierTopics = earlierTopics;
@@ -187,8 +190,8 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
 
   /**
    * Resets the broker to its state after `startBroker` on an empty directory (`Broker.reset`) and removes all faults.
-   * Requests held by faults are dropped and their connections closed. Other clients stay connected, and the clock is
-   * unchanged. If the in-memory disk has failed, a new broker takes over the ports and all connections are closed.
+   * Requests held by faults are dropped and their connections closed. Other clients stay connected. The clock returns to
+   * real time. If the in-memory disk has failed, a new broker takes over the ports and all connections are closed.
    * Concurrent resets are serialized.
    */
   reset(): Promise<void> {
@@ -198,6 +201,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   async #reset(): Promise<void> {
     this.forgetContent();
     this.#faults.abandon();
+    await this.#clock.rewind();
     const failure = this.#launched.failure();
     if (failure !== undefined) {
       if (this.#relaunch === null) throw failure;

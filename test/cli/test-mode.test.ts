@@ -185,9 +185,11 @@ describe('a single broker', () => {
     expect((await produced).status).toBe(200);
   });
 
-  test('the clock can be advanced', async () => {
+  test('the clock can be advanced, and a reset returns it to real time', async () => {
     const before = (await samsa.call('GET /clock')).body.now;
     expect((await samsa.call('POST /clock/advance', { ms: 60_000 })).body.now).toBeGreaterThanOrEqual(before + 60_000);
+    await samsa.call('POST /reset');
+    expect((await samsa.call('GET /clock')).body.now).toBeLessThanOrEqual(Date.now());
   });
 
   test.each([

@@ -169,6 +169,30 @@ test("advancing a cluster's clock by a week expires records on all brokers, with
   expect(await leadership()).toEqual(before);
 });
 
+describe.each([
+  ['broker', startBroker],
+  ['cluster', startCluster],
+])('resetting a %s', (_, start) => {
+  test('returns the clock to real time, so that later records do not expire', async () => {
+    await using samsa = await start({ topics: { orders: 1 } });
+    await samsa.produce('orders', { value: 'tea' });
+    // The reset also undoes an advance that the test did not await.
+    const advancing = samsa.clock.advance(30 * DAY_MS);
+    await samsa.reset();
+    await advancing;
+    expect(samsa.clock.now()).toBeLessThanOrEqual(Date.now());
+    expect(samsa.clock.now()).toBeGreaterThan(Date.now() - DAY_MS);
+
+    // External clients take timestamps from the system clock.
+    await samsa.produce('orders', { value: 'milk', timestamp: Date.now() });
+    await samsa.clock.advance(DAY_MS);
+    expect((await samsa.records('orders')).map(({ value }) => String(value))).toEqual(['milk']);
+    // Retention still runs, after its default of 7 days.
+    await samsa.clock.advance(7 * DAY_MS);
+    await samsa.waitFor(async () => (await samsa.records('orders')).length === 0, POLL_TIMEOUT_MS);
+  });
+});
+
 test('waitTimeoutMs sets the default timeout of waits, and survives a reset', async () => {
   const broker = await started();
   broker.waitTimeoutMs = 20;

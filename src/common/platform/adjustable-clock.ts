@@ -39,6 +39,8 @@ export class AdjustableClock implements Clock {
   /** The inner clock's time when the current `advance` started. Real time is frozen until it completes. */
   #paused: { readonly nowMs: number; readonly monotonicMs: number } | undefined;
   #aheadMs = 0;
+  /** The part of `#aheadMs` that applies only to monotonic time. */
+  #rewoundMs = 0;
   #order = 0;
 
   constructor(inner: Clock = new SystemClock()) {
@@ -46,7 +48,7 @@ export class AdjustableClock implements Clock {
   }
 
   now(): number {
-    return Math.floor((this.#paused?.nowMs ?? this.#inner.now()) + this.#aheadMs);
+    return Math.floor((this.#paused?.nowMs ?? this.#inner.now()) + (this.#aheadMs - this.#rewoundMs));
   }
 
   monotonic(): number {
@@ -79,6 +81,16 @@ export class AdjustableClock implements Clock {
     if (!(Number.isFinite(ms) && ms >= 0))
       throw new RangeError(`cannot advance the clock by ${ms} ms: expected a finite, non-negative number`);
     return this.#advances.run(() => this.#advance(ms));
+  }
+
+  /**
+   * Returns `now` to real time, once pending advances have completed. Like a step of the system clock, this affects
+   * neither monotonic time nor timers.
+   */
+  rewind(): Promise<void> {
+    return this.#advances.run(async () => {
+      this.#rewoundMs = this.#aheadMs;
+    });
   }
 
   async #advance(ms: number): Promise<void> {

@@ -239,16 +239,18 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
 
   /**
    * Removes everything that clients have created, and recreates the `topics` and `init` of `startCluster`. Starts any
-   * stopped brokers, heals the network and removes faults. Concurrent resets are serialized.
+   * stopped brokers, heals the network, removes faults and returns the clock to real time. Concurrent resets are
+   * serialized.
    */
   reset(): Promise<void> {
     return this.#lifetime.reset(() => this.#reset());
   }
 
   async #reset(): Promise<void> {
-    const { nodes, faults, earlierTopics, topics, init } = this.#parts;
+    const { nodes, faults, earlierTopics, topics, init, testClock } = this.#parts;
     this.forgetContent();
     for (const each of [faults, ...nodes.map((node) => node.faults)]) each.abandon();
+    await testClock.rewind();
     await this.heal();
     await Promise.all(nodes.map((node) => node.start()));
     if (this.#wasIsolatedSinceReset) await this.#renewSessions();

@@ -102,7 +102,7 @@ class Node:
 
 
 class Clock:
-    """The brokers' clock. A reset does not move it back."""
+    """The brokers' clock. A reset returns it to real time."""
 
     def __init__(self, process: Process) -> None:
         self._process = process

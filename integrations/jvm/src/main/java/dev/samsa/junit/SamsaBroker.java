@@ -94,7 +94,10 @@ public sealed class SamsaBroker implements AutoCloseable permits SamsaCluster {
     return Instant.ofEpochMilli(process.get("/clock").number("now"));
   }
 
-  /** Advances the broker's clock, and fires the timers that become due: retention, session timeouts and delays. */
+  /**
+   * Advances the broker's clock, and fires the timers that become due: retention, session timeouts and delays. A reset
+   * returns the clock to real time.
+   */
   public Instant advanceClock(Duration duration) {
     return Instant.ofEpochMilli(process.post("/clock/advance", "ms", duration.toMillis()).number("now"));
   }
