@@ -56,6 +56,11 @@ export const suites = {
     programs: ['embedded/embedded.mjs'],
     short: '',
   },
+  runtimes: {
+    does: 'the library and the commands on Bun and Deno; `-- NAME` runs one',
+    programs: ['runtimes/runtimes.mjs'],
+    short: '',
+  },
   'data-directory': {
     does: 'Samsa opens Apache Kafka data directories, and vice versa',
     programs: ['data-directory/data-directory.mjs'],
@@ -282,7 +287,7 @@ export const suites = {
     isAlone: true,
   },
   recipes: {
-    does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- NAME` runs one',
+    does: 'the recipes of docs/recipes: Testcontainers, NestJS, GitHub Actions, Compose; needs root; `-- PREFIX` selects recipes',
     programs: ['recipes/recipes.mjs'],
   },
   delayed: {
