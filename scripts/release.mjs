@@ -2,7 +2,8 @@
  * `npm run release`: builds the artefacts into `release/`, with their SBOMs and `SHA256SUMS`. It publishes nothing.
  *
  *   PART …           any of: package, chart, a target such as linux-x64, python (all wheels), python-TARGET, image,
- *                    image-root (only the image's files), jvm (pins the executables in the directory), sums
+ *                    testcontainers (the image for Testcontainers), image-root (only the images' files), jvm (pins the
+ *                    executables in the directory), sums
  *   --out DIRECTORY
  *   --tag NAME       the image tag (`samsa:VERSION`)
  */
@@ -27,6 +28,8 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
 });
 const out = resolve(options.out);
+/** The modules parse the tag as a Confluent Platform version, and use KRaft from 8.0.0 on (ADR 0111). */
+const TESTCONTAINERS_TAG = 'samsa-testcontainers:8.0.0';
 const imageRoot = join(out, 'image-root');
 /** The single executables built in this run, by target. */
 const singleFiles = new Map();
@@ -36,7 +39,8 @@ const parts = {
   chart: buildChart,
   ...Object.fromEntries(Object.keys(targets).map((target) => [target, () => singleFile(target)])),
   python: buildWheels,
-  image: buildImage,
+  image: () => buildImage('image', options.tag),
+  testcontainers: () => buildImage('testcontainers', TESTCONTAINERS_TAG, ['--target', 'testcontainers']),
   jvm: () => buildJvm(toolOf('jvm part', ['mvn']), out),
 };
 const otherParts = {
@@ -100,30 +104,31 @@ async function buildWheel(target) {
   for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);
 }
 
-/** Returns the components of the image. */
+/** Returns the components of each image. */
 async function buildRoot() {
   toolOf('image', ['dpkg-query']);
   const { path, program, components } = await singleFile(ownTarget());
-  return [...components, ...systemComponents(buildImageRoot(path, program, imageRoot))];
+  const packages = Object.entries(buildImageRoot(path, program, imageRoot));
+  return Object.fromEntries(packages.map(([part, debian]) => [part, [...components, ...systemComponents(debian)]]));
 }
 
 /** Builds for this machine's architecture. The files replace the Dockerfile's `root` stage, so nothing is pulled. */
-async function buildImage() {
+async function buildImage(part, tag, target = []) {
   const builder = toolOf('image', ['buildah', 'docker']);
-  const name = `samsa-image-${ownTarget()}.tar`;
-  writeSbom(name, await buildRoot());
+  const name = `samsa-${part}-${ownTarget()}.tar`;
+  writeSbom(name, (await buildRoot())[part]);
   const file = ['--file', join(root, 'deploy', 'Dockerfile')];
-  const build = ['build', ...file, '--build-context', `root=${imageRoot}`, '--tag', options.tag];
+  const build = ['build', ...file, ...target, '--build-context', `root=${imageRoot}`, '--tag', tag];
   const label = ['--label', `org.opencontainers.image.version=${version}`];
   const run = (...args) => execFileSync(builder, args, { stdio: ['ignore', 'ignore', 'inherit'] });
   rmSync(join(out, name), { force: true });
   if (builder === 'buildah') {
     // The OCI format does not support health checks.
     run(...build, ...label, '--quiet', '--format', 'docker', imageRoot);
-    run('push', '--quiet', options.tag, `docker-archive:${join(out, name)}:${options.tag}`);
+    run('push', '--quiet', tag, `docker-archive:${join(out, name)}:${tag}`);
   } else {
     run(...build, ...label, imageRoot);
-    run('save', '--output', join(out, name), options.tag);
+    run('save', '--output', join(out, name), tag);
   }
   if (!positionals.includes('image-root')) rmSync(imageRoot, { recursive: true });
 }

@@ -16,7 +16,12 @@ const [directory, ...names] = process.argv.slice(2);
 const socket = join(directory, 'docker.sock');
 // Disables Ryuk, the container cleanup service, whose image would have to be pulled from a registry.
 Object.assign(process.env, { DOCKER_HOST: `unix://${socket}`, TESTCONTAINERS_RYUK_DISABLED: 'true' });
-await podman('tag', IMAGE, 'docker.io/library/samsa:latest');
+// If CI runs in a container, the Python library would assume that the engine is outside of it.
+process.env.TESTCONTAINERS_CONNECTION_MODE = 'docker_host';
+// Docker's API resolves short names to Docker Hub.
+for (const image of (await podman('images', '--format', '{{.Repository}}:{{.Tag}}')).match(/^localhost\/.*/gm) ?? []) {
+  await podman('tag', image, image.replace('localhost', 'docker.io/library'));
+}
 spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();
 await until("Docker's API", () => existsSync(socket));
 
@@ -34,8 +39,16 @@ const recipes = {
   compose,
   'github-actions': githubActions,
 };
+/** Options of the modules that the recipes do not use. */
+const variants = {
+  'testcontainers-node': { SASL: passes('cp ../variants/sasl.mjs . && node sasl.mjs', /^authenticated$/m) },
+  'testcontainers-python': { KRaft: passes('.venv/bin/python ../variants/kraft.py', /^\[0, 1, 2\]$/m) },
+};
 for (const name of names) {
   await scenario(name, () => recipes[name](name));
+  for (const [variant, check] of Object.entries(variants[name] ?? {})) {
+    await scenario(`${name} with ${variant}`, () => check(name));
+  }
   await podman('rm', '--all', '--force', '--time', '0');
 }
 

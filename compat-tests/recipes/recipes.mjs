@@ -1,6 +1,7 @@
 /**
  * `npm run test:compat -- recipes`: runs a copy of each project in `docs/recipes/` with the release artefacts.
- * Dependencies are installed first, since the recipes run without a network (`isolated.mjs`). Arguments select recipes.
+ * Dependencies are installed first, since the recipes run without a network (`isolated.mjs`). Arguments select recipes
+ * by prefix: `testcontainers` runs all four.
  */
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
@@ -26,16 +27,23 @@ await withContainers(async (home) => {
     compose: 'true',
     'github-actions': 'true',
   };
-  const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(installs);
-  release(out, 'package', 'image');
+  const prefixes = process.argv.length > 2 ? process.argv.slice(2) : [''];
+  const names = Object.keys(installs).filter((name) => prefixes.some((prefix) => name.startsWith(prefix)));
+  if (names.length === 0) throw new Error(`no such recipe; the recipes are ${Object.keys(installs).join(', ')}`);
+  const partOf = (name) =>
+    ({ nestjs: 'package', compose: 'image', 'github-actions': 'image' })[name] ?? 'testcontainers';
+  release(out, ...new Set(names.map(partOf)));
   npmInstall('kafkajs');
-  installProgram('docker-compose');
+  if (names.includes('compose')) installProgram('docker-compose');
+  // Compiling without optimization halves the build time.
+  process.env.GOFLAGS = "'-gcflags=all=-N -l' -vet=off";
   mkdirSync(join(home, 'bin'));
   symlinkSync(join(out, fileNameOf(ownTarget())), join(home, 'bin', 'samsa'));
   Object.assign(process.env, { PATH: join(home, 'bin') + delimiter + process.env.PATH, SAMSA_CACHE_DIR: home });
 
   const recipes = join(home, 'recipes');
   cpSync(join(root, 'docs', 'recipes'), recipes, { recursive: true });
+  cpSync(folder('recipes', 'variants'), join(recipes, 'variants'), { recursive: true });
   for (const name of names.filter((each) => installs[each] !== 'true')) {
     await scenario(`${name}: install`, () => void run('sh', ['-c', installs[name]], { cwd: join(recipes, name) }));
   }

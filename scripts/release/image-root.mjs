@@ -1,7 +1,7 @@
 /**
- * Builds the image's files in two folders that `deploy/Dockerfile` copies. `samsa/` has the single executable, and the
+ * Builds the image's files in three folders that `deploy/Dockerfile` copies. `samsa/` has the single executable, and the
  * paths that users of other images expect. `system/` has the few Debian files that the executable needs, copied from
- * this machine.
+ * this machine. `testcontainers/` replaces `system/` in the image for Testcontainers, and adds a shell.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -54,9 +54,35 @@ const ETC = {
   '/etc/nsswitch.conf': 'hosts: files dns\n',
 };
 
+/** The programs that the start scripts of the Testcontainers modules use, by Debian package. */
+const TESTCONTAINERS_PROGRAMS = {
+  bash: ['bash'],
+  coreutils: ['cat', 'cut', 'sleep'],
+  grep: ['grep'],
+  hostname: ['hostname'],
+  sed: ['sed'],
+};
+const NO_OP = '#!/bin/bash\n';
+/** The files of Confluent's image that those scripts run or edit. */
+const TESTCONTAINERS_SCRIPTS = {
+  '/etc/confluent/docker/bash-config': NO_OP,
+  '/etc/confluent/docker/ensure': NO_OP,
+  '/etc/confluent/docker/configure': `#!/bin/bash
+# Testcontainers appends a kafka-storage command. Samsa formats its directory at startup, so only a SCRAM user matters.
+function kafka-storage {
+  while (($# > 1)); do
+    if [[ $1 == --add-scram ]]; then samsa-entrypoint format --ignore-formatted "$1" "$2" || exit; fi
+    shift
+  done
+}
+`,
+  // The Python module starts ZooKeeper by default, but nothing connects to it.
+  '/usr/local/bin/zookeeper-server-start': NO_OP,
+};
+
 /**
  * @param singleFile the executable for this machine, which must run Debian or Ubuntu
- * @returns `{ name, version }` of the Debian packages whose files are in the image
+ * @returns for each image, `{ name, version }` of the Debian packages whose files it contains
  */
 export function buildImageRoot(singleFile, program, directory) {
   rmSync(directory, { recursive: true, force: true });
@@ -65,7 +91,10 @@ export function buildImageRoot(singleFile, program, directory) {
     addSamsa(tree(join(directory, 'samsa')), singleFile, program);
     const natives = [...program.files.keys()].filter((path) => path.endsWith('.node'));
     const binaries = [singleFile, ...natives.map((path) => join(directory, 'samsa', CACHE, program.name, path))];
-    return addSystem(tree(join(directory, 'system')), binaries);
+    return {
+      image: addSystem(tree(join(directory, 'system')), binaries),
+      testcontainers: addTestcontainers(tree(join(directory, 'testcontainers')), binaries),
+    };
   } finally {
     process.umask(umask);
   }
@@ -85,10 +114,24 @@ function addSamsa(to, singleFile, { name, files }) {
   for (const path of MOUNT_POINTS) to.directory(path, 0o755);
 }
 
+function addTestcontainers(to, binaries) {
+  const programs = Object.values(TESTCONTAINERS_PROGRAMS).flatMap((names) => names.map((name) => `/bin/${name}`));
+  for (const path of programs) to.copy([`/usr${path}`, path].find(existsSync), path);
+  to.link('bash', '/bin/sh');
+  // The start scripts edit these files, and `sed -i` also writes to their directory.
+  to.directory('/etc/confluent/docker', 0o777);
+  for (const [path, text] of Object.entries(TESTCONTAINERS_SCRIPTS)) to.write(path, text, 0o777);
+  to.link('/etc/confluent/docker/run', '/etc/confluent/docker/launch');
+  // The Go module copies its start script here.
+  to.directory('/usr/sbin', 0o755);
+  const installed = programs.map((path) => to.pathOf(path));
+  return addSystem(to, [...binaries, ...installed], Object.keys(TESTCONTAINERS_PROGRAMS));
+}
+
 /**
  * Copies the system files, and writes their package metadata where distroless images keep it, so that scanners find it.
  */
-function addSystem(to, binaries) {
+function addSystem(to, binaries, programPackages = []) {
   const libraries = librariesOf(binaries);
   for (const path of libraries) to.copy(path, path);
   for (const [path, text] of Object.entries(ETC)) to.write(path, text);
@@ -96,7 +139,7 @@ function addSystem(to, binaries) {
   const owners = output('dpkg-query', ['--search', ...libraries.map((path) => `*/${basename(path)}`)]);
   const architecture = output('dpkg', ['--print-architecture']).trim();
   const names = [...owners.matchAll(new RegExp(`^([^:\\s]+):${architecture}: `, 'gm'))].map(([, name]) => name);
-  return [...new Set(names)].sort().map((name) => {
+  return [...new Set([...names, ...programPackages])].sort().map((name) => {
     const status = output('dpkg-query', ['--status', `${name}:${architecture}`]);
     to.write(`/var/lib/dpkg/status.d/${name}`, status);
     const copyright = `/usr/share/doc/${name}/copyright`;
@@ -117,7 +160,11 @@ export function tree(base) {
     return join(base, path);
   };
   return {
-    write: (path, content) => writeFileSync(place(path), content),
+    pathOf: place,
+    write(path, content, mode) {
+      writeFileSync(place(path), content);
+      if (mode !== undefined) chmodSync(place(path), mode);
+    },
     link: (target, path) => symlinkSync(target, place(path)),
     copy(source, path) {
       copyFileSync(source, place(path));

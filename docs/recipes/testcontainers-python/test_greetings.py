@@ -1,23 +1,12 @@
-import socket
-
 import pytest
 from kafka import KafkaConsumer, KafkaProducer
-from testcontainers.core.container import DockerContainer
-from testcontainers.core.wait_strategies import LogMessageWaitStrategy
+from testcontainers.community.kafka import KafkaContainer
 
 
 @pytest.fixture(scope="session")
 def bootstrap_servers():
-    with socket.create_server(("", 0)) as free:
-        port = free.getsockname()[1]
-    samsa = (
-        DockerContainer("samsa")
-        .with_bind_ports(port, port)
-        .with_env("KAFKA_ADVERTISED_LISTENERS", f"PLAINTEXT://localhost:{port}")
-        .waiting_for(LogMessageWaitStrategy("ready after"))
-    )
-    with samsa:
-        yield f"localhost:{port}"
+    with KafkaContainer("samsa-testcontainers:8.0.0") as kafka:
+        yield kafka.get_bootstrap_server()
 
 
 def test_a_greeting_comes_back(bootstrap_servers):
