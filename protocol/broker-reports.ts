@@ -58,6 +58,10 @@ export interface Finding {
   readonly advice?: string;
   /** The affected topics, in machine-readable form. */
   readonly topics?: readonly string[];
+  /** Identifies a root cause, such as `brokers-down`. Findings with the same cause are listed together. */
+  readonly cause?: string;
+  /** Whether this follows from its cause, which an earlier finding describes. */
+  readonly isConsequence?: boolean;
 }
 
 /** One broker's part of a mirror. Lag values are null while they are unknown. */

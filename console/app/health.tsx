@@ -33,7 +33,10 @@ export function Alarm() {
   const { data: cluster, failure } = useHealth();
   if (cluster === undefined || failure !== undefined) return null;
   const down = cluster.nodes.filter(({ state }) => state === 'down').map(({ id }) => id);
-  const problem = cluster.findings.find(({ status }) => status === 'problem');
+  // The banner names the nodes that are down, so it skips their finding in favour of its worst consequence.
+  const problem = cluster.findings.find(
+    ({ status, cause, isConsequence }) => status === 'problem' && (cause !== 'brokers-down' || isConsequence),
+  );
   const texts = [
     ...(down.length === 0 ? [] : [down.length === 1 ? `node ${down[0]} is down` : `nodes ${down.join(', ')} are down`]),
     ...(problem === undefined ? [] : [problem.text]),

@@ -1,13 +1,11 @@
 import { Button } from '@mantine/core';
 import { useState } from 'react';
-import { type Cluster, electLeaders, type Finding } from '../api/cluster.ts';
+import { type Cluster, electLeaders } from '../api/cluster.ts';
 import { okIcon, warningIcon } from '../app/icons.tsx';
 import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { counted } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
-
-const ORDER: readonly Finding['status'][] = ['problem', 'warning'];
 
 /** Matches a CLI command in the broker's advice, up to the end of the sentence or clause. */
 const COMMAND = /((?:samsa|kafka-[a-z-]+)(?: (?!finds )[\w=:.-]*\w)*)/;
@@ -22,9 +20,10 @@ interface FindingsProps {
   readonly onChanged: () => void;
 }
 
-/** Problems and their remedies, most severe first. Passing checks share one line. */
+/** Root causes and their remedies, each followed by its consequences. Passing checks share one line. */
 export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsProps) {
   const [failure, setFailure] = useState<Error>();
+  const failing = findings.filter(({ status }) => status !== 'ok');
   const passing = findings.filter(({ status }) => status === 'ok').map(({ text }) => text);
   const misplaced = nodes.reduce((sum, { couldLead }) => sum + couldLead, 0);
   const elect = async (): Promise<void> => {
@@ -34,9 +33,9 @@ export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsPr
   };
   return (
     <section className="findings" aria-label="Health" aria-live="polite">
-      {ORDER.flatMap((status) => findings.filter((each) => each.status === status)).map(({ status, text, advice }) => (
-        <div key={text} className={`finding ${status}`}>
-          <span role="img" aria-label={status}>
+      {failing.map(({ status, text, advice, isConsequence }) => (
+        <div key={text} className={`finding ${status}${isConsequence ? ' consequence' : ''}`}>
+          <span role="img" aria-label={isConsequence ? `resulting ${status}` : status}>
             {warningIcon}
           </span>
           <div>

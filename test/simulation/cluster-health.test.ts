@@ -3,6 +3,10 @@
  * cases with Apache Kafka's tools, using real processes.
  */
 import { describe, expect, it } from 'vitest';
+import { planElections } from '../../src/admin/elections.ts';
+import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
+import { planNodeRemoval } from '../../src/admin/nodes/removal.ts';
+import { planReplacement } from '../../src/admin/nodes/replacement.ts';
 import { describeCluster } from '../../src/cli/commands/cluster/overview.ts';
 import { Output } from '../../src/cli/commands/output.ts';
 import { clientConfig } from '../../src/client/client-config.ts';
@@ -44,7 +48,7 @@ class Watched extends NewNodes {
   async says(wanted: readonly unknown[]): Promise<void> {
     const endMs = this.time.monotonic() + SOON_MS;
     for (;;) {
-      const found = await this.time.finish(this.#findings(), SOON_MS);
+      const found = await this.#findings();
       try {
         expect(found).toEqual(wanted);
         return;
@@ -55,19 +59,23 @@ class Watched extends NewNodes {
     }
   }
 
-  async #findings(): Promise<string[]> {
+  /** Runs an operation with a new client that connects to node 1. */
+  operate<Result>(work: (cluster: Cluster) => Promise<Result>): Promise<Result> {
     const ports = { clock: this.time, random: this.random, network: this.network.host('operator') };
     const cluster = new Cluster(
       clientConfig(new Map([['bootstrap.servers', 'node1:9092']]), () => ''),
       ports,
     );
+    return this.time.finish(
+      work(cluster).finally(() => cluster.close()),
+      SOON_MS,
+    );
+  }
+
+  async #findings(): Promise<string[]> {
     let text = '';
     const output = new Output({ write: (piece) => (text += piece) }, true);
-    try {
-      await describeCluster({ cluster, output });
-    } finally {
-      cluster.close();
-    }
+    await this.operate((cluster) => describeCluster({ cluster, output }));
     return JSON.parse(text).findings.map((finding: { readonly text: string }) => finding.text);
   }
 }
@@ -93,13 +101,23 @@ describe('samsa cluster', () => {
     await nodes.create('single', [3]);
     nodes.network.isolate('node3');
     await nodes.says([
-      '1 of 3 controllers are out of sync with the active controller: 3',
+      starts('broker 3 is down, and has 3 replicas: '),
       '1 partition without a leader: single-0',
       starts('1 partition rejects acks=all.*: strict-0$'),
-      starts('broker 3 is down, and has 3 replicas: '),
-      'the loss of one broker would stop 1 topic: strict',
+      '1 of 3 controllers are out of sync with the active controller: 3',
       'until the missing replicas are back, the loss of another broker would stop 1 topic: orders',
+      'the loss of one broker would stop 1 topic: strict',
     ]);
+    // The commands themselves decide whether the advice is right.
+    await nodes.operate(async (cluster) => {
+      const { findings } = await clusterHealth(cluster, 5000);
+      expect(findings.flatMap(({ advice }) => advice?.match(/samsa [^.]+/g) ?? [])).toEqual([
+        'samsa cluster replace 3',
+      ]);
+      await planReplacement(cluster, 3);
+      await expect(planNodeRemoval(cluster, 3)).rejects.toThrow('have no leader to copy from');
+      expect(await planElections(cluster, 'unclean', { topics: [] })).toMatchObject([{ topic: 'single', to: null }]);
+    });
   });
 
   it('reports a controller that is not a voter', { tags: 'long' }, async () => {

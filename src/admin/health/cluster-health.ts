@@ -3,6 +3,7 @@
 import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import { DESCRIBE_CLUSTER, describeClusterRequest } from '../../../protocol/schema/60-describe-cluster.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 import type { Cluster, TopicMetadata } from '../../client/cluster.ts';
 import { topicConfigs } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
@@ -21,13 +22,14 @@ import { machineFindings } from './machine-health.ts';
 import { MIN_ISR, partitionFindings } from './partition-health.ts';
 import { isSilent, quorumFindings } from './quorum-health.ts';
 import { reportedFindings } from './reported-findings.ts';
+import { byRootCause, CAUSES } from './root-causes.ts';
 
 const FIRST_VERSION_WITH_FENCED = 2;
 
 export interface NodeHealth {
   readonly id: number;
   readonly roles: readonly ('broker' | 'controller')[];
-  /** The address for clients. Null if the node is down or is not a broker. */
+  /** The address for clients, as last registered. Null if the node is not a broker. */
   readonly endpoint: { readonly host: string; readonly port: number } | null;
   readonly rack: string | null;
   /** An `unreachable` broker does not respond, although the controller has not fenced it. */
@@ -51,6 +53,7 @@ export interface ClusterHealth {
   readonly controllerId: number | null;
   /** Sorted by node ID. */
   readonly nodes: readonly NodeHealth[];
+  /** Grouped by root cause. */
   readonly findings: readonly Finding[];
 }
 
@@ -84,7 +87,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
       return {
         id,
         roles: (['broker', 'controller'] as const).filter((_, at) => [broker, controller][at] !== undefined),
-        endpoint: broker !== undefined && isUp ? { host: broker.host, port: broker.port } : null,
+        endpoint: broker === undefined ? null : { host: broker.host, port: broker.port },
         rack: broker?.rack ?? null,
         state: unreachable.has(id) ? 'unreachable' : isUp ? 'up' : 'down',
         ...shareOf(id, isUp),
@@ -92,11 +95,19 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
       };
     });
   const hosts = new Map(nodes.flatMap(({ id, endpoint }) => (endpoint === null ? [] : [[id, endpoint.host] as const])));
-  const findings = [
+  const staticVoters = new Set(
+    isKnown ? quorum.voters.flatMap(({ nodeId, directoryId }) => (directoryId === ZERO_UUID ? [nodeId] : [])) : [],
+  );
+  // A warning means that the user may not describe the quorum.
+  const control = isKnown || quorum.status === 'problem' ? { isActive: isKnown, staticVoters } : undefined;
+  // The advice on machines cannot be followed during an outage.
+  const isComplete = live.size === registered.size && control?.isActive !== false;
+  const machines = { brokers: hosts, voters: isKnown ? quorum.voterHosts : new Map() };
+  const findings = byRootCause([
     ...nodes.flatMap(unreachableFinding),
     ...(isKnown ? quorumFindings({ ...quorum, nodeCount: nodes.length }) : [quorum]),
-    ...partitionFindings(topics, minIsrs, { live, registered }),
-    ...machineFindings({ brokers: hosts, voters: isKnown ? quorum.voterHosts : new Map() }, topics, minIsrs),
+    ...partitionFindings(topics, minIsrs, { live, registered }, control),
+    ...(isComplete ? machineFindings(machines, topics, minIsrs) : []),
     ...logDirFindings(logDirSpaces(logDirs)),
     ...(await tierFindings(cluster, logDirs.keys())),
     ...(await mirrorFindings(cluster, logDirs.keys(), timeoutMs)),
@@ -107,7 +118,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
         ),
       )
     ).flat(),
-  ];
+  ]);
   return {
     clusterId: response.clusterId,
     controllerId: isKnown && quorum.leaderId >= 0 ? quorum.leaderId : null,
@@ -129,7 +140,9 @@ function unreachableFinding({ id, state, endpoint }: NodeHealth): Finding[] {
   if (state !== 'unreachable' || endpoint === null) return [];
   const address = hostAndPort(endpoint.host, endpoint.port);
   const advice = `Start it, or check its log. If it is running, diagnose the connection with samsa doctor ${address}.`;
-  return [{ status: 'problem', text: `broker ${id} is not responding at ${address}`, advice }];
+  return [
+    { status: 'problem', text: `broker ${id} is not responding at ${address}`, advice, cause: CAUSES.unresponsive(id) },
+  ];
 }
 
 type Share = Pick<NodeHealth, 'leads' | 'couldLead' | 'replicas' | 'behind' | 'behindBytes'>;

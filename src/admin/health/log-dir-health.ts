@@ -6,6 +6,7 @@ import { describeLogDirs, isNearlyFull, type LogDir } from '../../client/log-dir
 import { unlessAborted } from '../../common/async/unless-aborted.ts';
 import { ConnectionError } from '../../common/net/client-socket.ts';
 import type { Finding } from './finding.ts';
+import { CAUSES } from './root-causes.ts';
 
 /** A log directory as reported by its broker. */
 interface LogDirSpace {
@@ -21,7 +22,8 @@ export function logDirFindings(dirs: readonly LogDirSpace[]): Finding[] {
   return dirs.flatMap(({ broker, path, isOffline, ...space }): Finding[] => {
     if (isOffline) {
       const advice = 'Check the broker log for the cause. Repair the disk and restart the broker.';
-      return [{ status: 'problem', text: `log directory ${path} on broker ${broker} is offline`, advice }];
+      const text = `log directory ${path} on broker ${broker} is offline`;
+      return [{ status: 'problem', text, advice, cause: CAUSES.logDirOffline(broker) }];
     }
     if (!isNearlyFull(space)) return [];
     return [

@@ -7,6 +7,7 @@ import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { TopicMetadata } from '../../client/cluster.ts';
 import { replicationFactor } from '../../common/config/cluster-size.ts';
 import { count, type Finding } from './finding.ts';
+import { byRootCause, CAUSES, groupBy } from './root-causes.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 const MAX_PARTITIONS = 5;
@@ -26,19 +27,43 @@ export interface Brokers {
   readonly registered: ReadonlySet<number>;
 }
 
-/** @param minIsrs `min.insync.replicas` by topic; topics whose configuration the user may not read are missing */
+/** The state of the quorum, which determines the commands that the cluster would accept. */
+export interface Controllers {
+  /** Without an active controller, nothing can be changed. */
+  readonly isActive: boolean;
+  /** Voters that cannot leave the quorum. */
+  readonly staticVoters: ReadonlySet<number>;
+}
+
+/**
+ * The findings, grouped by root cause. Their advice includes only commands that would work in the current state.
+ * @param minIsrs `min.insync.replicas` by topic; topics whose configuration the user may not read are missing
+ * @param controllers omitted if unknown
+ */
 export function partitionFindings(
   topics: readonly TopicMetadata[],
   minIsrs: ReadonlyMap<string, string | null>,
-  brokers: Brokers,
+  { live, registered }: Brokers,
+  controllers?: Controllers,
 ): Finding[] {
   const all = partitionsOf(topics, minIsrs);
   // In client metadata, brokers that are down appear only in replica lists.
-  const known = new Set([...brokers.registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)]);
+  const known = [...new Set([...registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)])].sort((a, b) => a - b);
+  const down = known.filter((id) => !live.has(id));
+  const isActive = controllers?.isActive !== false;
   const findings = [
-    ...withoutLeader(all, brokers.live),
-    ...belowMinIsr(all),
-    ...missingReplicas(all, known, brokers.live),
+    ...downBrokers(all, down, live, controllers),
+    ...known.flatMap((id) => (live.has(id) ? missingReplicas(all, id) : [])),
+    ...asConsequences(
+      all.filter(({ leaderId }) => leaderId < 0),
+      live,
+      (offline) => withoutLeader(offline, live, isActive),
+    ),
+    ...asConsequences(
+      all.filter((partition) => partition.leaderId >= 0 && partition.isrNodes.length < needed(partition)),
+      live,
+      belowMinIsr,
+    ),
   ];
   if (findings.length === 0) {
     findings.push({
@@ -46,7 +71,8 @@ export function partitionFindings(
       text: `all ${count(all.length, 'partition')} have a leader and all replicas in sync`,
     });
   }
-  return [...findings, ...fragileTopics(all, known.size)];
+  const canAlter = isActive && down.length === 0 && all.every(({ leaderId }) => leaderId >= 0);
+  return byRootCause([...findings, ...fragileTopics(all, known.length, live, canAlter)]);
 }
 
 export function partitionsOf(
@@ -60,44 +86,71 @@ export function partitionsOf(
   });
 }
 
-function withoutLeader(all: readonly Partition[], live: ReadonlySet<number>): Finding[] {
-  const offline = all.filter(({ leaderId }) => leaderId < 0);
-  if (offline.length === 0) return [];
+/** Splits partitions by the cause of their trouble, and builds the findings for each cause. */
+function asConsequences(
+  partitions: readonly Partition[],
+  live: ReadonlySet<number>,
+  find: (partitions: readonly Partition[]) => Finding[],
+): Finding[] {
+  return [...groupBy(partitions, (partition) => causeOf(partition, live))].flatMap(([cause, affected]) =>
+    find(affected).map((finding) => (cause === undefined ? finding : { ...finding, cause, isConsequence: true })),
+  );
+}
+
+function causeOf(partition: Partition, live: ReadonlySet<number>): string | undefined {
+  const { leaderId, replicaNodes, isrNodes, offlineReplicas } = partition;
+  const missing = leaderId < 0 ? candidatesOf(partition) : replicaNodes.filter((id) => !isrNodes.includes(id));
+  if (missing.some((id) => !live.has(id))) return CAUSES.down;
+  const withoutLog = missing.find((id) => offlineReplicas.includes(id));
+  if (withoutLog !== undefined) return CAUSES.logDirOffline(withoutLog);
+  return leaderId < 0 || missing[0] === undefined ? undefined : CAUSES.lagging(missing[0]);
+}
+
+/** The replicas that a leaderless partition waits for. With eligible leader replicas (KIP-966), its ISR is empty. */
+function candidatesOf({ isrNodes, replicaNodes }: Partition): readonly number[] {
+  return isrNodes.length > 0 ? isrNodes : replicaNodes;
+}
+
+function withoutLeader(offline: readonly Partition[], live: ReadonlySet<number>, isActive: boolean): Finding[] {
   return [
     {
       status: 'problem',
       text: `${count(offline.length, 'partition')} without a leader: ${names(offline)}`,
-      advice: leaderAdvice(offline, live),
+      advice: leaderAdvice(offline, live, isActive),
     },
   ];
 }
 
 /** Recommends bringing back the last known ISR members, since they have every acknowledged message. */
-function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>): string {
+function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, isActive: boolean): string {
   const down = new Set<number>();
   const withoutLog = new Set<number>();
-  for (const { isrNodes, replicaNodes, offlineReplicas } of offline) {
-    // With eligible leader replicas (KIP-966), a leaderless partition has an empty ISR.
-    for (const broker of isrNodes.length > 0 ? isrNodes : replicaNodes) {
+  for (const partition of offline) {
+    for (const broker of candidatesOf(partition)) {
       if (!live.has(broker)) down.add(broker);
-      else if (offlineReplicas.includes(broker)) withoutLog.add(broker);
+      else if (partition.offlineReplicas.includes(broker)) withoutLog.add(broker);
     }
   }
+  const hasUsableReplica = ({ replicaNodes, offlineReplicas }: Partition): boolean =>
+    replicaNodes.some((id) => live.has(id) && !offlineReplicas.includes(id));
+  const canElect = isActive && offline.some(hasUsableReplica);
   const elect = 'samsa cluster elect --unclean';
   if (down.size + withoutLog.size === 0) {
-    return `Their brokers are running, but no replica is known to have every message. Elect one, which may lose messages: ${elect}.`;
+    const fix = canElect ? `Elect one, which may lose messages: ${elect}.` : 'Start the controllers first.';
+    return `Their brokers are running, but no replica is known to have every message. ${fix}`;
   }
-  const list = (brokers: Set<number>): string => [...brokers].sort((a, b) => a - b).join(' and ');
   return [
     ...(down.size > 0 ? [`Start broker ${list(down)}, or repair its disk.`] : []),
     ...(withoutLog.size > 0 ? [`Repair the offline log directory of broker ${list(withoutLog)}.`] : []),
-    `If the data is unrecoverable, elect another replica and accept message loss: ${elect}.`,
+    ...(canElect ? [`If the data is unrecoverable, elect another replica and accept message loss: ${elect}.`] : []),
   ].join(' ');
 }
 
-function belowMinIsr(all: readonly Partition[]): Finding[] {
-  const refusing = all.filter((partition) => partition.leaderId >= 0 && partition.isrNodes.length < needed(partition));
-  if (refusing.length === 0) return [];
+function list(brokers: Iterable<number>): string {
+  return [...brokers].sort((a, b) => a - b).join(' and ');
+}
+
+function belowMinIsr(refusing: readonly Partition[]): Finding[] {
   return [
     {
       status: 'problem',
@@ -107,56 +160,82 @@ function belowMinIsr(all: readonly Partition[]): Finding[] {
   ];
 }
 
-/** A finding for each broker that is down, or whose replicas are not in sync. */
-function missingReplicas(
+/** One finding for all brokers that are down. */
+function downBrokers(
   all: readonly Partition[],
-  brokers: ReadonlySet<number>,
+  down: readonly number[],
   live: ReadonlySet<number>,
+  controllers: Controllers | undefined,
 ): Finding[] {
-  return [...brokers]
-    .sort((a, b) => a - b)
-    .flatMap((broker): Finding[] => {
-      const isLive = live.has(broker);
-      const missing = all.filter(
-        ({ replicaNodes, isrNodes }) => replicaNodes.includes(broker) && !(isLive && isrNodes.includes(broker)),
-      );
-      const replicas = `${count(missing.length, 'replica')}: ${names(missing)}`;
-      if (!isLive) {
-        return [
-          {
-            status: 'warning',
-            text: `broker ${broker} is down${missing.length === 0 ? '' : `, and has ${replicas}`}`,
-            advice: `Start it. If it will not return, remove it: samsa cluster remove ${broker}`,
-          },
-        ];
-      }
-      if (missing.length === 0) return [];
-      if (missing.some(({ offlineReplicas }) => offlineReplicas.includes(broker))) {
-        return [
-          {
-            status: 'problem',
-            text: `broker ${broker} has an offline log directory, affecting some of ${replicas}`,
-            advice:
-              'Check its log for the error. If the disk is full, free disk space. Otherwise repair it and restart the broker.',
-          },
-        ];
-      }
-      return [
-        {
-          status: 'warning',
-          text: `broker ${broker} is lagging on ${replicas}`,
-          advice: 'It should catch up on its own. If the count does not drop, check its log, disk and network.',
-        },
-      ];
-    });
+  if (down.length === 0) return [];
+  const on = (id: number): Partition[] => all.filter(({ replicaNodes }) => replicaNodes.includes(id));
+  const replicas = down.flatMap(on);
+  const isOne = down.length === 1;
+  const subject = isOne ? `broker ${down[0]} is down` : `brokers ${list(down)} are down`;
+  const hosted = `, and ${isOne ? 'has' : 'have'} ${count(replicas.length, 'replica')}: ${names([...new Set(replicas)])}`;
+  const advice = [isOne ? 'Start it.' : 'Start them.'];
+  if (controllers?.isActive === true) {
+    // These are the conditions of `planReplacement` and `planNodeRemoval`.
+    const isSafeToEmpty = ({ leaderId, replicaNodes }: Partition): boolean =>
+      leaderId >= 0 || replicaNodes.length === 1;
+    const canMove = ({ leaderId, replicaNodes }: Partition): boolean =>
+      leaderId >= 0 && [...live].some((id) => !replicaNodes.includes(id));
+    const replaceable = down.find((id) => on(id).every(isSafeToEmpty));
+    const removable = down.find((id) => !controllers.staticVoters.has(id) && on(id).every(canMove));
+    const it = isOne ? 'it' : 'one';
+    if (replaceable !== undefined) advice.push(`If ${it} has lost its disk: samsa cluster replace ${replaceable}.`);
+    if (removable !== undefined) advice.push(`If ${it} will not return, remove it: samsa cluster remove ${removable}.`);
+  }
+  const text = replicas.length === 0 ? subject : subject + hosted;
+  return [{ status: 'warning', text, advice: advice.join(' '), cause: CAUSES.down }];
 }
 
-/** Reports topics that one more broker failure would make unavailable. */
-function fragileTopics(all: readonly Partition[], brokers: number): Finding[] {
+/** Reports a live broker whose replicas are offline or out of sync. */
+function missingReplicas(all: readonly Partition[], broker: number): Finding[] {
+  const isOffline = ({ offlineReplicas }: Partition): boolean => offlineReplicas.includes(broker);
+  // Without a leader, there is nothing to catch up with.
+  const isBehind = ({ leaderId, replicaNodes, isrNodes }: Partition): boolean =>
+    leaderId >= 0 && replicaNodes.includes(broker) && !isrNodes.includes(broker);
+  const missing = all.filter((partition) => isOffline(partition) || isBehind(partition));
+  if (missing.length === 0) return [];
+  const replicas = `${count(missing.length, 'replica')}: ${names(missing)}`;
+  if (missing.some(isOffline)) {
+    return [
+      {
+        status: 'problem',
+        text: `broker ${broker} has an offline log directory, affecting some of ${replicas}`,
+        advice:
+          'Check its log for the error. If the disk is full, free disk space. Otherwise repair it and restart the broker.',
+        cause: CAUSES.logDirOffline(broker),
+      },
+    ];
+  }
+  return [
+    {
+      status: 'warning',
+      text: `broker ${broker} is lagging on ${replicas}`,
+      advice: 'It should catch up on its own. If the count does not drop, check its log, disk and network.',
+      cause: CAUSES.lagging(broker),
+    },
+  ];
+}
+
+/**
+ * Reports topics that one more broker failure would make unavailable.
+ * @param canAlter false during an outage, when changing a topic would fail or has to wait
+ */
+function fragileTopics(
+  all: readonly Partition[],
+  brokers: number,
+  live: ReadonlySet<number>,
+  canAlter: boolean,
+): Finding[] {
+  const fix = (what: string, command: string): string =>
+    canAlter ? `${what}: ${command}` : `${what} once the cluster has recovered.`;
+  const lower = 'Add brokers and replicas, or lower the minimum';
   if (brokers < 2) {
     const limited = all.filter(({ minIsr, replicaNodes }) => replicaNodes.length < minIsr);
-    const advise = ({ topic }: Partition): string =>
-      `Add brokers and replicas, or lower the minimum: samsa config set topic ${topic} ${MIN_ISR}=1`;
+    const advise = ({ topic }: Partition): string => fix(lower, `samsa config set topic ${topic} ${MIN_ISR}=1`);
     return topicFinding(limited, `the replication factor is below ${MIN_ISR} for`, advise);
   }
   const served = all.filter(({ leaderId }) => leaderId >= 0);
@@ -168,19 +247,24 @@ function fragileTopics(all: readonly Partition[], brokers: number): Finding[] {
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) <= brokers),
       would,
-      (first) => `Increase their replication factor: samsa topic alter ${first.topic} -r ${enough(first)}`,
+      (first) => fix('Increase their replication factor', `samsa topic alter ${first.topic} -r ${enough(first)}`),
     ),
     ...topicFinding(
       tooSmall.filter((partition) => enough(partition) > brokers),
       would,
       ({ topic, minIsr }) =>
-        `${MIN_ISR} is ${minIsr}, which leaves no replica to spare. Add brokers and replicas, or lower the minimum: ` +
-        `samsa config set topic ${topic} ${MIN_ISR}=${brokers - 1}`,
+        `${MIN_ISR} is ${minIsr}, which leaves no replica to spare. ` +
+        fix(lower, `samsa config set topic ${topic} ${MIN_ISR}=${brokers - 1}`),
     ),
-    ...topicFinding(
+    ...asConsequences(
       served.filter((partition) => !isTooSmall(partition) && partition.isrNodes.length <= needed(partition)),
-      'until the missing replicas are back, the loss of another broker would stop',
-      () => 'Bring them back before you stop or restart another broker.',
+      live,
+      (atRisk) =>
+        topicFinding(
+          atRisk,
+          'until the missing replicas are back, the loss of another broker would stop',
+          () => 'Bring them back before you stop or restart another broker.',
+        ),
     ),
   ];
 }

@@ -1,5 +1,6 @@
 /** Detects controllers that are out of sync with the active controller or are not voters, and suggests fixes. */
 import { count, type Finding } from './finding.ts';
+import { CAUSES } from './root-causes.ts';
 
 /** A metadata log replica, identified by node and directory ID. Timestamps use the active controller's clock. */
 export interface QuorumReplica {
@@ -52,6 +53,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       status: 'warning',
       text: `${missing.length} of ${voters.length} controllers are out of sync with the active controller: ${ids}`,
       advice: `Start them, or check their logs. ${consequence}`,
+      ...(missing.every(({ nodeId }) => down.has(nodeId)) && { cause: CAUSES.down, isConsequence: true }),
     });
   }
   for (const { nodeId } of replaced) {
@@ -75,6 +77,7 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
       text: `broker ${id} is not fetching from the active controller`,
       advice:
         'Its process or network is stalled: check its log. If it stays unresponsive, other brokers take over when its session expires.',
+      cause: CAUSES.unresponsive(id),
     });
   }
   const isSmall = voters.length === 2 || (voters.length === 1 && nodeCount > 2);

@@ -43,11 +43,12 @@ export class Output {
     if (!this.isJson) this.#stream.write(`${printableLine(text).replaceAll(this.#ownEscape, '\x1b')}\n`);
   }
 
-  /** Prints a finding with its status mark and advice, except in JSON mode. */
-  finding({ status, text, advice }: Finding): void {
+  /** Prints a finding with its status mark and advice, except in JSON mode. Consequences are indented. */
+  finding({ status, text, advice, isConsequence }: Finding): void {
     const [color, mark] = MARKS[status];
-    this.line(`${this.style(color, mark)} ${text}`);
-    if (advice !== undefined) this.line(`  → ${advice}`);
+    const indent = isConsequence === true ? '    ' : '';
+    this.line(`${indent}${this.style(color, mark)} ${text}`);
+    if (advice !== undefined) this.line(`${indent}  → ${advice}`);
   }
 
   /** Prints a value as JSON. Does nothing outside JSON mode. */

@@ -32,11 +32,13 @@ test('lists nodes with their roles, leaders and replicas before and after a node
   await cluster.leaderOf('orders', 0);
   await cluster.waitFor(async () => {
     const { stdout } = await cli(port, ['cluster']);
-    expect(stdout).toMatch(new RegExp(`^ +${other!.nodeId} +broker,controller +- +- +down +0 +3$`, 'm'));
-    expect(stdout).toContain(`! 1 of 3 controllers are out of sync with the active controller: ${other!.nodeId}`);
-    expect(stdout).toContain(
-      `! broker ${other!.nodeId} is down, and has 3 replicas: orders-0, orders-1, orders-2\n  → Start it.`,
-    );
+    const { nodeId, address } = other!;
+    expect(stdout).toMatch(new RegExp(`^ +${nodeId} +broker,controller +${address} +- +down +0 +3$`, 'm'));
+    expect(stdout.split('\n').slice(5, 8)).toEqual([
+      `! broker ${nodeId} is down, and has 3 replicas: orders-0, orders-1, orders-2`,
+      `  → Start it. If it has lost its disk: samsa cluster replace ${nodeId}.`,
+      `    ! 1 of 3 controllers are out of sync with the active controller: ${nodeId}`,
+    ]);
   }, POLL_TIMEOUT_MS);
 });
 
@@ -59,15 +61,46 @@ const brokers = (live: number[], down: number[] = []) => ({
 test('reports a leaderless partition and advises restarting the last in-sync broker', () => {
   const topics = [topic('orders', partition(-1, [1, 2], [2]), partition(1, [1, 2], [1]))];
   expect(partitionFindings(topics, NONE, brokers([1]))).toMatchObject([
+    { status: 'problem', text: expect.stringContaining('broker 2 is down, and has 2 replicas'), cause: 'brokers-down' },
     {
       status: 'problem',
       text: '1 partition without a leader: orders-0',
       advice: expect.stringMatching(/^Start broker 2,/),
+      isConsequence: true,
     },
-    { status: 'warning', text: expect.stringContaining('broker 1 is lagging on 1 replica: orders-0') },
-    { status: 'warning', text: expect.stringContaining('broker 2 is down, and has 2 replicas') },
-    { status: 'warning', text: expect.stringContaining('another broker would stop 1 topic: orders') },
+    { text: expect.stringContaining('another broker would stop 1 topic: orders'), isConsequence: true },
   ]);
+});
+
+test('lists each consequence under its own root cause', () => {
+  const topics = [
+    topic('slow', partition(1, [1, 3], [1])),
+    topic('disk', { ...partition(-1, [2], [2]), offlineReplicas: [2] }),
+    topic('dead', partition(-1, [4], [4])),
+  ];
+  const findings = partitionFindings(topics, NONE, brokers([1, 2, 3], [4]));
+  expect(findings.map(({ text, isConsequence }) => (isConsequence ? `  ${text}` : text))).toEqual([
+    'broker 4 is down, and has 1 replica: dead-0',
+    '  1 partition without a leader: dead-0',
+    'broker 2 has an offline log directory, affecting some of 1 replica: disk-0',
+    '  1 partition without a leader: disk-0',
+    'broker 3 is lagging on 1 replica: slow-0',
+    '  until the missing replicas are back, the loss of another broker would stop 1 topic: slow',
+  ]);
+});
+
+test.each([
+  { state: 'a spare broker', led: partition(1, [1, 3], [1]), commands: ['replace 3', 'remove 3'] },
+  { state: 'no spare broker', led: partition(1, [1, 2, 3], [1, 2]), commands: ['replace 3'] },
+  { state: 'a static voter', led: partition(1, [1, 3], [1]), staticVoters: [3], commands: ['replace 3'] },
+  { state: 'the only replica down', led: partition(-1, [3], [3]), commands: ['replace 3'] },
+  { state: 'an out-of-sync replica up', led: partition(-1, [1, 3], [3]), commands: ['elect --unclean'] },
+  { state: 'no quorum', led: partition(-1, [1, 3], [3]), isActive: false, commands: [] },
+])('suggests only commands that would work, with $state', ({ led, isActive = true, staticVoters = [], commands }) => {
+  const topics = [topic('orders', led), topic('single', partition(1, [1], [1]))];
+  const controllers = { isActive, staticVoters: new Set(staticVoters) };
+  const advice = partitionFindings(topics, NONE, brokers([1, 2], [3]), controllers).map((each) => each.advice);
+  expect(advice.join('.').match(/samsa [^.]+/g) ?? []).toEqual(commands.map((each) => `samsa cluster ${each}`));
 });
 
 test.each([
@@ -80,7 +113,8 @@ test.each([
   { live: [1, 2], offlineReplicas: [], advice: /^Their brokers are running, .* samsa cluster elect --unclean\.$/ },
 ])('never advises starting a live broker (live: $live, offline: $offlineReplicas)', ({ live, advice, ...offline }) => {
   const topics = [topic('orders', { ...partition(-1, [1, 2], []), ...offline })];
-  expect(partitionFindings(topics, NONE, brokers(live))[0]!.advice).toMatch(advice);
+  const found = partitionFindings(topics, NONE, brokers(live)).find(({ text }) => text.includes('without a leader'));
+  expect(found?.advice).toMatch(advice);
 });
 
 test('reports a partition below min.insync.replicas as a problem', () => {
@@ -88,9 +122,8 @@ test('reports a partition below min.insync.replicas as a problem', () => {
   expect(
     partitionFindings([topic('orders', partition(1, [1, 2, 3], [1]))], minIsrs, brokers([1], [2, 3])),
   ).toMatchObject([
+    { status: 'problem', text: 'brokers 2 and 3 are down, and have 2 replicas: orders-0' },
     { status: 'problem', text: expect.stringMatching(/^1 partition rejects acks=all.*: orders-0$/) },
-    { text: expect.stringContaining('broker 2 is down') },
-    { text: expect.stringContaining('broker 3 is down') },
     { topics: ['orders'] },
   ]);
 });
@@ -98,8 +131,8 @@ test('reports a partition below min.insync.replicas as a problem', () => {
 test('a failed disk is not reported as a lagging replica, and a down broker is reported even if it hosts no replicas', () => {
   const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
   expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
-    { status: 'problem', text: expect.stringContaining('broker 2 has an offline log directory') },
     { status: 'warning', text: 'broker 4 is down' },
+    { status: 'problem', text: expect.stringContaining('broker 2 has an offline log directory') },
   ]);
 });
 

@@ -41,9 +41,10 @@ test('a cluster can be monitored and administered through one broker', { tags: '
   const reported = [1, 2, 3].map((id) => ({ id, history: { intervalMs: 10_000 } }));
   await expect.poll(() => call('GET', '/cluster/history')).toMatchObject({ brokers: reported });
 
+  const { address } = cluster.brokers[2]!;
   await cluster.kill(3);
   await expect.poll(health).toMatchObject({
-    nodes: [{ state: 'up' }, { state: 'up' }, { id: 3, state: 'down', leads: 0, behind: 2, address: null }],
+    nodes: [{ state: 'up' }, { state: 'up' }, { id: 3, state: 'down', leads: 0, behind: 2, address }],
     texts: expect.arrayContaining(['1 partition without a leader: thin-0', expect.stringMatching(/^broker 3 is down/)]),
   });
   expect((await call('GET', '/topics')).topics).toMatchObject([

@@ -21,8 +21,8 @@ export async function describeCluster({ cluster, output }: Pick<Session, 'cluste
     leads,
     replicas,
   }));
-  const brokers = all.flatMap(({ id, endpoint, rack }) =>
-    endpoint === null ? [] : [{ broker: id, ...endpoint, rack }],
+  const brokers = all.flatMap(({ id, endpoint, rack, state }) =>
+    endpoint === null || state === 'down' ? [] : [{ broker: id, ...endpoint, rack }],
   );
   output.json({ clusterId, controllerId, brokers, nodes, findings });
   if (output.isJson) return;

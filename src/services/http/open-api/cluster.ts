@@ -11,7 +11,7 @@ export const cluster = objectOf({
     roles: broker.properties.roles,
     address: {
       type: ['string', 'null'],
-      description: 'The address for clients. Null if the node is down or is not a broker',
+      description: 'The address for clients, as last registered. Null if the node is not a broker',
     },
     rack: { type: ['string', 'null'] },
     state: {
@@ -34,7 +34,7 @@ export const cluster = objectOf({
   }),
   findings: {
     type: 'array',
-    description: 'Health findings, as reported by `samsa cluster` and `samsa doctor`',
+    description: 'Health findings, as reported by `samsa cluster` and `samsa doctor`. Consequences follow their cause',
     items: {
       type: 'object',
       properties: {
@@ -42,6 +42,8 @@ export const cluster = objectOf({
         text: { type: 'string' },
         advice: { type: 'string' },
         topics: { type: 'array', items: { type: 'string' } },
+        cause: { type: 'string', description: 'Shared by findings with one root cause', examples: ['brokers-down'] },
+        isConsequence: { type: 'boolean', description: 'Whether an earlier finding describes the cause' },
       },
       required: ['status', 'text'],
     },
