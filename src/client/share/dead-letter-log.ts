@@ -175,7 +175,7 @@ export function headerOf({ headers }: ConsumedMessage, name: string): string | u
 export async function readAt(
   cluster: Cluster,
   position: Position,
-  options: Pick<FetchOptions, 'isolation' | 'maxMessages'>,
+  options: Pick<FetchOptions, 'isolation' | 'maxMessages' | 'maxBytes'>,
 ): Promise<Pick<FetchedPartition, 'messages' | 'nextOffset' | 'bytes'>> {
   const [read] = await new Fetcher(cluster).fetch({ partitions: [position], ...options });
   if (read?.error?.error === 'OFFSET_OUT_OF_RANGE') {

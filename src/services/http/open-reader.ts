@@ -26,10 +26,11 @@ export async function openReader(wanted: ConsumeQuery, ports: ReaderPorts): Prom
   return wanted.order === 'newest' ? newestReader(wanted, ports) : oldestReader(wanted, ports);
 }
 
-function rejectConflictingParameters({ order, offset, since, group, wait }: ConsumeQuery): void {
+function rejectConflictingParameters({ order, offset, since, group, wait, partition, partitions }: ConsumeQuery): void {
   const refuse = (sentence: string): never => {
     throw new KafkaError('INVALID_REQUEST', sentence);
   };
+  if (partition !== undefined && partitions !== undefined) refuse('partition and partitions are mutually exclusive');
   if (order === 'newest') {
     const other = group !== undefined ? 'group' : wait > 0 ? 'wait' : undefined;
     if (other !== undefined) refuse(`${other} cannot be used with order=newest`);
@@ -42,7 +43,8 @@ function rejectConflictingParameters({ order, offset, since, group, wait }: Cons
   }
 }
 
-function partitionsOf({ partition }: ConsumeQuery): number[] | undefined {
+function partitionsOf({ partition, partitions }: ConsumeQuery): number[] | undefined {
+  if (partitions !== undefined) return [...new Set(partitions.split(',').map(Number))];
   return partition === undefined ? undefined : [partition];
 }
 

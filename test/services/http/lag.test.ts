@@ -61,6 +61,27 @@ test('lag counts from the log start for a partition without a committed offset',
   expect(metrics.match(/(?<=^kafka_consumergroup_lag\{.*\} )\d+/gm)).toEqual(['1', '10', '6']);
 });
 
+test('the time lag is the age of the oldest unconsumed message that still exists', async () => {
+  const broker = await startBroker({ configs, topics: { t: 4 } });
+  onTestFinished(() => broker.close());
+  const { get, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);
+  const HOUR_MS = 3_600_000;
+  for (const hours of [9, 6, 3]) {
+    const timestamp = Date.now() - hours * HOUR_MS;
+    await broker.produce(
+      't',
+      [0, 1, 2, 3].map((partition) => ({ value: 'x', partition, timestamp })),
+    );
+  }
+  await commit([0, 1], 1);
+  await commit([2], 3);
+  await fetch(`${broker.httpUrl}/topics/t/messages?partition=1&before=2`, { method: 'DELETE' });
+  const { offsets } = await get('/groups/g?timeLag=true');
+  expect(offsets.map(({ timeLagMs }: { timeLagMs: number }) => Math.round(timeLagMs / HOUR_MS))).toEqual([6, 3, 0, 9]);
+  expect(offsets[2].timeLagMs).toBe(0);
+  expect((await get('/groups/g')).offsets[0]).not.toHaveProperty('timeLagMs');
+});
+
 test('the total lag is unknown while a partition has no leader', async () => {
   const cluster = await startCluster({
     brokers: 3,
@@ -76,4 +97,12 @@ test('the total lag is unknown while a partition has no leader', async () => {
   expect((await get('/groups')).groups).toMatchObject([{ lag: null }]);
   expect(await v3('lag-summary')).toMatchObject({ message: expect.stringMatching(/lag of t-\d is unknown/) });
   expect(await headline()).toMatch(/lag at least 2 \(unknown in 1 partition\)$/);
+
+  // The other partitions can still be read.
+  const led = (await get('/topics/t')).partitions.flatMap((each: { leader: number; partition: number }) =>
+    each.leader < 0 ? [] : [each.partition],
+  );
+  for (const order of ['oldest', 'newest']) {
+    expect((await get(`/consume?topic=t&partitions=${led}&order=${order}`)).messages).toHaveLength(20);
+  }
 });

@@ -5,6 +5,7 @@ import {
   isolation,
   message,
   partition,
+  partitionList,
   startOffset,
   topicName,
   valueFormat,
@@ -14,6 +15,7 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
   return closedObject(['topic'], {
     topic: topicName,
     partition,
+    partitions: { ...partitionList, description: `${partitionList.description}. Repeat it on each page` },
     order: {
       type: 'string',
       enum: ['oldest', 'newest'],

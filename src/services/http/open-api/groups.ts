@@ -26,6 +26,14 @@ export const groupQuery = {
   },
 } as const;
 
+export const groupDetailsQuery = {
+  type: 'object',
+  properties: {
+    ...groupQuery.properties,
+    timeLag: { type: 'boolean', description: 'Adds `timeLagMs`, which reads one message of each lagging partition' },
+  },
+} as const;
+
 export const groupListQuery = {
   type: 'object',
   properties: {
@@ -43,6 +51,24 @@ export const groupList = objectOf({
     },
   }),
 });
+
+const position = {
+  type: 'object',
+  properties: {
+    ...place,
+    offset: { ...knownOffset, description: 'The committed offset, null if there is none' },
+    latest: { ...knownOffset, description: 'The end offset of the partition' },
+    lag: { ...knownCount, description: 'From the start of the partition if nothing is committed. Null if unknown' },
+    member: { type: ['string', 'null'], description: 'The member that reads the partition' },
+    timeLagMs: {
+      ...knownCount,
+      description:
+        'Only with `timeLag`: the age of the oldest unconsumed message. Null without READ permission on the topic, ' +
+        'or beyond 100 lagging partitions or 2 seconds',
+    },
+  },
+  required: ['topic', 'partition', 'offset', 'latest', 'lag', 'member'],
+} as const;
 
 export const groupDetails = objectOf({
   ...summary,
@@ -69,13 +95,7 @@ export const groupDetails = objectOf({
       description: 'Only in streams groups',
     },
   }),
-  offsets: listOf({
-    ...place,
-    offset: { ...knownOffset, description: 'The committed offset, null if there is none' },
-    latest: { ...knownOffset, description: 'The end offset of the partition' },
-    lag: { ...knownCount, description: 'From the start of the partition if nothing is committed. Null if unknown' },
-    member: { type: ['string', 'null'], description: 'The member that reads the partition' },
-  }),
+  offsets: { type: 'array', items: position },
 });
 
 export const offsetReset = requestBody(['to'], [{ to: 'earliest', preview: true }], {

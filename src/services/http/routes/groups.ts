@@ -4,11 +4,13 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';
 import { deleteGroup, findGroup, lagsOf } from '../../../client/groups/groups.ts';
 import { moveOffsets, planReset } from '../../../client/groups/reset-offsets.ts';
+import { timeLags } from '../../../client/groups/time-lag.ts';
 import { OFFSET_SPECS, type OffsetSpec, parseOffsetSpec } from '../../../client/offset-spec.ts';
 import type { HttpContext } from '../context.ts';
 import type { FromSchema } from '../open-api/from-schema.ts';
 import {
   groupDetails,
+  groupDetailsQuery,
   groupList,
   groupListQuery,
   groupParams,
@@ -17,6 +19,8 @@ import {
   offsetReset,
 } from '../open-api/groups.ts';
 import { documented } from '../open-api/schemas.ts';
+
+const TIME_LAG_TIMEOUT_MS = 2000;
 
 interface GroupRoute {
   Params: FromSchema<typeof groupParams>;
@@ -45,13 +49,13 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     },
   );
 
-  app.get<GroupRoute>(
+  app.get<GroupRoute & { Querystring: FromSchema<typeof groupDetailsQuery> }>(
     '/groups/:group',
     documented({
       operationId: 'describeGroup',
       summary: 'A group with its members and offsets',
       params: groupParams,
-      querystring: groupQuery,
+      querystring: groupDetailsQuery,
       response: { 200: { description: 'The group', ...groupDetails } },
     }),
     async (request): Promise<FromSchema<typeof groupDetails>> => {
@@ -59,6 +63,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       const found = await findGroup(cluster, nameOf(request));
       const { groupId: group, type, state, epoch, assignor, coordinator, members } = found;
       const lags = await lagsOf(cluster, found);
+      const times = request.query.timeLag === true ? await timeLags(cluster, lags, TIME_LAG_TIMEOUT_MS) : undefined;
       return {
         group,
         type,
@@ -67,13 +72,14 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
         assignor,
         coordinator,
         members: members.map(({ memberId: member, ...rest }) => ({ member, ...rest })),
-        offsets: lags.map(({ topic, partition, offset, end: latest, lag, member }) => ({
+        offsets: lags.map(({ topic, partition, offset, end: latest, lag, member }, at) => ({
           topic,
           partition,
           offset,
           latest,
           lag,
           member: member?.memberId ?? null,
+          ...(times !== undefined && { timeLagMs: times[at] ?? null }),
         })),
       };
     },
