@@ -8,7 +8,9 @@ import './app/tokens.css';
 import './app/shell.css';
 import './parts/parts.css';
 import './cluster/cluster.css';
+import './groups/groups.css';
 import './queues/queues.css';
+import './schemas/schemas.css';
 import './topic/topic.css';
 import './topics/topics.css';
 

@@ -175,14 +175,46 @@ await runScenarios({
     onPage(`${url}/#/cluster`, async (page) => {
       await page.getByText('3 controllers in sync').waitFor();
       for (const id of [1, 2, 3]) await page.locator('.legend').getByText(`broker ${id}`, { exact: true }).waitFor();
+      const { address } = (await get('cluster')).nodes.find(({ id }) => id === killed);
+      await until('a sample', async () => (await get('broker/history', urls[killed - 1])).seconds.length > 0);
+      await page.reload();
+      await page.locator('.legend').getByText(`broker ${killed}`, { exact: true }).waitFor();
       const startedMs = performance.now();
       await cluster.node(killed).kill();
       await page.getByText(`broker ${killed} is down`).waitFor({ timeout: limitMs });
       await page.getByText(/^1 partition without a leader: clicks-\d/).waitFor();
       console.log(`# reported after ${Math.round(performance.now() - startedMs)} ms`);
       await page.getByRole('row', { name: `${killed} down` }).waitFor();
+      await page.reload();
+      await page.locator('.legend').getByText(`broker ${killed} (down)`).waitFor();
+      await page
+        .getByRole('row', { name: `${killed} down` })
+        .getByText(address)
+        .waitFor();
+      assert.match(await page.locator('.finding').first().textContent(), new RegExp(`^broker ${killed} is down`));
+      await page.locator('.consequence').getByText('without a leader').waitFor();
+      assert.deepEqual(await page.locator('.findings code').allTextContents(), [`samsa cluster replace ${killed}`]);
       await seriousOn(page, 'a sick cluster');
+      await page.getByRole('tab', { name: 'Operations' }).click();
+      await page.getByRole('table', { name: 'Controllers' }).waitFor();
+      await seriousOn(page, 'dangerous operations');
     }),
+
+  'the message list shows the other partitions after a leader is killed': () =>
+    onPage(
+      `${url}/#/topics/clicks`,
+      async (page) => {
+        for (const order of ['newest', 'oldest']) {
+          await page.getByLabel('Order').selectOption(order);
+          await page.reload();
+          await page.getByText(/Messages are missing from partition \d, which has no leader/).waitFor();
+          assert.equal(await page.getByRole('cell', { name: 'tea' }).count(), 2, order);
+        }
+        await fitsWindow(page, 'a leaderless partition');
+        await seriousOn(page, 'a leaderless partition');
+      },
+      narrow,
+    ),
 
   'unhealthy topics are marked in every list, even in a narrow window in dark mode': () =>
     onPage(

@@ -15,12 +15,14 @@ import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
 // Imported dynamically, after `browser.mjs` has built the broker.
 const { fill, largeTopic, post } = await import('./data.mjs');
+const { registerSchemas, subject } = await import('./schemas.mjs');
 
 const largeMessageMs = 3000;
 const hostile = '<img src=x onerror="document.title=1"><script>document.title=2</script>';
 
 const [large, empty] = await Promise.all([startSamsaWithHttp(), startSamsaWithHttp()]);
 await fill(large);
+await registerSchemas(large);
 
 /** ACLs apply to HTTP users. The Kafka listener needs no authentication here. */
 const aclSettings = [
@@ -38,6 +40,19 @@ const pages = {
   'a group': '#/groups/shop-mailer',
   'groups of a topic': `#/topics/${largeTopic}/groups`,
   cluster: '#/cluster',
+  schemas: '#/schemas',
+  'a subject': `#/schemas/${subject}`,
+  'a diff': `#/schemas/${subject}?compare=2`,
+  'schemas of a topic': `#/topics/${largeTopic}/schemas`,
+};
+/** What to wait for on pages that have no table, or that load more after it. */
+const loaded = {
+  groups: 'text=behind',
+  'a group': '.lag-summary >> text=behind',
+  schemas: 'a.in-row',
+  'a subject': '.schema-text',
+  'a diff': '.diff',
+  'schemas of a topic': '.topic-schemas',
 };
 
 await runScenarios({
@@ -90,6 +105,65 @@ await runScenarios({
     );
     const { messages } = await (await fetch(`${empty.url}/consume?topic=trips&format=base64`)).json();
     assert.deepEqual(messages[1].value, messages[0].value);
+  },
+
+  'a schema is checked before it is registered, and its versions can be compared': () =>
+    onPage(
+      `${large.url}/#/topics/shop.carts/schemas`,
+      async (page) => {
+        const dialog = page.getByRole('dialog');
+        const cart = (...fields) => JSON.stringify({ type: 'record', name: 'Cart', fields }, null, 2);
+        const id = { name: 'id', type: 'string' };
+        const check = async (schema, verdict) => {
+          await dialog.getByLabel('Schema', { exact: true }).fill(schema);
+          assert.equal(await dialog.getByRole('button', { name: 'Register' }).count(), 0, 'an edit needs a new check');
+          await dialog.getByRole('button', { name: 'Check' }).click();
+          await dialog.getByRole('status').getByText(verdict).waitFor();
+        };
+        await page.getByRole('button', { name: 'Register a value schema' }).click();
+        await check(cart(), 'The schema is valid');
+        await check(cart(id), 'The schema is valid');
+        await dialog.getByRole('button', { name: 'Register' }).click();
+        await page.getByText('Avro, 1 version').waitFor();
+
+        await page.getByRole('button', { name: 'New version' }).click();
+        await check(cart(id, { name: 'total', type: 'int' }), /^Version 1: .*total/);
+        await seriousOn(page, 'an incompatible schema');
+        await check(cart(id, { name: 'total', type: 'int', default: 0 }), 'The schema is valid');
+        await fitsWindow(page, 'a compatible schema');
+        assert.deepEqual(await (await fetch(`${large.url}/subjects/shop.carts-value/versions`)).json(), [1]);
+        await dialog.getByRole('button', { name: 'Register' }).click();
+        await page.getByLabel('Compare with').selectOption('1');
+        await page.locator('ins').getByText('"name": "total"').waitFor();
+
+        await page.getByRole('button', { name: 'Change compatibility' }).click();
+        await dialog.getByLabel('Level').selectOption('NONE');
+        await dialog.getByRole('img', { name: 'Danger' }).waitFor();
+        await seriousOn(page, 'a dangerous compatibility level');
+        await dialog.getByRole('button', { name: 'Save' }).click();
+        await page.locator('.compatibility').getByText('NONE').waitFor();
+
+        await page.getByRole('link', { name: 'Topic shop.carts' }).click();
+        await page.getByRole('tab', { name: 'Schemas' }).click();
+        await page.getByRole('link', { name: 'shop.carts-value' }).click();
+        await page.getByText('Avro, 2 versions').waitFor();
+      },
+      { viewport: { width: 400, height: 800 } },
+    ),
+
+  'lag is shown in time and as a trend': async () => {
+    const write = () => post(`${empty.url}/produce`, { topic: 'late', value: 'x', timestamp: Date.now() - 14_500_000 });
+    await write();
+    await post(`${empty.url}/groups/sleeper/offsets`, { topic: 'late', to: 'earliest' });
+    await onPage(`${empty.url}/#/groups/sleeper`, async (page) => {
+      // Each poll of the page finds one more message.
+      await page.route('**/groups/sleeper', (route) => write().then(() => route.continue()));
+      await page.getByText('4 hours behind, growing').waitFor({ timeout: 40_000 });
+      await page.unrouteAll({ behavior: 'wait' });
+      await seriousOn(page, 'growing lag');
+      await page.goto(`${empty.url}/#/groups`);
+      await page.getByRole('row', { name: /^sleeper .* 4 hours behind/ }).waitFor();
+    });
   },
 
   'the cluster page shows a mirror with its lag, and what it does not copy': async () => {
@@ -165,6 +239,8 @@ await runScenarios({
         await page.getByRole('tab', { name: 'Configs' }).click();
         await page.getByRole('row', { name: 'retention.ms 1 hour this topic' }).waitFor();
         await page.getByRole('button', { name: 'Delete', exact: true }).click();
+        await page.getByRole('img', { name: 'Danger' }).waitFor();
+        await seriousOn(page, 'deleting a topic');
         await page.getByRole('button', { name: 'Delete topic' }).click();
         await page.getByRole('heading', { name: 'Topics' }).waitFor();
         await page.getByRole('link', { name: 'parcels' }).waitFor({ state: 'detached' });
@@ -515,7 +591,10 @@ async function onEveryPage(options, check) {
     async (page) => {
       for (const [name, hash] of Object.entries(pages)) {
         await page.goto(`${large.url}/${hash}`);
-        await page.locator('table tbody tr').first().waitFor();
+        await page
+          .locator(loaded[name] ?? 'table tbody tr')
+          .first()
+          .waitFor();
         await check(page, `${name}, ${options.colorScheme ?? 'narrow'}`);
       }
     },

@@ -5,6 +5,7 @@ import { aptInstall, launchChromium } from '../support/chromium.mjs';
 import { startSamsaWithHttp } from '../support/http-broker.mjs';
 import { npmInstall } from '../support/tools.mjs';
 import { fill, largeTopic } from './data.mjs';
+import { registerSchemas, subject } from './schemas.mjs';
 
 const folder = join(root, 'docs', 'console');
 
@@ -25,6 +26,13 @@ try {
     .click();
   await page.getByRole('region', { name: 'Value' }).waitFor();
   await page.screenshot({ path: join(folder, 'messages.png') });
+
+  await registerSchemas(broker);
+  await page.setViewportSize({ width: 1280, height: 720 });
+  await page.goto(`${broker.url}/#/schemas/${subject}?compare=2`);
+  await page.getByRole('link', { name: `Topic ${largeTopic}` }).waitFor();
+  await page.locator('.diff').waitFor();
+  await page.screenshot({ path: join(folder, 'schemas.png') });
 
   // Three nodes and an hour of traffic would take too long, so the responses are mocked. One node has just restarted.
   await page.route('**/cluster', async (route) => route.fulfill({ json: ofThree(await (await route.fetch()).json()) }));

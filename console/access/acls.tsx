@@ -35,7 +35,9 @@ export function Acls() {
       </p>
     );
   }
-  const remove = (acl: Acl) => <RowAction text="Remove" of={aclSentence([acl])} onClick={() => setDialog(acl)} />;
+  const remove = (acl: Acl) => (
+    <RowAction isDangerous text="Remove" of={aclSentence([acl])} onClick={() => setDialog(acl)} />
+  );
   return (
     <>
       <div className="bar">

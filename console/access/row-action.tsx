@@ -7,12 +7,20 @@ interface RowActionProps {
   readonly text: string;
   /** Names the row for screen readers. */
   readonly of: string;
+  readonly isDangerous?: boolean;
   readonly onClick: () => void;
 }
 
-export function RowAction({ text, of, onClick }: RowActionProps) {
+export function RowAction({ text, of, isDangerous = false, onClick }: RowActionProps) {
   return (
-    <Button variant="subtle" color="gray" size="compact-sm" aria-label={`${text}: ${of}`} onClick={onClick}>
+    <Button
+      variant="subtle"
+      color="gray"
+      size="compact-sm"
+      className={isDangerous ? 'is-dangerous' : ''}
+      aria-label={`${text}: ${of}`}
+      onClick={onClick}
+    >
       {text}
     </Button>
   );

@@ -44,7 +44,7 @@ export function Users() {
     ...actionsColumn((user: User) => (
       <>
         <RowAction text="Password" of={user.name} onClick={() => setEdited(user)} />
-        <RowAction text="Delete" of={user.name} onClick={() => setDeleted(user)} />
+        <RowAction isDangerous text="Delete" of={user.name} onClick={() => setDeleted(user)} />
       </>
     )),
   ];

@@ -21,6 +21,12 @@ export function describeGroup(name: string, signal?: AbortSignal): Promise<Group
   return get(pathOf(name), { signal });
 }
 
+/** The group's offsets with `timeLagMs`, for which the broker has to read messages. */
+export async function describeTimeLags(name: string, signal?: AbortSignal): Promise<readonly GroupOffset[]> {
+  const path = pathOf(name);
+  return (await get<GroupDetails>(`${path}${path.includes('?') ? '&' : '?'}timeLag=true`, { signal })).offsets;
+}
+
 /** Checks that the group exists first, because the broker would recreate a group that was just deleted. */
 export async function resetOffsets(name: string, reset: Reset, signal?: AbortSignal): Promise<readonly ResetOffset[]> {
   if (reset.preview !== true) await describeGroup(name, signal);

@@ -34,7 +34,7 @@ export function headersOf({ headers }: Message): Header[] {
 /** The start position and direction of a message listing. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
-type PageRequest = Position & Partial<Pick<Query, 'max' | 'search'>>;
+type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions'>>;
 
 export function readMessages(topic: string, request: PageRequest, signal?: AbortSignal): Promise<Page> {
   return get('consume', { query: { topic, decode: true, ...request }, signal });

@@ -64,9 +64,9 @@ async function fetchOrThrow(path: string, init: RequestInit): Promise<Response> 
   }
 }
 
-/** Parses a problem document (RFC 9457). A proxy may respond with a different body. */
+/** Parses a problem document (RFC 9457) or a schema registry error. A proxy may respond with a different body. */
 async function apiErrorOf(response: Response): Promise<ApiError> {
-  const problem = (await response.json().catch(() => ({}))) as { detail?: string; error?: string };
-  const sentence = problem.detail ?? `The broker responded with status ${response.status}.`;
+  const problem = (await response.json().catch(() => ({}))) as { detail?: string; message?: string; error?: string };
+  const sentence = problem.detail ?? problem.message ?? `The broker responded with status ${response.status}.`;
   return new ApiError(response.status, problem.error ?? '', sentence);
 }

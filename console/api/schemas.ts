@@ -1,13 +1,23 @@
 /** Client for the Confluent-compatible schema registry API. */
-import { get } from './request.ts';
+import { ApiError, get, post, put } from './request.ts';
 
-export interface SchemaVersion {
-  readonly id: number;
+export interface Reference {
+  readonly name: string;
   readonly subject: string;
   readonly version: number;
+}
+
+export interface NewSchema {
   /** Absent for Avro. */
   readonly schemaType?: string;
   readonly schema: string;
+  readonly references?: readonly Reference[];
+}
+
+export interface SchemaVersion extends NewSchema {
+  readonly id: number;
+  readonly subject: string;
+  readonly version: number;
 }
 
 /** Empty if the registry is disabled or the user is not authorized to read it. */
@@ -15,8 +25,48 @@ export function listSubjects(signal: AbortSignal): Promise<string[]> {
   return get<string[]>('subjects', { signal }).catch(() => []);
 }
 
+/** The latest version of each subject with this prefix; by default, of all subjects in all contexts. */
+export async function listLatest(signal?: AbortSignal, subjectPrefix = ':*:'): Promise<SchemaVersion[]> {
+  try {
+    return await get('schemas', { query: { latestOnly: true, subjectPrefix }, signal });
+  } catch (failure) {
+    if (!(failure instanceof ApiError && failure.status === 404)) throw failure;
+    throw new ApiError(404, failure.error, 'The schema registry is disabled on this broker (schema.registry=off).');
+  }
+}
+
+export function listVersions(subject: string, signal?: AbortSignal): Promise<number[]> {
+  return get(`subjects/${segmentOf(subject)}/versions`, { signal });
+}
+
 /** Reads a schema version, by default the latest. */
-export function readSchema(subject: string, version: number | undefined, signal: AbortSignal): Promise<SchemaVersion> {
-  const path = `subjects/${encodeURIComponent(subject)}/versions/${version ?? 'latest'}`;
+export function readSchema(subject: string, version: number | undefined, signal?: AbortSignal): Promise<SchemaVersion> {
+  const path = `subjects/${segmentOf(subject)}/versions/${version ?? 'latest'}`;
   return get(path, { query: { deleted: version !== undefined }, signal });
+}
+
+/** The level that applies to the subject, whether it is its own or inherited. */
+export async function readCompatibility(subject: string, signal?: AbortSignal): Promise<string> {
+  const options = { query: { defaultToGlobal: true }, signal };
+  return (await get<{ compatibilityLevel: string }>(`config/${segmentOf(subject)}`, options)).compatibilityLevel;
+}
+
+export function setCompatibility(subject: string, compatibility: string): Promise<unknown> {
+  return put(`config/${segmentOf(subject)}`, { compatibility });
+}
+
+/** The reasons why the registry would reject the schema. Empty if it is valid and compatible. */
+export async function checkSchema(subject: string, schema: NewSchema): Promise<string[]> {
+  const path = `compatibility/subjects/${segmentOf(subject)}/versions?verbose=true`;
+  return (await post<{ messages: string[] }>(path, schema)).messages;
+}
+
+/** Resolves with the existing version if the subject already has this schema. */
+export function registerSchema(subject: string, schema: NewSchema): Promise<Pick<SchemaVersion, 'id' | 'version'>> {
+  return post(`subjects/${segmentOf(subject)}/versions`, schema);
+}
+
+/** Browsers resolve `.` and `..` in paths, so these names are qualified with the default context. */
+function segmentOf(subject: string): string {
+  return encodeURIComponent(subject === '.' || subject === '..' ? `:.:${subject}` : subject);
 }

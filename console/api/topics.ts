@@ -20,6 +20,10 @@ export async function listTopics(signal?: AbortSignal): Promise<readonly Topic[]
   return topics;
 }
 
+export async function listTopicNames(signal?: AbortSignal): Promise<ReadonlySet<string>> {
+  return new Set((await get<TopicList>('topics', { signal })).topics.map(({ name }) => name));
+}
+
 /** Topics with offline or under-replicated partitions, by name. */
 export type UnhealthyTopics = ReadonlyMap<string, ListedTopic>;
 

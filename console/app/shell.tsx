@@ -6,6 +6,8 @@ import { GroupsPage } from '../groups/groups-page.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { QueuePage } from '../queues/queue-page.tsx';
 import { QueuesPage } from '../queues/queues-page.tsx';
+import { SchemasPage } from '../schemas/schemas-page.tsx';
+import { SubjectPage } from '../schemas/subject-page.tsx';
 import { TopicPage } from '../topic/topic-page.tsx';
 import { TopicsPage } from '../topics/topics-page.tsx';
 import { Alarm, HealthContext, useLoadedHealth } from './health.tsx';
@@ -18,6 +20,7 @@ const SECTIONS = {
   topics: 'Topics',
   groups: 'Groups',
   queues: 'Queues',
+  schemas: 'Schemas',
   cluster: 'Cluster',
   access: 'Access',
 } as const;
@@ -81,6 +84,7 @@ interface PageProps {
 function Page({ section, name, tab }: PageProps) {
   if (section === 'groups') return name === undefined ? <GroupsPage /> : <GroupPage key={name} name={name} />;
   if (section === 'queues') return name === undefined ? <QueuesPage /> : <QueuePage key={name} name={name} />;
+  if (section === 'schemas') return name === undefined ? <SchemasPage /> : <SubjectPage key={name} name={name} />;
   if (section === 'cluster' || section === 'access') {
     return (
       <Suspense key={section} fallback={null}>

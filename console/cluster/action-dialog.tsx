@@ -4,6 +4,7 @@ import { type ChangeEvent, useState } from 'react';
 import { partitionName } from '../../protocol/topic-partition.ts';
 import { notify } from '../app/notices.tsx';
 import { bytes, count } from '../format/numbers.ts';
+import { Danger, TypeYes } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Form } from '../parts/form.tsx';
 import type { Action, Preview, Values } from './actions.ts';
@@ -69,15 +70,9 @@ export function ActionDialog({ action, onClose }: { readonly action: Action; rea
           {preview !== undefined && !isChange && <p>Nothing would change.</p>}
           <Sentences lines={preview?.lines} />
           <Sentences lines={preview?.warnings} className="note" />
-          {asksForYes && <p className="note">{danger}</p>}
         </div>
-        {asksForYes && (
-          <TextInput
-            label="Type yes to confirm"
-            value={response}
-            onChange={(event) => setResponse(event.currentTarget.value)}
-          />
-        )}
+        {danger !== undefined && <Danger>{danger}</Danger>}
+        {asksForYes && <TypeYes value={response} onChange={setResponse} />}
         {preview?.moves?.[0] !== undefined && (
           <details>
             <summary>Show reassignments</summary>

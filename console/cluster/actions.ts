@@ -157,20 +157,30 @@ export const dataActions: readonly Action[] = [
     ({ moves, throttle }, preview) => post('cluster/moves', { ...assignmentsOf(moves), throttle, preview }),
     ofPlan,
   ),
-  action<Json<'plan'>>(
-    { title: 'Remove a node', verb: 'Remove', fields: [NODE, THROTTLE] },
-    ({ id, throttle }, preview) => post(`cluster/nodes/${id}/removal`, { throttle, preview }),
-    ofPlan,
-  ),
-  action<Json<'plan'>>(
-    { title: 'Replace a disk', verb: 'Start', fields: [NODE, ADDRESS, THROTTLE] },
-    ({ id, ...values }, preview) => post(`cluster/nodes/${id}/replacement`, { ...values, preview }),
-    ofPlan,
-  ),
   action<Json<'elected'>>(
     { title: 'Elect leaders', verb: 'Elect', fields: [{ ...TOPICS, placeholder: 'all' }] },
     ({ topics: topic }, preview) => post('cluster/elections', { topic, preview }),
     ofElections,
+  ),
+  action<Json<'plan'>>(
+    {
+      title: 'Remove a node',
+      verb: 'Remove',
+      fields: [NODE, THROTTLE],
+      danger: 'All replicas move off the node, and it leaves the cluster.',
+    },
+    ({ id, throttle }, preview) => post(`cluster/nodes/${id}/removal`, { throttle, preview }),
+    ofPlan,
+  ),
+  action<Json<'plan'>>(
+    {
+      title: 'Replace a disk',
+      verb: 'Start',
+      fields: [NODE, ADDRESS, THROTTLE],
+      danger: 'The node starts with an empty disk. Messages that no other broker has are lost.',
+    },
+    ({ id, ...values }, preview) => post(`cluster/nodes/${id}/replacement`, { ...values, preview }),
+    ofPlan,
   ),
   action<Json<'elected'>>(
     {
@@ -226,6 +236,7 @@ export function changeVoter(id: number, isVoter: boolean): Action {
       title: isVoter ? `Add voter ${id}` : `Remove voter ${id}`,
       verb: isVoter ? 'Add' : 'Remove',
       fields: isVoter ? [ADDRESS] : [],
+      ...(!isVoter && { danger: 'A smaller quorum may tolerate fewer controller failures.' }),
     },
     (values, preview) => put(`cluster/controllers/${id}`, { ...values, isVoter, preview }),
     ({ from, to }) => ({

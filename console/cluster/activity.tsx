@@ -1,8 +1,9 @@
 import { useMemo } from 'react';
-import { brokerHistories } from '../api/cluster.ts';
+import { brokerHistories, type Cluster, type Histories } from '../api/cluster.ts';
 import { useLoaded } from '../app/use-loaded.ts';
 import { bytes, milliseconds, rate, shortCount } from '../format/numbers.ts';
 import { Failure } from '../parts/failure.tsx';
+import { withKept } from './kept-histories.ts';
 import { colourOf, Plot, type PlotLook } from './plot.tsx';
 import { type Figure, timelineOf } from './timeline.ts';
 
@@ -20,9 +21,24 @@ const PLOTS: readonly (PlotLook & { readonly figure: Figure })[] = [
   { figure: 'residentBytes', title: 'Memory', format: bytes, summary: 'sum', isBytes: true },
 ];
 
+/** Adds the samples that this tab has seen before. They are in session storage, so that they survive a reload. */
+async function loadHistories({ clusterId, nodes }: Cluster, signal: AbortSignal): Promise<Histories> {
+  const fresh = await brokerHistories(signal);
+  const key = `histories ${clusterId}`;
+  const brokers = nodes.flatMap(({ id, roles }) => (roles.includes('broker') ? [id] : []));
+  let all = fresh;
+  try {
+    all = withKept(JSON.parse(sessionStorage.getItem(key) ?? '[]'), fresh, brokers);
+    sessionStorage.setItem(key, JSON.stringify(all));
+  } catch {
+    // The storage is disabled or full. The live brokers can still be shown.
+  }
+  return all;
+}
+
 /** Charts of the last hour, with one line per broker. */
-export function Activity() {
-  const { data: brokers, failure } = useLoaded('histories', brokerHistories, REFRESH_MS);
+export function Activity({ cluster }: { readonly cluster: Cluster }) {
+  const { data: brokers, failure } = useLoaded('histories', (signal) => loadHistories(cluster, signal), REFRESH_MS);
   const { ids, plots } = useMemo(() => {
     const known = brokers?.flatMap(({ id, history }) => (history === null ? [] : [{ id, history }])) ?? [];
     const { seconds, columns } = timelineOf(known.map(({ history }) => history));
@@ -31,9 +47,9 @@ export function Activity() {
       plots: PLOTS.map((look) => ({ look, seconds, columns: columns(look.figure) })),
     };
   }, [brokers]);
-  if (failure !== undefined) return <Failure failure={failure} />;
-  if (brokers === undefined) return null;
-  const silent = brokers.filter(({ history }) => history === null).map(({ id }) => id);
+  if (brokers === undefined) return failure === undefined ? null : <Failure failure={failure} />;
+  const isDown = (id: number): boolean => cluster.nodes.some((node) => node.id === id && node.state !== 'up');
+  const silent = brokers.filter(({ id, history }) => history === null && !isDown(id)).map(({ id }) => id);
   return (
     <section className="part">
       <div className="legend">
@@ -42,6 +58,7 @@ export function Activity() {
           ids.map((id) => (
             <span key={id} className={`series ${colourOf(id)}`}>
               broker {id}
+              {isDown(id) && ' (down)'}
             </span>
           ))}
         {silent.length > 0 && (
@@ -50,6 +67,7 @@ export function Activity() {
           </span>
         )}
       </div>
+      {failure !== undefined && <Failure failure={failure} />}
       <div className="plots">
         {plots.map(({ look, ...data }) => (
           <Plot key={`${look.figure} ${ids}`} look={look} brokers={ids} {...data} />

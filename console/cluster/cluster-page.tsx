@@ -18,7 +18,9 @@ export default function ClusterPage() {
   const { data: broker } = useLoaded('broker', describeBroker);
   const { path, query } = usePlace();
   const configured = query.get('broker') ?? 'default';
-  const live = cluster?.nodes.filter(({ address }) => address !== null).map(({ id }) => String(id)) ?? [];
+  const live =
+    cluster?.nodes.filter(({ address, state }) => address !== null && state !== 'down').map(({ id }) => String(id)) ??
+    [];
   return (
     <>
       <div className="page-head">
@@ -45,7 +47,7 @@ export default function ClusterPage() {
               <Findings cluster={cluster} onChanged={reload} />
               <Nodes cluster={cluster} />
               <Mirrors />
-              <Activity />
+              <Activity cluster={cluster} />
               <LogDirs nodes={cluster.nodes} />
               {broker !== undefined && <Listeners broker={broker} />}
             </>

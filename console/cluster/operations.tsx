@@ -17,6 +17,7 @@ import {
 import { canWrite } from '../app/mode.ts';
 import { type Loaded, useLoaded } from '../app/use-loaded.ts';
 import { bytes, counted } from '../format/numbers.ts';
+import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { ActionDialog, moveColumns } from './action-dialog.tsx';
@@ -48,9 +49,14 @@ export function Operations() {
   const buttons = (actions: readonly Action[]) =>
     canWrite &&
     actions.map((each) => (
-      <Button key={each.title} variant="default" size="compact-sm" onClick={() => setAction(each)}>
+      <OpenButton
+        key={each.title}
+        isDangerous={each.danger !== undefined}
+        size="compact-sm"
+        onClick={() => setAction(each)}
+      >
         {each.title}
-      </Button>
+      </OpenButton>
     ));
   const controllerColumns: Column<Json<'controllerList'>['controllers'][number]>[] = [
     { title: 'Node', cell: ({ node }) => <strong>{node}</strong> },
@@ -63,6 +69,7 @@ export function Operations() {
       <RowAction
         text={isVoter ? 'Remove voter' : 'Add voter'}
         of={`node ${node}`}
+        isDangerous={isVoter}
         onClick={() => setAction(changeVoter(node, !isVoter))}
       />
     )),
@@ -72,7 +79,7 @@ export function Operations() {
     { title: 'Level', isNumber: true, cell: ({ level }) => level },
     { title: 'Supported', isNumber: true, isMinor: true, cell: ({ min, max }) => `${min} to ${max}` },
     ...actionsColumn<Json<'featureList'>['features'][number]>((row) => (
-      <RowAction text="Change" of={row.feature} onClick={() => setAction(changeLevel(row))} />
+      <RowAction isDangerous text="Change" of={row.feature} onClick={() => setAction(changeLevel(row))} />
     )),
   ];
   return (

@@ -3,7 +3,7 @@ import type { History } from '../api/cluster.ts';
 
 export type Figure = Exclude<keyof History, 'intervalMs' | 'seconds'>;
 
-const HOUR_S = 3600;
+export const HOUR_S = 3600;
 /** A sample stays valid for this many intervals, to allow for timer drift. */
 const VALID_INTERVALS = 1.5;
 

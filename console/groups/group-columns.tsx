@@ -5,6 +5,7 @@ import { count } from '../format/numbers.ts';
 import type { Column } from '../parts/data-table.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { GroupState } from './group-state.tsx';
+import { type LaggingGroup, LagTrend } from './lag.tsx';
 
 /** @param page the section that the name links to */
 export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Group> {
@@ -20,7 +21,7 @@ export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Gro
   };
 }
 
-export function progressColumns(lagTitle: string): Column<Group>[] {
+export function progressColumns(lagTitle: string): Column<LaggingGroup>[] {
   return [
     { title: 'State', by: ({ state }) => state, cell: ({ state }) => <GroupState state={state} /> },
     {
@@ -31,5 +32,6 @@ export function progressColumns(lagTitle: string): Column<Group>[] {
       cell: ({ members }) => (members === null ? '–' : count(members)),
     },
     { title: lagTitle, isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => (lag === null ? '–' : count(lag)) },
+    { title: 'Trend', by: ({ time }) => time?.ms ?? null, cell: (group) => <LagTrend {...group} /> },
   ];
 }

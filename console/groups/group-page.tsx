@@ -1,6 +1,13 @@
-import { Button } from '@mantine/core';
 import { useState } from 'react';
-import { deleteGroup, describeGroup, type GroupDetails, type GroupOffset, type Member } from '../api/groups.ts';
+import { partitionName } from '../../protocol/topic-partition.ts';
+import {
+  deleteGroup,
+  describeGroup,
+  describeTimeLags,
+  type GroupDetails,
+  type GroupOffset,
+  type Member,
+} from '../api/groups.ts';
 import type { UnhealthyTopics } from '../api/topics.ts';
 import { canWrite } from '../app/mode.ts';
 import { go, href } from '../app/navigation.ts';
@@ -9,11 +16,14 @@ import { PageTitle } from '../app/page-title.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
+import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { TopicMark, useUnhealthyTopics } from '../parts/topic-mark.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { GroupState } from './group-state.tsx';
+import { LagTrend, sampleLag, TIME_REFRESH_MS } from './lag.tsx';
+import { age, timeLagOf } from './lag-trend.ts';
 import { MembersTable } from './members-table.tsx';
 import { ResetOffsets } from './reset-offsets.tsx';
 
@@ -23,12 +33,21 @@ interface GroupPageProps {
   readonly name: string;
 }
 
+async function loadGroup(name: string, signal: AbortSignal) {
+  const group = await describeGroup(name, signal);
+  const isKnown = group.offsets.every(({ lag }) => lag !== null);
+  const lag = isKnown ? group.offsets.reduce((sum, each) => sum + (each.lag ?? 0), 0) : null;
+  return { ...group, lag, samples: sampleLag(name, lag) };
+}
+
 export function GroupPage({ name }: GroupPageProps) {
-  const {
-    data: group,
-    failure,
-    reload,
-  } = useLoaded(`group ${name}`, (signal) => describeGroup(name, signal), REFRESH_MS);
+  const { data: group, failure, reload } = useLoaded(`group ${name}`, (signal) => loadGroup(name, signal), REFRESH_MS);
+  const timed = useLoaded(`time lags of ${name}`, (signal) => describeTimeLags(name, signal), TIME_REFRESH_MS);
+  const times = new Map(timed.data?.map((each) => [partitionName(each), each.timeLagMs]));
+  const reloadAll = (): void => {
+    reload();
+    timed.reload();
+  };
   const [dialog, setDialog] = useState<'reset' | 'delete'>();
   const unhealthy = useUnhealthyTopics();
   const close = (): void => setDialog(undefined);
@@ -46,18 +65,25 @@ export function GroupPage({ name }: GroupPageProps) {
         {group?.type === 'share' && <a href={href(['queues', name])}>Show as a queue</a>}
         {canWrite && group !== undefined && (
           <div className="actions">
-            <Button variant="default" onClick={() => setDialog('delete')}>
+            <OpenButton isDangerous onClick={() => setDialog('delete')}>
               Delete
-            </Button>
-            <Button onClick={() => setDialog('reset')}>Reset offsets</Button>
+            </OpenButton>
+            <OpenButton isDangerous onClick={() => setDialog('reset')}>
+              Reset offsets
+            </OpenButton>
           </div>
         )}
       </div>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
+      {group !== undefined && group.offsets.length > 0 && group.lag !== null && (
+        <section className="lag-summary" aria-label="Consumer lag">
+          <LagTrend lag={group.lag} samples={group.samples} time={timed.data && timeLagOf(timed.data)} />
+        </section>
+      )}
       {group !== undefined && (
         <DataTable
           label="Offsets"
-          columns={columnsWith(group.members, unhealthy).filter(
+          columns={columnsWith(group.members, unhealthy, times).filter(
             ({ title }) => group.type !== 'share' || title !== 'Read by',
           )}
           rows={group.offsets}
@@ -71,7 +97,7 @@ export function GroupPage({ name }: GroupPageProps) {
           <MembersTable members={group.members} />
         </section>
       )}
-      {dialog === 'reset' && group !== undefined && <ResetOffsets group={group} onClose={close} onDone={reload} />}
+      {dialog === 'reset' && group !== undefined && <ResetOffsets group={group} onClose={close} onDone={reloadAll} />}
       {dialog === 'delete' && (
         <Confirm
           title={`Delete ${name}?`}
@@ -108,15 +134,22 @@ function factsOf({ type, assignor, members, offsets }: GroupDetails): string {
   return facts.join(', ');
 }
 
-function columnsWith(members: readonly Member[], unhealthy: UnhealthyTopics | undefined): Column<GroupOffset>[] {
+function columnsWith(
+  members: readonly Member[],
+  unhealthy: UnhealthyTopics | undefined,
+  times: ReadonlyMap<string, number | null | undefined>,
+): Column<GroupOffset>[] {
   const byId = new Map(members.map((member) => [member.member, member]));
+  const timeOf = (row: GroupOffset): number | null => (row.lag && times.get(partitionName(row))) || null;
   return [
     {
       title: 'Topic',
       by: ({ topic }) => topic,
       cell: ({ topic, latest }) => (
         <>
-          <a href={href(['topics', topic])}>{topic}</a>
+          <a className="wraps" href={href(['topics', topic])}>
+            {topic}
+          </a>
           <TopicMark topic={unhealthy?.get(topic)} isLed={latest !== null} />
         </>
       ),
@@ -125,6 +158,7 @@ function columnsWith(members: readonly Member[], unhealthy: UnhealthyTopics | un
     { title: 'Offset', isNumber: true, isMinor: true, cell: ({ offset }) => (offset === null ? '–' : count(offset)) },
     { title: 'Latest', isNumber: true, isMinor: true, cell: ({ latest }) => (latest === null ? '–' : count(latest)) },
     { title: 'Lag', isNumber: true, by: ({ lag }) => lag, cell: ({ lag }) => (lag === null ? '–' : count(lag)) },
+    { title: 'Behind', isNumber: true, by: timeOf, cell: (row) => (timeOf(row) === null ? '–' : age(timeOf(row)!)) },
     {
       title: 'Read by',
       isWide: true,

@@ -1,16 +1,13 @@
-import { type Group, listGroups } from '../api/groups.ts';
 import { PageTitle } from '../app/page-title.tsx';
-import { useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Filter, useFilter } from '../parts/filter.tsx';
 import { nameColumn, progressColumns } from './group-columns.tsx';
-
-const REFRESH_MS = 3000;
+import { type LaggingGroup, useGroups } from './lag.tsx';
 
 export function GroupsPage() {
-  const { data: groups, failure, reload } = useLoaded('groups', listGroups, REFRESH_MS);
+  const { data: groups, failure, reload } = useGroups();
   const matches = useFilter();
   return (
     <>
@@ -40,7 +37,7 @@ export function GroupsPage() {
   );
 }
 
-const columns: Column<Group>[] = [
+const columns: Column<LaggingGroup>[] = [
   nameColumn('Name', 'groups'),
   { title: 'Type', isMinor: true, by: ({ type }) => type, cell: ({ type }) => type },
   ...progressColumns('Lag'),

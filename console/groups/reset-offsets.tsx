@@ -46,6 +46,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
       <Form
         action={changed.length === 0 ? 'Reset' : `Reset ${counted(changed.length, 'offset')}`}
         isDisabled={members.length > 0 || changed.length === 0}
+        isDangerous
         onSubmit={move}
         onClose={onClose}
       >

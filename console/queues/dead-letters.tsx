@@ -7,6 +7,7 @@ import { notify } from '../app/notices.tsx';
 import { useLoaded } from '../app/use-loaded.ts';
 import { counted } from '../format/numbers.ts';
 import { clockTime, dayOf, isoTime, kindOfDay } from '../format/times.ts';
+import { Danger, OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { Form } from '../parts/form.tsx';
@@ -115,9 +116,9 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
         {canWrite &&
           letters.length > 0 &&
           (['retry', 'discard'] as const).map((action) => (
-            <Button key={action} variant="default" onClick={() => setAsked({ action, ids })}>
+            <OpenButton key={action} isDangerous={action === 'discard'} onClick={() => setAsked({ action, ids })}>
               {TITLES[action]} {ids === undefined ? 'all' : 'selected'}
-            </Button>
+            </OpenButton>
           ))}
         {after !== undefined && (
           <Button variant="default" onClick={() => setAfter(undefined)}>
@@ -142,11 +143,11 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
             onSubmit={() => resolve(asked)}
             onClose={close}
           >
-            <p>
-              {asked.action === 'retry'
-                ? 'Only this queue receives the messages again.'
-                : 'Discarded messages cannot be retried.'}
-            </p>
+            {asked.action === 'retry' ? (
+              <p>Only this queue receives the messages again.</p>
+            ) : (
+              <Danger>Discarded messages cannot be retried.</Danger>
+            )}
           </Form>
         </Modal>
       )}

@@ -39,7 +39,13 @@ export function ResizeTopic({ topic: { name, partitions, replicationFactor }, wh
       : 'The extra replicas are deleted, so the topic tolerates fewer broker failures.';
   return (
     <Modal opened onClose={onClose} title={`${isPartitions ? 'Partitions' : 'Replicas'} of ${name}`}>
-      <Form action="Save" isDisabled={!isChange} onSubmit={save} onClose={onClose}>
+      <Form
+        action="Save"
+        isDisabled={!isChange}
+        isDangerous={isChange && wanted < now}
+        onSubmit={save}
+        onClose={onClose}
+      >
         <TextInput
           label={isPartitions ? 'Total partitions' : 'Replicas per partition'}
           type="number"
@@ -103,7 +109,13 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
   };
   return (
     <Modal opened onClose={onClose} title={`Partition ${partition} of ${topic}`}>
-      <Form action="Save" isDisabled={first === undefined || steps.length === 0} onSubmit={save} onClose={onClose}>
+      <Form
+        action="Save"
+        isDisabled={first === undefined || steps.length === 0}
+        isDangerous={checked.length < old.length}
+        onSubmit={save}
+        onClose={onClose}
+      >
         <Checks legend="Replicas" options={options} checked={checked} onChange={setChecked} />
         <NativeSelect
           label="Leader"

@@ -3,9 +3,10 @@ import type { Data, Message } from '../api/messages.ts';
 import { fromBase64, hexDump } from '../format/hex.ts';
 import { indented, isJsonDocument, type Token } from '../format/json-text.ts';
 import { bytes } from '../format/numbers.ts';
+import { formatName } from '../format/schemas.ts';
 import { CopyButton } from '../parts/copy-button.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
-import { formatName, Schema } from './schema.tsx';
+import { Schema } from './schema.tsx';
 
 /** Larger JSON documents are not syntax-highlighted. */
 const MAX_COLOURED_CHARACTERS = 50_000;

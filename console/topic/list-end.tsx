@@ -13,8 +13,8 @@ interface ListEndProps {
 
 /** The list footer, which shows search progress, a button to load more, or the reason the list is empty. */
 export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
-  const { messages, isLoading, isLive, more, searched, failure } = state;
-  if (failure !== undefined) return null;
+  const { messages, isLoading, isLive, more, searched, failure, end, skipped } = state;
+  if (failure !== undefined || (skipped.length > 0 && end === undefined)) return null;
   if (view.search !== '') {
     const total = messagesToSearch(view, topic);
     const isDone = !isLoading && !more;
@@ -39,7 +39,8 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
     );
   }
   if (isLoading) return <div className="list-end late">{<Loader size="sm" aria-label="Loading" />}</div>;
-  const none = (view.since ?? view.until) === undefined ? 'No messages here yet.' : 'No messages in this time range.';
+  const empty = skipped.length > 0 ? 'No messages in the other partitions.' : 'No messages here yet.';
+  const none = (view.since ?? view.until) === undefined ? empty : 'No messages in this time range.';
   if (messages.length === 0) return <p className="empty">{isLive ? 'Waiting for new messages.' : none}</p>;
   if (!more) return null;
   return (

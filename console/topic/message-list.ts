@@ -31,6 +31,8 @@ export interface ListState {
   readonly failure: Error | undefined;
   /** The end offsets at the time the list was loaded. */
   readonly end: Offsets | undefined;
+  /** The partitions that were left out because they had no leader. */
+  readonly skipped: readonly number[];
 }
 
 const EMPTY: ListState = {
@@ -41,6 +43,7 @@ const EMPTY: ListState = {
   searched: 0,
   failure: undefined,
   end: undefined,
+  skipped: [],
 };
 
 export class MessageList {
@@ -75,8 +78,13 @@ export class MessageList {
       const { partitions } = await describeTopic(this.#topic, signal);
       const shown = partitions.filter((each) => partition === undefined || each.partition === partition);
       const end = new Map(shown.flatMap(({ partition: of, latest }) => (latest === null ? [] : [[of, latest]])));
+      const skipped = shown.flatMap(({ partition: of, latest }) => (latest === null ? [of] : []));
+      if (skipped.length > 0 && end.size === 0) {
+        if (!signal.aborted) this.#set({ ...EMPTY, isLoading: false, skipped });
+        return;
+      }
       this.#next = { order, partition, ...this.#start(end, shown[0]) };
-      await this.#read(signal, { ...EMPTY, end });
+      await this.#read(signal, { ...EMPTY, end, skipped });
     } catch (failure) {
       this.#fail(failure, signal);
     }
@@ -143,10 +151,13 @@ export class MessageList {
    */
   async #read(signal: AbortSignal, start?: ListState): Promise<void> {
     const { search, order, until } = this.#view;
+    const { end, skipped } = start ?? this.#state;
+    const partitions = skipped.length > 0 && end !== undefined ? { partitions: [...end.keys()].join() } : {};
     let found = 0;
     let replacement = start;
     for (let isLoading = true; isLoading; ) {
-      const page = await readMessages(this.#topic, { ...this.#next, until, max: PAGE - found, search }, signal);
+      const request = { ...this.#next, ...partitions, until, max: PAGE - found, search };
+      const page = await readMessages(this.#topic, request, signal);
       if (signal.aborted) return;
       this.#next = { order, ...page.next };
       // A live tail may have added messages in the meantime.

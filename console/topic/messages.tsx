@@ -1,4 +1,5 @@
 /** A topic's Messages tab: the toolbar, the list and the details panel. */
+import { Button } from '@mantine/core';
 import { useLayoutEffect, useMemo, useRef, useSyncExternalStore } from 'react';
 import { idOf, type Message } from '../api/messages.ts';
 import type { TopicDetails } from '../api/topics.ts';
@@ -64,6 +65,11 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
         isLive={state.isLive}
         onLive={setLive}
       />
+      <Skipped
+        partitions={state.skipped}
+        details={details}
+        onReload={() => (state.isLive ? list.follow() : list.open())}
+      />
       <div className={selected === undefined ? 'messages' : 'messages with-details'}>
         <div className="message-list">
           <MessageTable
@@ -76,9 +82,6 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
             onRefresh={() => list.open()}
           />
           {failure !== undefined && <Failure failure={failure} retry={() => list.open()} />}
-          {failure !== undefined && (details?.offline ?? 0) > 0 && (
-            <p className="muted">You can still read partitions that have a leader: select one above.</p>
-          )}
           <ListEnd state={state} view={view} topic={details} onMore={() => list.more()} onPause={() => list.pause()} />
           {messages.length > 0 && <Download topic={topic} messages={messages} />}
         </div>
@@ -94,6 +97,36 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
         )}
       </div>
     </>
+  );
+}
+
+interface SkippedProps {
+  readonly partitions: readonly number[];
+  readonly details: TopicDetails | undefined;
+  readonly onReload: () => void;
+}
+
+/** Warns that the list is incomplete, and offers to reload it once a missing partition has a leader again. */
+function Skipped({ partitions, details, onReload }: SkippedProps) {
+  if (partitions.length === 0) return null;
+  const isBack = details?.partitions.some((each) => each.latest !== null && partitions.includes(each.partition));
+  const which =
+    partitions.length === 1
+      ? `partition ${partitions[0]}, which has`
+      : `partitions ${partitions.join(', ')}, which have`;
+  return (
+    <div className="alarm warning skipped-partitions" role="status">
+      <p>
+        {isBack
+          ? 'A partition that is missing from this list has a leader again.'
+          : `Messages are missing from ${which} no leader.`}
+      </p>
+      {isBack && (
+        <Button variant="default" size="compact-sm" onClick={onReload}>
+          Reload
+        </Button>
+      )}
+    </div>
   );
 }
 

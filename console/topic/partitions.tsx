@@ -6,6 +6,7 @@ import { canWrite } from '../app/mode.ts';
 import { notify } from '../app/notices.tsx';
 import { count, counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
+import { OpenButton } from '../parts/danger.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { ChangeReplicas, ResizeTopic } from './change-partitions.tsx';
 import { TierSizes, tierColumns } from './tiers.tsx';
@@ -34,9 +35,9 @@ export function Partitions({ topic, onChanged }: PartitionsProps) {
             Change replicas
           </Button>
           {canElect && (
-            <Button variant="default" onClick={() => setDialog('unclean')}>
+            <OpenButton isDangerous onClick={() => setDialog('unclean')}>
               Force an election
-            </Button>
+            </OpenButton>
           )}
           <span className="muted">Select a partition to reassign it or choose its leader.</span>
         </div>
@@ -56,6 +57,7 @@ export function Partitions({ topic, onChanged }: PartitionsProps) {
         <Confirm
           title={`Force an election for ${counted(offline, 'partition')}?`}
           action="Elect and accept data loss"
+          asksForYes
           onClose={close}
           onConfirm={async () => {
             notify(`Elected ${counted(await electLeaders({ topic: name, unclean: true }), 'leader')}`);

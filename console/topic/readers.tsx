@@ -1,10 +1,7 @@
-import { type Group, listGroups } from '../api/groups.ts';
-import { useLoaded } from '../app/use-loaded.ts';
 import { nameColumn, progressColumns } from '../groups/group-columns.tsx';
+import { type LaggingGroup, useGroups } from '../groups/lag.tsx';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Failure } from '../parts/failure.tsx';
-
-const REFRESH_MS = 3000;
 
 interface ReadersProps {
   readonly topic: string;
@@ -12,7 +9,7 @@ interface ReadersProps {
 
 /** The groups that consume a topic, and their lag on it. */
 export function Readers({ topic }: ReadersProps) {
-  const { data, failure, reload } = useLoaded(`groups of ${topic}`, (signal) => listGroups(signal, topic), REFRESH_MS);
+  const { data, failure, reload } = useGroups(topic);
   return (
     <>
       {failure !== undefined && <Failure failure={failure} retry={reload} />}
@@ -29,4 +26,4 @@ export function Readers({ topic }: ReadersProps) {
   );
 }
 
-const columns: Column<Group>[] = [nameColumn('Group', 'groups'), ...progressColumns('Topic lag')];
+const columns: Column<LaggingGroup>[] = [nameColumn('Group', 'groups'), ...progressColumns('Topic lag')];

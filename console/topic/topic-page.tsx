@@ -10,8 +10,10 @@ import { useLoaded } from '../app/use-loaded.ts';
 import { Configs } from '../configs/configs.tsx';
 import { counted } from '../format/numbers.ts';
 import { Confirm } from '../parts/confirm.tsx';
+import { OpenButton } from '../parts/danger.tsx';
 import { Failure } from '../parts/failure.tsx';
 import { TopicMark } from '../parts/topic-mark.tsx';
+import { TopicSchemas } from '../schemas/topic-schemas.tsx';
 import { Messages } from './messages.tsx';
 import { Partitions } from './partitions.tsx';
 import { Readers } from './readers.tsx';
@@ -60,12 +62,12 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
         <span className="facts">{topic !== undefined && factsOf(topic)}</span>
         {canWrite && topic?.internal !== true && (
           <div className="actions">
-            <Button variant="default" onClick={() => setAsked('empty')}>
+            <OpenButton isDangerous onClick={() => setAsked('empty')}>
               Empty
-            </Button>
-            <Button variant="default" onClick={() => setAsked('delete')}>
+            </OpenButton>
+            <OpenButton isDangerous onClick={() => setAsked('delete')}>
               Delete
-            </Button>
+            </OpenButton>
             <Button onClick={() => setDraft('new')}>Send message</Button>
           </div>
         )}
@@ -80,6 +82,7 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
           <Tabs.Tab value="messages">Messages</Tabs.Tab>
           <Tabs.Tab value="groups">Groups</Tabs.Tab>
           <Tabs.Tab value="partitions">Partitions</Tabs.Tab>
+          <Tabs.Tab value="schemas">Schemas</Tabs.Tab>
           <Tabs.Tab value="configs">Configs</Tabs.Tab>
         </Tabs.List>
         <Tabs.Panel value="messages">
@@ -90,6 +93,9 @@ export function TopicPage({ name, tab = 'messages' }: TopicPageProps) {
         </Tabs.Panel>
         <Tabs.Panel value="partitions">
           {topic !== undefined && <Partitions topic={topic} onChanged={reload} />}
+        </Tabs.Panel>
+        <Tabs.Panel value="schemas">
+          <TopicSchemas topic={name} />
         </Tabs.Panel>
         <Tabs.Panel value="configs">
           <Configs owner={pathOf(name)} name={name} />

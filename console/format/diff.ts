@@ -1,0 +1,67 @@
+/** A line diff, based on the longest common subsequence. */
+
+export interface DiffLine {
+  /** A `skipped` line stands for a run of unchanged lines. */
+  readonly kind: 'same' | 'added' | 'removed' | 'skipped';
+  readonly text: string;
+}
+
+/** The time and memory limit. Beyond it, the lines between the first and last change are shown as replaced. */
+const MAX_CELLS = 4_000_000;
+
+export function diffLines(before: string, after: string): DiffLine[] {
+  const [a, b] = [before.split('\n'), after.split('\n')];
+  const shorter = Math.min(a.length, b.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && a[head] === b[head]) head++;
+  while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail)) tail++;
+  const changed = diffChanged(a.slice(head, a.length - tail), b.slice(head, b.length - tail));
+  return [...linesOf('same', a.slice(0, head)), ...changed, ...linesOf('same', a.slice(a.length - tail))];
+}
+
+function diffChanged(a: readonly string[], b: readonly string[]): DiffLine[] {
+  const lines: DiffLine[] = [];
+  let [i, j] = [0, 0];
+  if (a.length * b.length <= MAX_CELLS) {
+    const common = commonLengths(a, b);
+    while (i < a.length && j < b.length) {
+      if (a[i] === b[j]) {
+        lines.push({ kind: 'same', text: a[i++]! });
+        j++;
+      } else if (common(i + 1, j) >= common(i, j + 1)) lines.push({ kind: 'removed', text: a[i++]! });
+      else lines.push({ kind: 'added', text: b[j++]! });
+    }
+  }
+  return [...lines, ...linesOf('removed', a.slice(i)), ...linesOf('added', b.slice(j))];
+}
+
+/** Returns the length of the longest common subsequence of `a` from `i` on and `b` from `j` on. */
+function commonLengths(a: readonly string[], b: readonly string[]): (i: number, j: number) => number {
+  const width = b.length + 1;
+  const table = new Uint16Array((a.length + 1) * width);
+  const at = (i: number, j: number): number => table[i * width + j]!;
+  for (let i = a.length - 1; i >= 0; i--) {
+    for (let j = b.length - 1; j >= 0; j--) {
+      table[i * width + j] = a[i] === b[j] ? at(i + 1, j + 1) + 1 : Math.max(at(i + 1, j), at(i, j + 1));
+    }
+  }
+  return at;
+}
+
+function linesOf(kind: DiffLine['kind'], texts: readonly string[]): DiffLine[] {
+  return texts.map((text) => ({ kind, text }));
+}
+
+/** Replaces each run of lines that are more than `context` lines from a change with one `skipped` line. */
+export function folded(lines: readonly DiffLine[], context: number): DiffLine[] {
+  const isFar = (at: number): boolean =>
+    at < lines.length && lines.slice(Math.max(0, at - context), at + context + 1).every(({ kind }) => kind === 'same');
+  const shown: DiffLine[] = [];
+  for (let at = 0; at < lines.length; ) {
+    let run = 0;
+    while (isFar(at + run)) run++;
+    shown.push(run > 1 ? { kind: 'skipped', text: `${run} unchanged lines` } : lines[at]!);
+    at += Math.max(1, run);
+  }
+  return shown;
+}

@@ -1,0 +1,58 @@
+/** The schema registry's names and messages, in readable form. */
+import type { Reference } from '../api/schemas.ts';
+import { indented, isJsonDocument } from './json-text.ts';
+
+export const FORMATS: Readonly<Record<string, string>> = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
+
+export function formatName(type = 'AVRO'): string {
+  return FORMATS[type] ?? type;
+}
+
+/** What each compatibility level guarantees. */
+export const LEVELS: Readonly<Record<string, string>> = {
+  BACKWARD: 'A new version can read data written with the previous one. Upgrade consumers first.',
+  BACKWARD_TRANSITIVE: 'A new version can read data written with any earlier one. Upgrade consumers first.',
+  FORWARD: 'The previous version can read data written with a new one. Upgrade producers first.',
+  FORWARD_TRANSITIVE: 'All earlier versions can read data written with a new one. Upgrade producers first.',
+  FULL: 'A new version and the previous one can read each other’s data.',
+  FULL_TRANSITIVE: 'All versions can read each other’s data.',
+  NONE: 'New versions are not checked, so a producer can write data that consumers cannot read.',
+};
+
+/** Indents Avro and JSON Schema, which the registry stores on one line. */
+export function schemaText(schema: string): string {
+  if (!isJsonDocument(schema)) return schema.trimEnd();
+  return indented(schema)
+    .map(({ text }) => text)
+    .join('');
+}
+
+/** The topic that a subject belongs to under the serializers' default TopicNameStrategy. */
+export function topicOf(subject: string): string | undefined {
+  return /^(.+)-(?:key|value)$/.exec(subject)?.[1];
+}
+
+/** Extracts the reasons from the messages of a compatibility check, which are in Confluent's format. */
+export function reasonsOf(messages: readonly string[]): string[] {
+  const version = messages.flatMap((message) => /^\{oldSchemaVersion: (\d+)\}$/.exec(message)?.[1] ?? [])[0];
+  return messages
+    .filter((message) => !/^\{(oldSchemaVersion|oldSchema|compatibility):/.test(message))
+    .map((message) => /^\{errorType:'\w+', description:'(.*)'\}$/s.exec(message)?.[1] ?? message)
+    .map((reason) => (version === undefined ? reason : `Version ${version}: ${reason}`));
+}
+
+export function formatReferences(references: readonly Reference[] = []): string {
+  return references.map(({ name, subject, version }) => `${name}=${subject}@${version}`).join('\n');
+}
+
+/** The inverse of `formatReferences`. */
+export function parseReferences(text: string): Reference[] {
+  const lines = text.split('\n').flatMap((line) => line.trim() || []);
+  return lines.map((line) => {
+    const [, name, subject, version] = /^(.+?)=(.+)@(-?\d+)$/.exec(line) ?? [];
+    if (name === undefined || subject === undefined) {
+      throw new Error(`Expected a reference like shop.Address=address@1, found ${line}`);
+    }
+    return { name, subject, version: Number(version) };
+  });
+}

@@ -1,0 +1,61 @@
+/** Describes how a group's lag develops. */
+import { counted } from '../format/numbers.ts';
+
+export interface LagSample {
+  readonly atMs: number;
+  readonly lag: number;
+}
+
+export type Trend = 'growing' | 'shrinking' | 'steady';
+
+const KEPT_MS = 300_000;
+const TREND_MS = 30_000;
+/** Two intervals of a consumer's default auto-commit. */
+const MIN_TREND_MS = 10_000;
+const MIN_SAMPLES = 4;
+
+export function withSample(samples: readonly LagSample[], sample: LagSample): LagSample[] {
+  return [...samples.filter(({ atMs }) => atMs > sample.atMs - KEPT_MS), sample];
+}
+
+/**
+ * Undefined until there are enough samples. Lag rises between commits and drops at each one, so this compares the lowest
+ * values of the two halves of the period, and ignores a change that is small compared to those swings.
+ */
+export function trendOf(samples: readonly LagSample[]): Trend | undefined {
+  const endMs = samples.at(-1)?.atMs ?? 0;
+  const recent = samples.filter(({ atMs }) => atMs >= endMs - TREND_MS);
+  if (recent.length < MIN_SAMPLES || endMs - recent[0]!.atMs < MIN_TREND_MS) return undefined;
+  const lags = recent.map(({ lag }) => lag);
+  const [first, second] = [lags.slice(0, lags.length >> 1), lags.slice(lags.length >> 1)];
+  const rises = (from: number[], to: number[]): boolean =>
+    Math.min(...to) - Math.min(...from) > (Math.max(...from) - Math.min(...from)) / 2;
+  return rises(first, second) ? 'growing' : rises(second, first) ? 'shrinking' : 'steady';
+}
+
+export interface TimeLag {
+  readonly ms: number;
+  /** False if the time lag of some partition is unknown. */
+  readonly isExact: boolean;
+}
+
+/** The time lag of the partition that is furthest behind. Undefined if no lagging partition has a known one. */
+export function timeLagOf(offsets: readonly { readonly timeLagMs?: number | null }[]): TimeLag | undefined {
+  const known = offsets.flatMap(({ timeLagMs }) => timeLagMs ?? []);
+  const [ms, isExact] = [known.reduce((max, each) => Math.max(max, each), 0), known.length === offsets.length];
+  return ms === 0 && !isExact ? undefined : { ms, isExact };
+}
+
+/** `4 minutes behind, growing`, or as much of it as is known. */
+export function lagSentence(lag: number | null, time: TimeLag | undefined, trend: Trend | undefined): string {
+  if (lag !== null && lag <= 0) return 'caught up';
+  const behind = time === undefined ? [] : [`${time.isExact ? '' : 'at least '}${age(time.ms)} behind`];
+  return [...behind, ...(trend === undefined ? [] : [trend])].join(', ');
+}
+
+/** A duration in its largest unit that has a value of at least 2: `90 seconds`, `4 minutes`. */
+export function age(ms: number): string {
+  const units = Object.entries({ day: 86_400_000, hour: 3_600_000, minute: 60_000 });
+  const [unit, unitMs] = units.find(([, each]) => ms >= 2 * each) ?? ['second', 1000];
+  return counted(Math.max(1, Math.floor(ms / unitMs)), unit);
+}

@@ -1,0 +1,101 @@
+/** A two-step dialog: check a schema, then register it. */
+import { Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
+import { type ChangeEvent, useState } from 'react';
+import { checkSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';
+import { go } from '../app/navigation.ts';
+import { notify } from '../app/notices.tsx';
+import { FORMATS, formatReferences, parseReferences, reasonsOf, schemaText } from '../format/schemas.ts';
+import { Form } from '../parts/form.tsx';
+import { SchemaDiff } from './schema-text.tsx';
+
+interface RegisterSchemaProps {
+  /** Suggested for a new subject. */
+  readonly subject?: string;
+  /** The version to start from. If set, the subject cannot be changed. */
+  readonly latest?: SchemaVersion;
+  readonly onClose: () => void;
+}
+
+export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchemaProps) {
+  const [draft, setDraft] = useState({
+    subject: latest?.subject ?? subject,
+    schemaType: latest?.schemaType ?? 'AVRO',
+    schema: schemaText(latest?.schema ?? ''),
+    references: formatReferences(latest?.references),
+  });
+  const [checked, setChecked] = useState<{ readonly of: typeof draft; readonly reasons: readonly string[] }>();
+  // A check is valid only for the input that it was made with.
+  const reasons = checked?.of === draft ? checked.reasons : undefined;
+  const isAccepted = reasons?.length === 0;
+  const submit = async (): Promise<void> => {
+    const name = latest?.subject ?? draft.subject.trim();
+    const schema = {
+      schemaType: draft.schemaType,
+      schema: draft.schema,
+      references: parseReferences(draft.references),
+    };
+    if (!isAccepted) return setChecked({ of: draft, reasons: reasonsOf(await checkSchema(name, schema)) });
+    const { id, version } = await registerSchema(name, schema);
+    notify(`The schema is version ${version} of ${name}, with ID ${id}`);
+    onClose();
+    go(['schemas', name], { version });
+  };
+  const field = (name: keyof typeof draft) => ({
+    value: draft[name],
+    onChange: ({ currentTarget }: ChangeEvent<HTMLInputElement | HTMLTextAreaElement | HTMLSelectElement>) =>
+      setDraft({ ...draft, [name]: currentTarget.value }),
+  });
+  const required = { required: true, withAsterisk: false, 'data-autofocus': true };
+  const title = latest === undefined ? 'New schema' : `New version of ${latest.subject}`;
+  return (
+    <Modal opened onClose={onClose} closeOnClickOutside={false} title={title} size="lg">
+      <Form action={isAccepted ? 'Register' : 'Check'} onSubmit={submit} onClose={onClose}>
+        <div className="fields pairs">
+          {latest === undefined && (
+            <TextInput label="Subject" placeholder="orders-value" {...required} {...field('subject')} />
+          )}
+          <NativeSelect
+            label="Format"
+            data={Object.entries(FORMATS).map(([value, label]) => ({ value, label }))}
+            {...field('schemaType')}
+          />
+        </div>
+        <Textarea
+          label="Schema"
+          rows={12}
+          resize="vertical"
+          classNames={{ input: 'mono' }}
+          {...required}
+          {...field('schema')}
+        />
+        <details className="schema" open={(latest?.references?.length ?? 0) > 0}>
+          <summary>References to other schemas</summary>
+          <Textarea
+            aria-label="References, one per line"
+            placeholder="name=subject@version"
+            classNames={{ input: 'mono' }}
+            {...field('references')}
+          />
+        </details>
+        <div className="outcome" role="status">
+          {reasons === undefined && <p className="muted">Checking makes no changes.</p>}
+          {isAccepted && <p className="verdict">The schema is valid and meets the subject’s compatibility level.</p>}
+          {reasons !== undefined && !isAccepted && (
+            <>
+              <p className="verdict problem">The schema cannot be registered.</p>
+              {[...new Set(reasons)].map((reason) => (
+                <p key={reason}>{reason}</p>
+              ))}
+            </>
+          )}
+        </div>
+        {isAccepted && latest !== undefined && (
+          <details className="schema">
+            <summary>Changes from version {latest.version}</summary>
+            <SchemaDiff before={latest.schema} after={draft.schema} />
+          </details>
+        )}
+      </Form>
+    </Modal>
+  );
+}

@@ -1,0 +1,66 @@
+import fc from 'fast-check';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import * as registry from '../../console/api/schemas.ts';
+import { type DiffLine, diffLines, folded } from '../../console/format/diff.ts';
+import { formatReferences, parseReferences, reasonsOf, topicOf } from '../../console/format/schemas.ts';
+import { sharedHttp } from '../services/http/support.ts';
+
+const startHttp = sharedHttp();
+const MARKS = { same: ' ', added: '+', removed: '-', skipped: '@' };
+const marked = (lines: readonly DiffLine[]) => lines.map(({ kind, text }) => MARKS[kind] + text);
+const diffOf = (a: string, b: string) => diffLines([...a].join('\n'), [...b].join('\n'));
+
+test('a diff is minimal', () => {
+  expect(marked(diffOf('abcd', 'axcde'))).toEqual([' a', '-b', '+x', ' c', ' d', '+e']);
+  // The example in Myers' paper, whose shortest edit script has five steps.
+  expect(diffOf('abcabba', 'cbabac').filter(({ kind }) => kind !== 'same')).toHaveLength(5);
+});
+
+test('a diff contains both texts, even if they are too large to compare line by line', () => {
+  const check = (a: string, b: string): void => {
+    const lines = diffOf(a, b);
+    const without = (other: string) => lines.flatMap(({ kind, text }) => (kind === other ? [] : text)).join('');
+    expect([without('added'), without('removed')]).toEqual([a, b]);
+  };
+  const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c') });
+  fc.assert(fc.property(text, text, check));
+  check('ab'.repeat(1500), 'ba'.repeat(1500));
+});
+
+test('unchanged lines far from a change are folded', () => {
+  expect(marked(folded(diffOf('abcdefg', 'abcdXfg'), 1))).toEqual(['@3 unchanged lines', ' d', '-e', '+X', ' f', ' g']);
+});
+
+test('subjects map to topics, and references round-trip', () => {
+  expect(['a-b-value', 'a-key', '-value', 'shop.Address'].map(topicOf)).toEqual(['a-b', 'a', undefined, undefined]);
+  const references = [{ name: 'shop/address.proto', subject: ':.eu:a@b', version: 2 }];
+  expect(parseReferences(`\n${formatReferences(references)} \n`)).toEqual(references);
+  expect(() => parseReferences('address')).toThrow('found address');
+});
+
+test.each(['orders-value', 'a/b', '.'])('subject %j can be checked, registered and configured', async (subject) => {
+  const { url } = await startHttp();
+  const { fetch } = globalThis;
+  vi.stubGlobal('fetch', (path: string, init: RequestInit) => fetch(new URL(path, `${url}/`), init));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const record = (...names: string[]) => ({
+    schema: JSON.stringify({ type: 'record', name: 'Order', fields: names.map((name) => ({ name, type: 'int' })) }),
+  });
+
+  expect(await registry.checkSchema(subject, record('id'))).toEqual([]);
+  expect(await registry.checkSchema(subject, { schema: '{' })).toEqual([expect.stringMatching(/^Invalid schema/)]);
+  expect(await registry.registerSchema(subject, record('id'))).toMatchObject({ version: 1 });
+  expect(reasonsOf(await registry.checkSchema(subject, record('id', 'total')))).toEqual([
+    expect.stringMatching(/^Version 1: [^{]*total[^}]*$/),
+  ]);
+  await expect(registry.registerSchema(subject, record('id', 'total'))).rejects.toThrow(/incompatible/);
+
+  await registry.setCompatibility(subject, 'NONE');
+  expect([await registry.readCompatibility(subject), await registry.readCompatibility('other')]).toEqual([
+    'NONE',
+    'BACKWARD',
+  ]);
+  await registry.registerSchema(subject, record('id', 'total'));
+  expect(await registry.listVersions(subject)).toEqual([1, 2]);
+  expect(await registry.listLatest()).toContainEqual(expect.objectContaining({ subject, version: 2 }));
+});
