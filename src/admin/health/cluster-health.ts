@@ -87,7 +87,7 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
       return {
         id,
         roles: (['broker', 'controller'] as const).filter((_, at) => [broker, controller][at] !== undefined),
-        endpoint: broker === undefined ? null : { host: broker.host, port: broker.port },
+        endpoint: broker === undefined || broker.port < 0 ? null : { host: broker.host, port: broker.port },
         rack: broker?.rack ?? null,
         state: unreachable.has(id) ? 'unreachable' : isUp ? 'up' : 'down',
         ...shareOf(id, isUp),

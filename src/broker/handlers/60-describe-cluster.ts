@@ -62,7 +62,10 @@ function brokers({ listenerName }: RequestContext, broker: BrokerContext, includ
     .map(({ nodeId, host, port, rack }) => ({ brokerId: nodeId, host, port, rack }));
   const fenced = [...broker.image().brokers.values()]
     .filter((registration) => includeFenced && registration.fenced)
-    .map(({ id, rack }) => ({ brokerId: id, host: '', port: -1, rack, isFenced: true }));
+    .map(({ id, rack, endpoints }) => {
+      const { host = '', port = -1 } = endpoints.find(({ name }) => name === listenerName) ?? {};
+      return { brokerId: id, host, port, rack, isFenced: true };
+    });
   return [...live, ...fenced];
 }
 
