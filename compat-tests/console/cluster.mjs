@@ -207,7 +207,7 @@ await runScenarios({
         for (const order of ['newest', 'oldest']) {
           await page.getByLabel('Order').selectOption(order);
           await page.reload();
-          await page.getByText(/Messages are missing from partition \d, which has no leader/).waitFor();
+          await page.getByText(/leaves out partition \d, which has no leader/).waitFor();
           assert.equal(await page.getByRole('cell', { name: 'tea' }).count(), 2, order);
         }
         await fitsWindow(page, 'a leaderless partition');

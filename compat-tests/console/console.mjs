@@ -37,7 +37,7 @@ const pages = {
   partitions: `#/topics/${largeTopic}/partitions`,
   configs: `#/topics/${largeTopic}/configs`,
   groups: '#/groups',
-  'a group': '#/groups/shop-mailer',
+  'a group': '#/groups/shop-reporting',
   'groups of a topic': `#/topics/${largeTopic}/groups`,
   cluster: '#/cluster',
   schemas: '#/schemas',

@@ -119,7 +119,7 @@ function Skipped({ partitions, details, onReload }: SkippedProps) {
       <p>
         {isBack
           ? 'A partition that is missing from this list has a leader again.'
-          : `Messages are missing from ${which} no leader.`}
+          : `This list leaves out ${which} no leader.`}
       </p>
       {isBack && (
         <Button variant="default" size="compact-sm" onClick={onReload}>
