@@ -49,7 +49,7 @@ const pages = {
 const loaded = {
   groups: 'text=behind',
   'a group': '.lag-summary >> text=behind',
-  schemas: 'a.in-row',
+  schemas: 'table[aria-label=Subjects]',
   'a subject': '.schema-text',
   'a diff': '.diff',
   'schemas of a topic': '.topic-schemas',
