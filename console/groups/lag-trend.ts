@@ -40,7 +40,7 @@ export interface TimeLag {
 }
 
 /** The time lag of the partition that is furthest behind. Undefined if no lagging partition has a known one. */
-export function timeLagOf(offsets: readonly { readonly timeLagMs?: number | null }[]): TimeLag | undefined {
+export function timeLagOf(offsets: readonly { readonly timeLagMs?: number | null | undefined }[]): TimeLag | undefined {
   const known = offsets.flatMap(({ timeLagMs }) => timeLagMs ?? []);
   const [ms, isExact] = [known.reduce((max, each) => Math.max(max, each), 0), known.length === offsets.length];
   return ms === 0 && !isExact ? undefined : { ms, isExact };
