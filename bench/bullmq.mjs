@@ -54,7 +54,10 @@ const job = () => ({
   at: performance.now(),
 });
 
-/** Each system resolves with `{ pid, open, stop }`. `open(name)` returns a queue with `add`, `addBulk`, `process` and `close`. */
+/**
+ * Starting a system resolves with `{ pid, open, stop }`. `open(name)` returns a queue that has the methods `add`,
+ * `addBulk`, `process` and `close`.
+ */
 const SYSTEMS = {
   async samsa({ settings }) {
     const { queue } = await import('../dist/queue/index.js');

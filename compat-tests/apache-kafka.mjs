@@ -4,7 +4,7 @@
  */
 import { startKafka } from './support/kafka.mjs';
 
-// This broker may also be benchmarked, so full JIT compilation is enabled.
+// Leave JIT compilation fully enabled, because this broker may also be used for benchmarks.
 const broker = await startKafka({ port: Number(process.argv[2] ?? 19092), java: ['-Xmx1g'], log: 'inherit' });
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => broker.stop());
 process.exitCode = (await broker.exited) ?? 1;

@@ -14,7 +14,10 @@ import { coordinatorReady, countingTopology, joining, StreamsMember, settle } fr
 
 const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
 const DURATION_MS = Number(values.minutes) * 60_000;
-/** The number of concurrent rounds. Each round waits 10 s for the HTTP consumer to leave its group. */
+/**
+ * The number of rounds that run concurrently. Rounds overlap because each one waits 10 s for the HTTP consumer to leave
+ * its group.
+ */
 const LANES = 12;
 const WINDOWS = 12;
 /**
@@ -42,7 +45,10 @@ try {
   await broker.stop();
 }
 
-/** Samples the minimum of each window, which is the value after a garbage collection. */
+/**
+ * Records the minimum memory usage in each time window, which corresponds to the usage right after a garbage
+ * collection.
+ */
 async function sampleMemory() {
   const windows = [];
   while (windows.length < WINDOWS) {

@@ -47,10 +47,13 @@ for (let i = 0; i < starts; i++) {
 }
 const limitMs = startLimitMs * Math.max(1, median(bare) / emptyNodeMs);
 check(
-  `ready after ${list(ready)} ms, median ${median(ready).toFixed(0)}; empty Node ${median(bare).toFixed(0)}; at most ${limitMs.toFixed(0)}`,
+  `the broker is ready after ${list(ready)} ms (median ${median(ready).toFixed(0)} ms; an empty Node program takes ${median(bare).toFixed(0)} ms; limit ${limitMs.toFixed(0)} ms)`,
   median(ready) <= limitMs,
 );
-check(`resident when idle: ${residentMb.toFixed(0)} MB, at most ${idleLimitMb}`, residentMb <= idleLimitMb);
+check(
+  `the idle broker uses ${residentMb.toFixed(0)} MB of resident memory (limit ${idleLimitMb} MB)`,
+  residentMb <= idleLimitMb,
+);
 
 javaClassPath();
 const broker = await startSamsa();
@@ -61,7 +64,7 @@ const [, perSecond] = /([\d.]+) records\/sec/.exec(summary) ?? [];
 const [, p95] = /(\d+) ms 95th/.exec(summary) ?? [];
 console.log(`# ${summary}`);
 check(`produced ${perSecond} records/s, at least 99% of ${rate}`, Number(perSecond) >= 0.99 * rate);
-check(`p95 ${p95} ms, below ${p95LimitMs}`, Number(p95) < p95LimitMs);
+check(`the p95 produce latency is ${p95} ms (must be below ${p95LimitMs} ms)`, Number(p95) < p95LimitMs);
 const [header, figures] = consumed
   .trim()
   .split('\n')

@@ -1,11 +1,9 @@
 /**
- * `npm run test:compat -- partitions`: metadata changes on a broker with thousands of partitions.
- *
- * - while 100 topics are deleted on a broker with 3,000 partitions, another client's CreateTopics must take at most 0.3
- *   s,
- *   excluding time spent waiting for a core
- * - reports the elapsed and CPU time of each kind of change with 10,000 partitions (override with PARTITIONS=…)
- *
+ * `npm run test:compat -- partitions`: tests metadata changes on a broker with thousands of partitions.
+ * - While 100 topics are deleted on a broker with 3,000 partitions, another client's CreateTopics request must take at
+ *   most 0.3 s, excluding time spent waiting for a CPU core.
+ * - The elapsed time and CPU time of each kind of change are reported for 10,000 partitions (set PARTITIONS to change
+ *   the count).
  * Needs an idle machine. Requires Linux, for /proc.
  */
 import { readFileSync } from 'node:fs';
@@ -14,14 +12,17 @@ import { startSamsa } from './support/broker.mjs';
 
 const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const createLimitMs = 300;
-/** Well above the targets, so that a miss is reported as a measurement instead of a timeout. */
+/**
+ * These timeouts are well above the target times, so that a slow run is reported with its measured time instead of
+ * timing out.
+ */
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 const responseTimeoutMs = 120_000;
 const ticksPerSecond = 100;
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 
@@ -154,7 +155,7 @@ async function timed(run) {
   return performance.now() - startedAt;
 }
 
-/** How long the event loops of the broker and this program were runnable but waiting for a core. */
+/** The time that the main threads of the broker and of this program have spent runnable but waiting for a CPU core. */
 function coreWaitMs(brokerPid) {
   const waits = [brokerPid, process.pid].map(
     (pid) => readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8').split(' ')[1],

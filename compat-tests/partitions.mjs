@@ -22,12 +22,15 @@ const idleLimitMb = 400;
 const descriptorLimit = 4_096 + 100;
 /** The delay between startup and measuring idle memory. */
 const settleMs = 3_000;
-/** Well above the targets, so that a miss is reported as a measurement instead of a timeout. */
+/**
+ * These timeouts are well above the target times, so that a slow run is reported with its measured time instead of
+ * timing out.
+ */
 const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 let [passed, failed] = [0, 0];
@@ -45,7 +48,10 @@ broker = await startSamsa({ home: broker.home, ...limits });
 console.log(`# SIGTERM: stopped after ${seconds(stoppedMs)}`);
 check(`ready ${seconds(broker.readyMs)} after a clean stop, at most ${seconds(readyLimitMs)}`, isQuick());
 await new Promise((resolve) => setTimeout(resolve, settleMs));
-check(`resident when idle: ${residentMb()} MB, at most ${idleLimitMb}`, residentMb() <= idleLimitMb);
+check(
+  `the idle broker uses ${residentMb()} MB of resident memory (limit ${idleLimitMb} MB)`,
+  residentMb() <= idleLimitMb,
+);
 console.log(`# idle: ${descriptors()} descriptors`);
 await verifyAll('after SIGTERM', 1);
 check(`file descriptors after consuming: ${descriptors()}, at most ${descriptorLimit}`, isBounded());

@@ -18,7 +18,10 @@ import { lockedByOneAtATime } from './support/directory-lock.mjs';
 import { startAndStopByNpm } from './support/npm-start.mjs';
 import { folder, newestLtsNode } from './support/tools.mjs';
 
-/** The Go clients are listed first and last, so that sarama reuses the standard library compiled for franz-go. */
+/**
+ * The two Go clients are listed first and last so that they are not built at the same time. sarama can then reuse the
+ * standard library that was compiled for franz-go.
+ */
 const clients = ['franz-go', 'java', 'kafkajs', 'librdkafka', 'kafka-python', 'aiokafka', 'platformatic', 'sarama'];
 /** Suites that need a specially started broker. */
 const special = {
@@ -35,7 +38,10 @@ const descriptions = {
   'npm-start': '`npm start` serves requests, and stops when npm is stopped',
   ...Object.fromEntries(Object.entries({ ...special, ...suites }).map(([name, { does }]) => [name, does])),
 };
-/** Three times the longest short run. A suite that exceeds this is considered hung. */
+/**
+ * The timeout for a suite's shortened CI version: three times the duration of the slowest one. A suite that exceeds it
+ * is considered hung.
+ */
 const shortLimitMs = 600_000;
 
 const separator = process.argv.indexOf('--');
@@ -56,8 +62,8 @@ if (unknown !== undefined) {
 if (passedOn.length > 0 && named.length === 0) throw new Error('name the suite that gets the arguments after --');
 const isWanted = (name) => named.length === 0 || named.includes(name);
 
-// Apache Kafka responds to CreateTopics before the partitions are ready, so clients may retry with it, but not with
-// Samsa.
+// Apache Kafka responds to CreateTopics before the partitions are ready. The test clients are therefore allowed to
+// retry against Apache Kafka, but not against Samsa.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.against === undefined ? '' : '1' };
 let passed = 0;
 /** Each entry is `SUITE: SCENARIO: why`. */
@@ -125,7 +131,7 @@ async function runPrograms(name, { programs, short, args: full = '' }) {
     await runClient(name, [process.execPath, folder(program)], [...args, ...passedOn], how);
 }
 
-/** kafkajs over mutual TLS. */
+/** Runs the kafkajs scenarios over mutual TLS. */
 async function overTls() {
   const { default: kafkajs } = await import('./kafkajs/suite.mjs');
   const { tlsListener } = await import('./support/tls.mjs');
@@ -189,9 +195,9 @@ async function withBroker(name, work, how = {}) {
 }
 
 /**
- * Runs a client program, and counts each `ok …` or `not ok …` line. If it prints no such line, a nonzero exit counts as
- * a failure, and a clean exit as a pass if `mayBeSilent` is set. Other output is printed on failure, or immediately
- * with `isVerbose`.
+ * Runs a client program and counts its `ok …` and `not ok …` lines. If the program prints no such line, a nonzero exit
+ * code counts as a failure, and exit code 0 counts as a pass only if `mayBeSilent` is set. Any other output is printed
+ * when the program fails, or immediately if `isVerbose` is set.
  */
 function runClient(name, [command, ...first], args, how = {}) {
   const { env = clientEnvironment, limitMs = shortLimitMs, isVerbose = false, mayBeSilent = false } = how;
@@ -246,7 +252,7 @@ function count(succeeded, what) {
   console.log(`${succeeded ? 'ok' : 'not ok'} ${what}`);
 }
 
-/** Runs one suite per core, and at least two: suites mostly wait. */
+/** Runs one suite per CPU core at a time, but always at least two, because suites spend most of their time waiting. */
 async function inParallel(jobs) {
   const queue = [...jobs];
   const worker = async () => {

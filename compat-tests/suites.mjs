@@ -158,7 +158,7 @@ export const suites = {
   },
   browser: {
     does: 'server-sent events, WebSockets and authentication in Chromium',
-    // Run in sequence, since both install the same packages.
+    // These programs run one after the other, because both install the same packages.
     programs: ['http/browser.mjs', 'http/login.mjs'],
     short: '',
   },
@@ -383,7 +383,7 @@ export const suites = {
   },
 };
 
-/** Splits `NAME=value … argument …`. */
+/** Splits a line of the form `NAME=value … argument …` into environment variables and arguments. */
 export function parsed(line) {
   const words = line.split(' ').filter(Boolean);
   const isVariable = (word) => /^[A-Z_]+=/.test(word);

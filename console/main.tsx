@@ -14,7 +14,8 @@ import './schemas/schemas.css';
 import './topic/topic.css';
 import './topics/topics.css';
 
-// Mantine's variables are in the style sheets, because the strict Content-Security-Policy forbids style elements.
+// Mantine's CSS variables are defined in our style sheets instead of being injected, because the strict
+// Content-Security-Policy forbids `<style>` elements.
 createRoot(document.getElementById('console')!).render(
   <MantineProvider theme={theme} defaultColorScheme="auto" withCssVariables={false} withGlobalClasses={false}>
     <Shell />

@@ -11,13 +11,16 @@ export interface BrokerReports {
   readonly autoBalance: Finding | null;
   /** Certificates that expire soon or have expired. */
   readonly certificates: readonly Finding[];
-  /** Truncations of records that may have been acknowledged, and clock jumps. */
+  /** Findings about clock jumps, and about log truncations that may have removed acknowledged records. */
   readonly dataSafety: readonly Finding[];
   /** Corrupt segments, and recent repairs. */
   readonly corruption: readonly Finding[];
   /** Null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
-  /** The mirrors that this broker works on. Only brokers that support mirror topics have this report. */
+  /**
+   * The mirrors for which this broker copies data or syncs metadata. Only brokers that support mirror topics provide
+   * this report.
+   */
   readonly mirrors: readonly MirrorReport[];
   /** The body of `GET /broker/history`, up to 31 KB. The HTTP API validates it against its schema. */
   readonly history: object;
@@ -64,12 +67,15 @@ export interface Finding {
   readonly isConsequence?: boolean;
 }
 
-/** One broker's part of a mirror. Lag values are null while they are unknown. */
+/** One broker's report on its share of a mirror's work. Lag values are null while they are unknown. */
 export interface MirrorReport {
   readonly name: string;
   /** The bootstrap servers of the source. */
   readonly source: string;
-  /** Why this broker cannot use the source at all, such as a missing credentials file. */
+  /**
+   * The reason why this broker cannot connect to the source cluster at all, such as a missing credentials file. Null if
+   * there is no such problem.
+   */
   readonly problem: string | null;
   /** The number of partitions that this broker copies, and their total lag. */
   readonly partitions: number;
@@ -100,7 +106,7 @@ export interface TierFailure {
   /** The number of partitions with failing uploads, reads or deletions, and a sample of their topics. */
   readonly partitions: number;
   readonly topics: readonly string[];
-  /** How long the oldest failure has lasted, and its last error. */
+  /** How long the oldest ongoing failure has lasted, and its most recent error message. */
   readonly sinceMs: number;
   readonly reason: string;
   /** The total size of the failing partitions' sealed segments that have not been uploaded yet. */

@@ -1,7 +1,7 @@
 /**
- * A cluster ID can be any string, but is usually a base64url UUID. Its last character has four unused bits, so each
- * UUID has 16 spellings. Kafka 3.x stores it with those bits cleared: `MkU3OEVBNTcwNTJENDM2Qk`, common in Compose
- * files, becomes `…Qg`.
+ * A cluster ID can be any string, but is usually a UUID encoded as base64url. The last character of that encoding has
+ * four unused bits, so each UUID can be written in 16 ways. Kafka 3.x stores the ID with those bits cleared. For
+ * example, `MkU3OEVBNTcwNTJENDM2Qk`, which is common in Compose files, is stored as `…Qg`.
  */
 const UUID = /^[\w-]{22}(==)?$/;
 

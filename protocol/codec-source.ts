@@ -50,7 +50,7 @@ const MINIMUM_BYTES: Record<ScalarKind, number> = {
   records: 1,
 };
 
-/** An incremental codec yields every `STEP_MASK + 1` array elements. */
+/** An incremental codec yields once after every `STEP_MASK + 1` array elements. */
 const STEP_MASK = 63;
 
 class SourceGenerator {
@@ -89,7 +89,8 @@ class SourceGenerator {
   }
 
   /**
-   * Whether a struct's functions are generators. They are if the codec is incremental and the struct contains arrays.
+   * Whether the functions generated for a struct must be generator functions. This is the case if the codec is
+   * incremental and the struct contains arrays.
    */
   #hasSteps(fields: Fields): boolean {
     return (
@@ -123,7 +124,7 @@ class SourceGenerator {
 
   // Defaults
 
-  /** Source of an expression for a field's default. */
+  /** Returns the source code of an expression that evaluates to the field's default value. */
   #default(field: Field, path: string): string {
     const value = field.options.default;
     if (value === null) return 'null';
@@ -210,7 +211,7 @@ ${cases.join('\n')}
 `;
   }
 
-  /** Source of an expression that reads a field. */
+  /** Returns the source code of an expression that reads the field. */
   #read(field: Field, path: string): string {
     const compact = this.#compact(field);
     const nullable = isNullable(field, this.#version);
@@ -311,7 +312,8 @@ ${cases.join('\n')}
   if (unknown === undefined || unknown.length === 0) w.uvarint(0);
   else w.taggedFields(unknown);`;
     }
-    // Use separate functions: a closure would be allocated for every message, although few messages have tagged fields.
+    // Generate a separate function for each tagged field. An inline closure would be allocated for every message, even
+    // though few messages have tagged fields.
     const known = tagged.map(([name, field]) => {
       const write = this.#add('writeTag', 'w, v', this.#write(field, `${path}.${name}`));
       return `  if (o.${name} !== undefined && !(${this.#isDefault(field, `o.${name}`)})) (tags ??= []).push({ tag: ${field.options.tag}, data: w.detached(${write}, o.${name}) });`;
@@ -322,7 +324,7 @@ ${known.join('\n')}
   else w.taggedFields(tags.sort((a, b) => a.tag - b.tag));`;
   }
 
-  /** Source of statements that write the variable `v`. */
+  /** Returns the source code of the statements that write the value of the variable `v`. */
   #write(field: Field, path: string): string {
     const compact = this.#compact(field);
     const nullable = isNullable(field, this.#version);

@@ -73,7 +73,10 @@ export function decodeWhole<M extends Message>(message: M, version: number, buff
   return value;
 }
 
-/** The maximum element count of a subscription or assignment, the same as in a ConsumerGroupHeartbeat. */
+/**
+ * The maximum number of array elements in a subscription or an assignment. ConsumerGroupHeartbeat requests have the
+ * same limit.
+ */
 const MAX_PAYLOAD_ELEMENTS = 100_000;
 
 /**
@@ -99,7 +102,10 @@ export function encodeWhole<M extends Message>(message: M, version: number, valu
   return writer.toBuffer();
 }
 
-/** Compiles the encoder and decoder lazily, because for most record types broker startup needs only one of them. */
+/**
+ * Compiles the encoder and the decoder separately, each on first use, because for most record types the broker needs
+ * only one of them at startup.
+ */
 function compile(message: Message, version: number, exact: boolean): Codec {
   if (!inVersions(message.versions, version)) {
     const { low, high } = versionRange(message.versions);

@@ -38,7 +38,9 @@ export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 
 /** How a DescribeClientQuotas filter matches entity names. */
 export const QuotaMatchType = { EXACT: 0, DEFAULT: 1, SPECIFIED: 2 } as const;
 
-/** GAP acknowledges an acquired offset at which the client found no record. */
+/**
+ * The acknowledgement types of share consumers. GAP is used for an acquired offset at which the client found no record.
+ */
 export const AcknowledgeType = { GAP: 0, ACCEPT: 1, RELEASE: 2, REJECT: 3, RENEW: 4 } as const;
 
 export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const;

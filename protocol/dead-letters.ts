@@ -1,14 +1,14 @@
-/** The headers of a dead letter. */
+/** The record headers that the broker adds to a dead-lettered record. */
 
 /** The prefix of Kafka's headers (KIP-1191): `topic`, `partition`, `offset`, `group`, `delivery.count` and `message`. */
 export const DLQ_HEADER_PREFIX = '__dlq.errors.';
 
 /**
- * Samsa extension (ADR 0099): the error that the worker reported. A dead letter with this header and a copy of the
- * record also has the record's headers and `TIMESTAMP_HEADER`.
+ * Samsa extension (ADR 0099): the header that holds the error reported by the worker. If a dead letter has this header
+ * and includes a copy of the original record, it also carries that record's headers and `TIMESTAMP_HEADER`.
  */
 export const ERROR_HEADER = 'samsa-dlq-error';
-/** The timestamp of the original record. */
+/** The header that holds the timestamp of the original record. */
 export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 
 /** Error messages are truncated to this length. */

@@ -1,6 +1,7 @@
 /**
- * How batches reach a mirror partition at their original offsets (ADR 0093). A Produce request with one of the
- * transactional IDs below carries stored batches, which must start exactly at the log end offset.
+ * Defines how batches are written to a mirror partition at their original offsets (ADR 0093). They are sent in a
+ * Produce request that uses one of the special transactional IDs below. The request carries batches in their stored
+ * form, and the first batch must start exactly at the log end offset.
  */
 import type { BatchView } from './records/batch.ts';
 import { buildBatch } from './records/builder.ts';
@@ -13,7 +14,7 @@ export interface MirrorTopicState {
   readonly error: string | null;
 }
 
-/** The mirror name of the topics that `samsa restore` fills. */
+/** The mirror name given to the topics that `samsa restore` writes to. */
 export const RESTORE_MIRROR = 'restore';
 
 /** Whether a restore is still copying records, in which case consumers could see a partial transaction (ADR 0104). */
@@ -24,8 +25,9 @@ export function isBeingRestored(state: MirrorTopicState | null): boolean {
 export type MirrorOperation = 'append' | 'stop';
 
 /**
- * The transactional ID that selects each operation. `append` without records only returns the committed log end offset,
- * as the base offset. `stop` aborts the open transactions of a topic that is being promoted.
+ * The special transactional ID that selects each mirror operation. An `append` request without records writes nothing,
+ * and returns the committed log end offset in the base offset field. A `stop` request aborts the open transactions of a
+ * topic that is being promoted.
  */
 export const MIRROR_TRANSACTIONAL_IDS: Readonly<Record<MirrorOperation, string>> = {
   append: '__samsa_mirror_append',
@@ -37,17 +39,29 @@ export function mirrorOperationOf(transactionalId: string | null): MirrorOperati
   return transactionalId === MIRROR_TRANSACTIONAL_IDS.stop ? 'stop' : undefined;
 }
 
-/** Clusters assign producer IDs sequentially from 0, and never reach this value. */
+/**
+ * The start of the producer ID range used for mirrored batches. Clusters assign their own producer IDs sequentially
+ * from 0, so they never reach this range.
+ */
 const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
 
-/** The producer ID that a mirrored batch is stored with. Idempotent, so mirrors can be chained. */
+/**
+ * Maps a source producer ID to the ID under which its mirrored batches are stored. Mapping an ID twice gives the same
+ * result, so mirrors can be chained.
+ */
 export function mirroredProducerId(producerId: number): number {
   return producerId < 0 ? producerId : FIRST_MIRRORED_PRODUCER_ID + (producerId % FIRST_MIRRORED_PRODUCER_ID);
 }
 
-/** A segment addresses its offsets with 31 bits, and one append never spans two segments. */
+/**
+ * The maximum number of offsets that one append may cover. A segment stores relative offsets in 31 bits, and an append
+ * never spans two segments.
+ */
 export const MAX_APPEND_OFFSETS = 2 ** 31 - 1;
-/** Equals the minimum allowed `segment.bytes`. An append exceeds it only if it consists of one larger batch. */
+/**
+ * The size limit for one append, equal to the minimum allowed `segment.bytes`. An append exceeds it only if it consists
+ * of a single batch that is larger than the limit.
+ */
 const MAX_APPEND_BYTES = 1024 ** 2;
 
 export interface MirrorAppend {
@@ -57,10 +71,10 @@ export interface MirrorAppend {
 }
 
 /**
- * Groups ascending batches into appends that continue a log without a gap. Missing offsets are covered by empty batches,
- * as left by compaction.
+ * Groups batches, given in offset order, into appends that extend a log without leaving gaps. Missing offsets are
+ * covered by empty batches like those that compaction leaves behind.
  * @param endOffset the log end offset; no batch may start below it
- * @param skipTo extends the log to this offset, if the batches end earlier
+ * @param skipTo if the batches end before this offset, the log is padded up to it
  */
 export function* mirrorAppends(batches: Iterable<BatchView>, endOffset: number, skipTo = 0): Generator<MirrorAppend> {
   let parts: Buffer[] = [];

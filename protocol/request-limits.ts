@@ -1,19 +1,21 @@
 /**
- * Limits on names and IDs in requests, which end up as map keys (ADR 0075). V8 hashes strings longer than 16,383
- * characters by length alone, and numbers without a seed, so a client could make all its keys collide.
- *
- * Decoders record a violation in `Reader.violation` instead of throwing, so that the request can still get an error
- * response.
+ * Limits on the names and IDs in requests, because the broker uses them as map keys (ADR 0075). V8 hashes a string
+ * longer than 16,383 characters by its length alone, and hashes numbers without a random seed, so a client could
+ * otherwise make all of its keys collide. A decoder records an exceeded limit in `Reader.violation` instead of
+ * throwing, so that the request can still get an error response.
  */
 import type { Field, Message } from './schema/table.ts';
 
-/** The maximum name length in characters. A key made of three names is still short enough for V8 to hash in full. */
+/**
+ * The maximum length of a name, in characters. It is chosen so that a map key made of three names is still short enough
+ * for V8 to hash in full.
+ */
 export const MAX_NAME_LENGTH = 4096;
 /** The length limit for IDs that consist of a name and a UUID. */
 const MAX_DERIVED_ID_LENGTH = MAX_NAME_LENGTH + 128;
 /**
- * The length limit for topic names, which handlers repeat in a key for each partition. Valid names have at most 249
- * characters.
+ * The length limit for topic names. It is lower than for other names, because request handlers repeat the topic name in
+ * the map key of every partition. Valid topic names have at most 249 characters.
  */
 const MAX_TOPIC_NAME_LENGTH = 1024;
 const MAX_PATTERN_LENGTH = 16_000;
@@ -40,7 +42,10 @@ export function maxLengthOf({ options }: Field, path: string): number | undefine
   return DERIVED_IDS.test(path) ? MAX_DERIVED_ID_LENGTH : MAX_NAME_LENGTH;
 }
 
-/** Whether a field holds partition indexes, broker IDs or producer IDs. All integer arrays in requests do. */
+/**
+ * Whether a field holds partition indexes, broker IDs or producer IDs. Every integer array in a request holds one of
+ * these.
+ */
 export function hasIds({ kind, element, options }: Field, path: string): boolean {
   if (kind === 'int32') return options.entityType === 'brokerId' || PARTITION_INDEXES.test(path);
   return element === 'int32' || element === 'int64';

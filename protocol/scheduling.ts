@@ -7,10 +7,13 @@
 export const DELAY_HEADER = 'samsa-delay-ms';
 /** Delivers the record at this time: milliseconds since the epoch, or ISO 8601 with a time zone. */
 export const DELIVER_AT_HEADER = 'samsa-deliver-at';
-/** Cancels the scheduled message with this number. Valid only as the sole header in a scheduler request. */
+/**
+ * The header that cancels the scheduled message with the given number. It is valid only in a scheduler request (see
+ * `SCHEDULER_REQUEST_OFFSET`), and must be the record's only header.
+ */
 export const CANCEL_HEADER = 'samsa-cancel';
 
-/** The largest number in a schedule header: 15 digits. */
+/** The largest value allowed in a scheduling header, which may have at most 15 digits. */
 export const MAX_SCHEDULE_MS = 10 ** 15 - 1;
 
 export function isScheduleHeader({ key }: { readonly key: string }): boolean {
@@ -18,17 +21,23 @@ export function isScheduleHeader({ key }: { readonly key: string }): boolean {
 }
 
 /**
- * The base offset that marks a produced batch as a scheduler request: its records are all scheduled, or it is one
- * cancellation. Such a batch uses no offsets in the partition. The base offset of the response is the number of the
- * first scheduled message, or the count of cancelled messages. Apache Kafka rejects any base offset other than 0, so it
- * can never deliver these records early.
+ * The special base offset that marks a produced batch as a request to the scheduler. Such a batch contains either only
+ * scheduled records or a single cancellation, and uses no offsets in the partition. In the response, the base offset
+ * field holds the number assigned to the first scheduled message, or how many messages were cancelled. Apache Kafka
+ * rejects any base offset other than 0, so it can never deliver these records early.
  */
 export const SCHEDULER_REQUEST_OFFSET = 0x53_43_48_45_44;
 
-/** Asks ListOffsets for a partition's count of scheduled messages. Apache Kafka responds with UNSUPPORTED_VERSION. */
+/**
+ * The special ListOffsets timestamp that requests the number of scheduled messages for a partition. Apache Kafka
+ * responds to it with UNSUPPORTED_VERSION.
+ */
 export const SCHEDULED_COUNT_TIMESTAMP = -10_000;
 
-/** Identifies a scheduled message to users. Topic names cannot contain a colon. */
+/**
+ * Returns the ID by which users refer to a scheduled message. Colons are safe as separators, because topic names cannot
+ * contain them.
+ */
 export function scheduleId(topic: string, partition: number, number: number): string {
   return `${topic}:${partition}:${number}`;
 }
@@ -43,7 +52,10 @@ export const RETRY_HEADERS = {
 } as const;
 
 export const RETRY_TOPIC_PREFIX = 'samsa.retry.';
-/** Leaves room for the prefix and the hash within the 249 characters of a topic name. */
+/**
+ * The maximum number of characters taken from the queue name. It leaves room for the prefix and the hash within the
+ * 249-character limit for topic names.
+ */
 const MAX_NAME_LENGTH = 200;
 
 /**

@@ -98,7 +98,7 @@ function isInstalled() {
   return Object.entries(wanted).every(([path, { version, integrity, optional, devOptional }]) => {
     if (path === '') return true;
     const found = installed[path];
-    if (found === undefined) return optional === true || devOptional === true; // another platform's binary
+    if (found === undefined) return optional === true || devOptional === true; // An optional package may be missing, such as the binary for another platform.
     return found.version === version && found.integrity === integrity;
   });
 }

@@ -32,7 +32,7 @@ const settings = {
   logLevel: 'warning',
 };
 
-/** Returns the packages whose code is in the console. */
+/** Builds the console, and returns the packages whose code is bundled into it. */
 export async function buildConsole(esbuild) {
   const { outputFiles, metafile } = await esbuild.build(settings);
   const directory = join(root, 'dist', 'console');

@@ -1,11 +1,9 @@
 /**
- * Builds `dist/`. The broker startup code is built as ES modules with shared chunks. Each chunk costs half a
- * millisecond to load, so the other commands and the worker threads are built separately, to avoid splitting those
- * chunks further. Each importable entry point is also built as a single CommonJS file. `--types` adds declarations for
- * both formats.
- *
- * Packages in `dependencies` are loaded from node_modules. Those in `devDependencies` are copied to `dist/libraries/`
- * if the code imports them (ADR 0049).
+ * Builds `dist/`. The code that the broker needs at startup is built as ES modules with shared chunks. Each chunk takes
+ * half a millisecond to load, so the other commands and the worker threads are built separately; building them together
+ * would split the broker into more chunks. Each importable entry point is also built as a single CommonJS file.
+ * `--types` adds type declarations for both formats. Packages in `dependencies` are loaded from node_modules. Packages
+ * in `devDependencies` are copied to `dist/libraries/` if the code imports them (ADR 0049).
  */
 import { copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
@@ -37,7 +35,10 @@ const neededAtOnce = {
   },
 };
 
-/** Keeps `start` and its test mode, the only commands that load a broker, out of the CLI bundle. */
+/**
+ * Keeps the `start` command and its test mode out of the CLI bundle, because they are the only commands that load a
+ * broker.
+ */
 const startApart = {
   name: 'start-apart',
   setup(build) {
@@ -47,9 +48,9 @@ const startApart = {
 };
 
 /**
- * Prevents esbuild from splitting modules out of the broker's chunks when lazily loaded code also uses them. Each such
- * `import()` goes through a wrapper that imports the whole broker. This costs nothing, since the broker is already
- * loaded.
+ * Prevents esbuild from moving a module out of the broker's chunks just because lazily loaded code also uses it. Each
+ * `import()` of such code goes through a wrapper that imports the whole broker. This has no runtime cost, because the
+ * broker is already loaded by then.
  */
 const intoBroker = {
   name: 'into-broker',
@@ -128,7 +129,8 @@ export async function build() {
   copyFileSync(join(root, 'src/services/init/init.schema.json'), join(root, 'dist/init.schema.json'));
   const inlined = packagesOf(builds.flatMap(({ metafile }) => Object.keys(metafile.inputs)));
   writeNotices([...ofConsole, ...packages, ...inlined]);
-  // Otherwise esbuild's process would live as long as the broker that `npm start` runs next.
+  // Stop esbuild's child process. Otherwise it would keep running for as long as the broker that `npm start` launches
+  // next.
   await esbuild.stop();
 }
 

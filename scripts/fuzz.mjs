@@ -24,7 +24,8 @@ function fuzzTests() {
 async function campaign() {
   await ensureBuilt();
   const copy = mkdtempSync(join(tmpdir(), 'samsa-campaign-'));
-  // Ctrl-C ends the campaign, and this process then removes the copy.
+  // Ignore these signals here. Ctrl-C also reaches the fuzzing campaign and ends it, and this process must stay alive
+  // to remove the copy.
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => {});
   try {
     const { packages } = JSON.parse(readFileSync(join(root, 'package-lock.json'), 'utf8'));

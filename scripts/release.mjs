@@ -71,7 +71,7 @@ function buildChart() {
   const chart = join(root, 'deploy', 'chart');
   const args = ['package', chart, '--version', version, '--app-version', version, '--destination', join(out, 'chart')];
   execFileSync(toolOf('chart', ['helm']), args);
-  // Helm gives the chart archive the same name as the npm tarball.
+  // Rename the chart archive, because Helm gives it the same name as the npm tarball.
   writeFileSync(join(out, `samsa-chart-${version}.tgz`), readFileSync(join(out, 'chart', `samsa-${version}.tgz`)));
   rmSync(join(out, 'chart'), { recursive: true });
 }
@@ -90,7 +90,10 @@ async function buildWheels() {
   for (const target of Object.keys(targets)) await buildWheel(target);
 }
 
-/** Builds `samsa-kafka` with the target's executable inside. integrations/python/hatch_build.py reads the variables. */
+/**
+ * Builds the `samsa-kafka` wheel with the target's executable inside. The environment variables set here are read by
+ * integrations/python/hatch_build.py.
+ */
 async function buildWheel(target) {
   const python = toolOf('Python package', ['python3', 'python']);
   const { path, components } = await singleFile(target);
@@ -100,7 +103,8 @@ async function buildWheel(target) {
     env: { ...process.env, WHEEL_EXECUTABLE: path, WHEEL_PLATFORM: wheel, PYTHONDONTWRITEBYTECODE: '1' },
     stdio: ['ignore', 'inherit', 'inherit'],
   });
-  // Python spells prerelease versions differently, so the name is not derived from `version`.
+  // Search for the wheel instead of deriving its name from `version`, because Python formats prerelease versions
+  // differently.
   for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);
 }
 
@@ -112,7 +116,10 @@ async function buildRoot() {
   return Object.fromEntries(packages.map(([part, debian]) => [part, [...components, ...systemComponents(debian)]]));
 }
 
-/** Builds for this machine's architecture. The files replace the Dockerfile's `root` stage, so nothing is pulled. */
+/**
+ * Builds the container image for this machine's architecture. Locally built files replace the Dockerfile's `root`
+ * stage, so no base image is pulled.
+ */
 async function buildImage(part, tag, target = []) {
   const builder = toolOf('image', ['buildah', 'docker']);
   const name = `samsa-${part}-${ownTarget()}.tar`;
@@ -123,7 +130,7 @@ async function buildImage(part, tag, target = []) {
   const run = (...args) => execFileSync(builder, args, { stdio: ['ignore', 'ignore', 'inherit'] });
   rmSync(join(out, name), { force: true });
   if (builder === 'buildah') {
-    // The OCI format does not support health checks.
+    // Use the Docker image format, because the OCI format does not support health checks.
     run(...build, ...label, '--quiet', '--format', 'docker', imageRoot);
     run('push', '--quiet', tag, `docker-archive:${join(out, name)}:${tag}`);
   } else {

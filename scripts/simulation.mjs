@@ -27,7 +27,10 @@ const simulations = {
   raft: 'quorums of 3 and 5 voters, Raft layer only',
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
-/** The range for random seeds. The tests use lower seeds, and simulated disks use seeds from 2^30. */
+/**
+ * The range from which new seeds are picked at random. It avoids the lower seeds, which the tests use, and those from
+ * 2^30 upwards, which simulated disks use.
+ */
 const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({
   options: {
@@ -67,7 +70,7 @@ await build({
 const SEEDS_A_PROCESS = 250;
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;
-// One process looks for all planted bugs.
+// The search for deliberately planted bugs runs in a single process, so it is limited to that process's share of seeds.
 const count = isPlanted ? Math.min(values.seeds, SEEDS_A_PROCESS) : Number(values.seeds);
 const end = isOne ? Number(values.seed) + 1 : Number(values.first) + count;
 let next = Number(values.seed ?? values.first);

@@ -18,8 +18,8 @@ process.argv.splice(1, 1, main, 'start', '--default', 'http.listeners=http://loc
 await import(pathToFileURL(main).href);
 
 /**
- * npm forwards SIGTERM to the shell that runs the script, but a shell that has forked does not forward it further. The
- * broker would outlive npm and keep its port.
+ * Stops the broker when its parent process exits. npm forwards SIGTERM to the shell that runs the script, but a shell
+ * that has forked does not pass it on. Without this check, the broker would outlive npm and keep holding its port.
  */
 function stopWithParent(parent) {
   const timer = setInterval(() => {

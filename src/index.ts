@@ -1,6 +1,6 @@
 /** `samsa`: a broker inside a Node process. */
 export { type ErrorName, KafkaError } from '../protocol/errors.ts';
-// Without these exports, the published declarations would load all of `samsa/protocol`.
+// These types are re-exported so that the published type declarations do not have to import all of `samsa/protocol`.
 export type { Decoded, Encodable, Message as MessageSchema } from '../protocol/schema/table.ts';
 export type { ConfigSources } from './broker/config/load-broker-config.ts';
 export type { TopicMetadata } from './client/cluster.ts';

@@ -10,19 +10,19 @@ function verdicts(name: string, samsa: object[], kafka: object[] = []): boolean[
 
 const rates = (...values: number[]) => values.map((requestsPerSecond) => ({ requestsPerSecond }));
 
-test('a ratio guard fails on a regression, but not on one outlier or a slow machine', () => {
+test('a benchmark ratio check fails on a regression, but not because of a single outlier or a slow machine', () => {
   expect(verdicts('produce-small-16', rates(20_000, 20_000, 80_000), rates(10_000, 10_000, 10_000))).toEqual([false]);
   expect(verdicts('produce-small-16', rates(20_000, 80_000, 80_000), rates(10_000, 10_000, 10_000))).toEqual([true]);
   expect(verdicts('produce-small-16', rates(8000), rates(1000))).toEqual([true]);
 });
 
-test('the guard for 100,000 messages per second requires that rate and a p95 latency below 10 ms', () => {
+test('the throughput check passes only at 100,000 messages per second with a p95 latency below 10 ms', () => {
   expect(verdicts('pace-100k', [{ messagesPerSecond: 100_000, p95Ms: 9 }])).toEqual([true, true]);
   expect(verdicts('pace-100k', [{ messagesPerSecond: 100_000, p95Ms: 10 }])).toEqual([true, false]);
   expect(verdicts('pace-100k', [{ messagesPerSecond: 80_000, p95Ms: 1 }])).toEqual([false, true]);
 });
 
-test('a guard fails if its scenario or Apache Kafka was not measured', () => {
+test('a benchmark check fails if there is no result for its scenario or for Apache Kafka', () => {
   expect(verdicts('produce-small-16', rates(80_000))).toEqual([false]);
   expect(checkGuards({}, ['pace-100k']).map(({ passed }) => passed)).toEqual([false, false]);
 });

@@ -19,7 +19,7 @@ test('each guarantee cites a test', () => {
   expect(unproven.map(({ promise }) => promise)).toEqual(['**Everything is lost.**', 'As for [one node](#one-node).']);
 });
 
-test('each cited title is in its test file', () => {
+test('each cited test title appears in the cited test file', () => {
   const links = cited(/\[([^\]]+)\]\(\.\.\/([^)]+)\)/g);
   expect(links).not.toEqual([]);
   expect(links.filter(([title, file]) => !read(file!).includes(title!))).toEqual([]);

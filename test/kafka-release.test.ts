@@ -28,7 +28,7 @@ test('the compatibility suites use only Apache Kafka jars from the tracked relea
 
 test('the docs name the tracked release', () => {
   const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)]
-    // The performance page names the release that was benchmarked.
+    // Skip the performance page, which names the release that was benchmarked instead.
     .filter((path) => path.endsWith('.md') && path !== 'docs/performance.md');
   const named = documents.flatMap((path) => {
     const text = readFileSync(join(root, path), 'utf8');

@@ -1,7 +1,8 @@
 /**
  * Checks the architecture: imports only point to lower layers, there are no import cycles, and only `platform/`
- * accesses the outside world (files, sockets, threads, timers, clocks and random numbers). All other code uses the
- * ports in `platform/`, so that simulations are reproducible. Type-only imports count as dependencies too.
+ * accesses the outside world (files, sockets, threads, timers, clocks and random numbers). All other code goes through
+ * the interfaces ("ports") in `platform/`, so that simulations are reproducible. Type-only imports also count as
+ * dependencies.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
@@ -151,8 +152,9 @@ describe('layering', () => {
 
   test('imports follow the layering rules', () => expect(forbiddenImports(graph)).toEqual([]));
   test('there are no import cycles', () => expect(cycles(graph)).toEqual([]));
-  test('files, sockets and timers are accessed through ports', () => expect(restrictedModuleUses(graph)).toEqual([]));
-  test('time, event loop scheduling and random numbers come from ports', () => {
+  test('files, sockets and timers are accessed only through the platform interfaces', () =>
+    expect(restrictedModuleUses(graph)).toEqual([]));
+  test('time, event loop scheduling and random numbers come only from the platform interfaces', () => {
     const found = [...graph.keys()].flatMap((path) =>
       restrictedGlobalUses(path, readFileSync(join(root, path), 'utf8')),
     );
@@ -217,7 +219,7 @@ describe('layering', () => {
     ]);
   });
 
-  test('detects file and socket access that bypasses the ports', () => {
+  test('detects file and socket access that bypasses the platform interfaces', () => {
     const planted = {
       'src/broker/log/log.ts': "import { openSync } from 'node:fs';",
       'src/broker/network/server.ts': "import 'node:net';",
@@ -264,7 +266,10 @@ function graphOf(files: Readonly<Record<string, string>>): Graph {
   return importsOf(Object.keys(files), (path) => files[path] ?? '');
 }
 
-/** The imports of each file: project files as root-relative paths, other modules as written. */
+/**
+ * Returns the imports of each file. Project files are given as paths relative to the repository root, and other modules
+ * by their import specifier.
+ */
 function importsOf(paths: readonly string[], read: (path: string) => string): Graph {
   return new Map(paths.map((path) => [path, specifiers(path, read(path)).map((name) => resolve(path, name))]));
 }
@@ -364,7 +369,9 @@ interface SyntaxNode extends Readonly<Record<string, unknown>> {
   readonly type: string;
 }
 
-/** AST child keys that name a property, and keys that declare a variable. */
+/**
+ * Keys in the syntax tree under which an identifier is a property name, and keys under which it declares a variable.
+ */
 const NAME_KEYS: ReadonlySet<string> = new Set(['property', 'key']);
 const BINDING_KEYS: ReadonlySet<string> = new Set(['id', 'params']);
 

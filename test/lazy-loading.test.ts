@@ -48,7 +48,7 @@ describe.each(['src/cli/main.ts', 'src/cli/start.ts', 'src/broker/node/broker.ts
   });
 });
 
-test('test mode is ready without the libraries of the HTTP service', () => {
+test('test mode starts up without loading the libraries of the HTTP service', () => {
   const { packages } = loadedWith('src/cli/test-mode/test-mode.ts');
   expect([...packages].filter((name) => LATER.test(name))).toEqual(['node:http']);
 });

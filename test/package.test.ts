@@ -35,8 +35,8 @@ test('the koffi binaries match the version that tests use', () => {
 
 test('bundled libraries do not require optional packages, which Node.js would look for in parent directories', () => {
   const files = readdirSync(join(root, 'dist', 'libraries')).filter((file) => file.endsWith('.cjs'));
-  // Ajv mentions its own files in strings, for the standalone code that it can generate. The AWS SDK mentions
-  // optional signers in error messages.
+  // Ignore `require` calls inside strings: Ajv has them in the standalone code that it can generate, and the AWS SDK
+  // has them in error messages about optional signers.
   const required = files.flatMap((file) =>
     Array.from(
       read(`dist/libraries/${file}`).matchAll(/(?<!['`\w.]|by calling \[)require\("([^."][^"]*)"\)/g),
@@ -65,7 +65,7 @@ test('each bundled package has a permissive license, and its notice is included'
   const notices = read('dist/THIRD-PARTY-LICENSES.txt');
   const paths: string[] = JSON.parse(read('dist/.packages.json'));
   const packages = paths.map((path) => JSON.parse(read(`${path}/package.json`)));
-  // One example each: imported directly, transitive, inlined, and used by the console.
+  // Check one package of each kind: imported directly, imported transitively, inlined, and used by the console.
   expect(packages.map(({ name }) => name)).toEqual(expect.arrayContaining(['pino', 'avvio', 'crc-32', 'react']));
   for (const { name, version, license } of packages) {
     expect(license, name).toMatch(/^\(?(MIT|ISC|0BSD|BSD-[23]-Clause|Apache-2\.0|BlueOak-1\.0\.0|CC0-1\.0)( OR .*)?$/);

@@ -7,10 +7,10 @@ import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
 const MAX_BYTES = 80_000;
-/** Long, because the first build of the declarations installs the build tools. */
+/** The timeout is long because the build tools are installed the first time that the declarations are built. */
 const BUILD_TIMEOUT_MS = 300_000;
 
-/** Semantic versioning covers every name here. Document a name before you add it. */
+/** Every name listed here is public API and is covered by semantic versioning. Document a name before you add it. */
 const EXPORTS = {
   samsa: `Broker BrokerConfig BrokerFailedError BrokerOptions ClusterBroker CommittedOffset ConfigError ConfigSources
     ConsumeOptions ConsumedMessage Decoded EmbeddedBroker EmbeddedCluster EmbeddedQueueOptions Encodable ErrorName Fault FaultEffect FaultTarget
@@ -64,7 +64,7 @@ function docOf(file: string, exported: string): string {
   return doc.replaceAll(/^ \*/gm, '').trim();
 }
 
-/** A declaration file and all that it imports. */
+/** Returns a declaration file together with all the files that it imports. */
 function withImports(file: string): Set<string> {
   const imported = Array.from(read(file).matchAll(/^(?:im|ex)port .*'(\..*)';$/gm), ([, path]) => resolve(file, path!));
   return new Set([file, ...imported.flatMap((each) => [...withImports(each)])]);

@@ -17,7 +17,7 @@ const { values, positionals } = parseArgs({
 const megabytes = Number(positionals[0] ?? 300);
 const RECORDS_A_BATCH = 150;
 const VALUE_BYTES = 90;
-/** With this many keys per MB, each key occurs about four times. */
+/** The number of distinct keys per MB of log, chosen so that each key occurs about four times. */
 const KEYS_A_MB = 2100;
 
 setFlagsFromString('--expose-gc');
@@ -33,7 +33,7 @@ for (const [name, executor] of [...Object.entries(executors), ...Object.entries(
   try {
     const log = await filled(folder);
     const dirty = await samsa.dirtyRange(log.compactable, undefined, clock.now());
-    // Garbage from filling the log must not be attributed to compaction.
+    // Collect the garbage left from filling the log now, so that it does not count toward the cost of compaction.
     gc();
     const delay = monitorEventLoopDelay({ resolution: 1 });
     const utilization = performance.eventLoopUtilization();

@@ -17,7 +17,7 @@ import { cpuSeconds } from '../support/proc.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { Raw } = await import('../../compat-tests/support/raw.mjs');
 const { buildBatch } = await import('../../dist/protocol/index.js');
 
@@ -72,7 +72,7 @@ async function measure(name, start, topic) {
     };
     await until('the first backlog', hasCopied(1), 300_000);
     const pids = [destination.pid, ...(copier === undefined ? [] : [copier.pid])];
-    // Paused processes keep their JIT state while the second backlog builds up.
+    // Pause the process while the second backlog builds up. Unlike a restart, pausing preserves its JIT-compiled code.
     process.kill(pids.at(-1), 'SIGSTOP');
     await fill(topic);
     const [startMs, startCpu] = [performance.now(), cpuSeconds(pids)];

@@ -126,7 +126,10 @@ function portOf(worker) {
   return { next: () => new Promise((done) => (resolve = done)) };
 }
 
-/** The worker reads one byte of each message. It blocks when using the ring, and otherwise runs its event loop. */
+/**
+ * The worker reads one byte of each message. It blocks while waiting for messages from the ring, and runs its event
+ * loop to receive those sent with `postMessage`.
+ */
 async function respond() {
   const { RingReader, RingWriter } = await import(workerData.file);
   const reader = new RingReader(workerData.memory.there);

@@ -5,7 +5,7 @@ import { batchOf } from '../support/frames.mjs';
 import { figuresOf, runLoads } from '../support/load.mjs';
 
 const LOG_BYTES = 2e9;
-/** In-flight Produce requests while the log is filled. */
+/** The number of Produce requests kept in flight while filling the log. */
 const IN_FLIGHT = 32;
 
 export default {

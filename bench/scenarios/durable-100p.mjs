@@ -1,6 +1,6 @@
 /**
- * Compares durable Samsa with Samsa and Apache Kafka without flushing. This is the only scenario that measures the
- * disk.
+ * Compares Samsa when it flushes writes to disk with Samsa and Apache Kafka when they do not. This is the only scenario
+ * that measures disk performance.
  */
 import { tmpdir } from 'node:os';
 import { startBroker } from '../support/brokers.mjs';

@@ -11,7 +11,7 @@ export const settings = [
   'log.retention.check.interval.ms=1000',
   'log.initial.task.delay.ms=1000',
   'auto.create.topics.enable=false',
-  // Lets `queue-drain` shorten the heartbeat interval of its group.
+  // Allows the `queue-drain` scenario to use a shorter heartbeat interval for its share group.
   'group.share.min.heartbeat.interval.ms=500',
 ];
 export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
@@ -19,7 +19,7 @@ export const kafkaHeap = ['-Xms1G', '-Xmx1G'];
 /** Whether the broker to compare against is another built checkout of Samsa, for before/after comparisons. */
 const isCheckout = (name) => name.includes('/');
 
-/** Running and starting brokers, to kill when the benchmark is interrupted. */
+/** The brokers that are running or still starting. They are killed if the benchmark is interrupted. */
 const running = new Set();
 
 export function killBrokers() {

@@ -15,7 +15,10 @@ const RESPONSE_BYTES = 50 * 1024 * 1024;
 const WAIT_MS = 500;
 /** Extra bytes per partition beyond PARTITION_BYTES, for an oversized first batch and protocol overhead. */
 const SLACK_BYTES = 2 * 1024 * 1024;
-/** Response bytes before the topics: size, correlation ID, no tags, throttle time, error code, session ID. */
+/**
+ * The position of the topics in a Fetch response, which starts with the size, the correlation ID, an empty tag section,
+ * the throttle time, the error code and the session ID.
+ */
 const ERROR_CODE = 4 + 4 + 1 + 4;
 const TOPICS = ERROR_CODE + 2 + 4;
 /** Field positions within a batch. */

@@ -27,7 +27,7 @@ export function batchOf({ recordBytes, records, batchBytes, compression = 'none'
   while (records === undefined && count > 1) {
     const excess = build(count, 'none').length - batchBytes;
     if (excess <= 0) break;
-    // Every record is less than twice its estimated size, so this never removes too many records.
+    // A record is always smaller than twice its estimated size, so this step never removes more records than necessary.
     count -= Math.ceil(excess / (2 * (recordBytes + RECORD_OVERHEAD_BYTES)));
   }
   return { batch: build(count, compression), records: count };

@@ -36,7 +36,9 @@ serveLoad(async ({ address, topic, groups: count, members: size }) => {
     return Math.max(...groups.map(({ settledMs }) => settledMs)) / 1000;
   }
 
-  /** Removes one member from each group. Returns the maximum and the median rebalance time. */
+  /**
+   * Makes one member leave each group, and returns the maximum and the median time that the groups take to rebalance.
+   */
   async function rebalance() {
     const startedAt = performance.now();
     await Promise.all(

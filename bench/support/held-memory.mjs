@@ -2,7 +2,7 @@
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The maximum number of bytes that a three-second run writes, plus a margin. */
+/** The most data that a three-second run is expected to write, plus a safety margin. */
 const BYTES = 5 * 1024 ** 3;
 const PAGE_BYTES = 4096;
 /** Linux returns free memory to the host in 2 MB blocks. The gaps between retained pages are smaller than that. */
@@ -13,11 +13,11 @@ let held;
 process.once('exit', release);
 
 /**
- * Writes and deletes a file, retaining one page per chunk in a second file until the next call. A virtual machine
- * returns memory to its host after it has been free for two seconds. Faulting it back in makes writes to `/dev/shm` up
- * to three times as expensive, which would otherwise start in the middle of a run.
- *
- * Must be repeated between runs: Linux periodically compacts the retained pages, which releases the gaps.
+ * Writes and deletes a file, but keeps one page of each chunk allocated in a second file until the next call. This
+ * stops a virtual machine from returning the freed memory to its host, which it otherwise does after two seconds.
+ * Faulting that memory back in makes writes to `/dev/shm` up to three times as expensive, and the slowdown would begin
+ * in the middle of a run. Call this again between runs, because Linux periodically compacts the retained pages, which
+ * releases the gaps between them.
  */
 export function holdMemory(folder) {
   release();

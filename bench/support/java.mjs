@@ -35,7 +35,10 @@ export function javaLatencyScenario({ title, rate }) {
   };
 }
 
-/** Shorter than the latency warm-up: transactions run back to back, so the JVM compiles their code sooner. */
+/**
+ * The warm-up is shorter than for the latency scenarios, because transactions run back to back and the JVM therefore
+ * compiles their code sooner.
+ */
 const TRANSACTIONS_BROKER_WARMUP_SECONDS = 30;
 
 /** Sequential transactions of `records` records each, run by bench/java/Transactions.java. */

@@ -23,7 +23,7 @@ export function serveLoad(make) {
     },
     stop: () => load.stop(),
   };
-  // Do not outlive a killed parent.
+  // Exit if the parent process is killed.
   process.on('disconnect', () => process.exit());
   process.on('message', async ({ step, options }) => {
     try {

@@ -14,7 +14,7 @@ const ERROR_CODE = 4 + 4 + 1 + 1 + 16 + 1 + 4;
 const READ_BYTES = 256 * 1024;
 /** The minimum ring size. A large ring rarely wraps around, and each wraparound costs an extra write. */
 const RING_BYTES = 1024 * 1024;
-/** The number of send times retained for lagging consumers. */
+/** How many request send times are remembered, so that latency can still be measured when the consumer lags behind. */
 const TIMES = 65_536;
 
 export class ProduceConnection {
@@ -23,7 +23,10 @@ export class ProduceConnection {
   #ring;
   #frameBytes;
   #ringFrames;
-  /** Total frames sent and acknowledged. Modulo the ring size, they are positions in the ring. */
+  /**
+   * The total numbers of frames sent and acknowledged. Taken modulo the ring size, each count gives a position in the
+   * ring.
+   */
   #sent = 0;
   #acknowledged = 0;
   #inFlight;
@@ -74,7 +77,7 @@ export class ProduceConnection {
     });
   }
 
-  /** Sends as many requests as currently allowed. */
+  /** Sends more requests until the in-flight limit is reached, unless `maySend` returns false. */
   resume() {
     if (this.#stopping) return;
     if (this.#maySend()) this.#send(this.#inFlight - (this.#sent - this.#acknowledged));

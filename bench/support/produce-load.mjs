@@ -1,4 +1,7 @@
-/** Raw producer load process. Each connection has its own partitions. */
+/**
+ * A child process that generates load by sending pre-encoded Produce requests. Each connection writes to its own set of
+ * partitions.
+ */
 import { batchOf } from './frames.mjs';
 import { Histogram } from './histogram.mjs';
 import { serveLoad } from './load-process.mjs';

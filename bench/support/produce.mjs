@@ -4,7 +4,7 @@ import { holdMemory } from './held-memory.mjs';
 import { figuresOf, runLoads } from './load.mjs';
 
 /**
- * Single-batch Produce requests.
+ * Defines a scenario that sends Produce requests containing one batch each.
  * @param load options for produce-load.mjs: partitions (a count), connections, inFlight, recordBytes, batchBytes or
  * records, compression
  */

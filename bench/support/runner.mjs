@@ -2,8 +2,8 @@
 import { startBroker } from './brokers.mjs';
 
 /**
- * Duration of the warm-up runs. The JVM needs many, because each new topic triggers recompilation: in `produce-12p-1k`
- * Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth on.
+ * How long Apache Kafka is warmed up. The JVM needs many warm-up runs, because each new topic triggers recompilation.
+ * In `produce-12p-1k`, Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth run on.
  */
 const KAFKA_WARMUP_SECONDS = 60;
 /** Samsa gets a shorter warm-up to save time. This can only bias the results against Samsa. */

@@ -6,8 +6,8 @@ export function median(values) {
 }
 
 /**
- * Ratios of Samsa's results to the other broker's, paired by round so that drift in machine speed affects both. Empty
- * if no pair has the metric.
+ * Returns the ratios of Samsa's results to the other broker's. Results from the same round are paired, so that changes
+ * in machine speed affect both brokers equally. The list is empty if no round has the metric for both brokers.
  */
 export function ratiosOf(ours, theirs, figure) {
   const pairs = ours.map((run, at) => [run[figure], theirs[at]?.[figure]]);

@@ -1,6 +1,7 @@
 /**
- * One producer and one consumer in one process, on one clock. The producer pauses while the consumer lags by more than `LAG_BYTES`,
- * so the result is the rate that the broker accepts and delivers concurrently. Latencies are end to end.
+ * Runs one producer and one consumer in the same process, so that they share a clock and can measure end-to-end
+ * latency. The producer pauses while the consumer lags by more than `LAG_BYTES`, so the result is the rate at which the
+ * broker can accept and deliver records at the same time.
  */
 import { checksumOf, FetchConnection, verifyBatch } from './fetch-connection.mjs';
 import { batchOf } from './frames.mjs';

@@ -1,7 +1,8 @@
 /**
- * The requests that each user sends. A request body has the fields of all versions, and those that a version lacks are
- * dropped. Most requests name a resource covered by the ACLs, a nonexistent one, and `secret`. Requests either modify
- * only resources with the user's ID in their name, or fail after the authorization check.
+ * The requests that each user sends. A request body contains the fields of all API versions; fields that do not exist
+ * in the version being sent are dropped. Most requests name three resources: one that the ACLs cover, one that does not
+ * exist, and one called `secret`. To keep users independent, a request either modifies only resources that have the
+ * user's ID in their name, or fails after the authorization check.
  */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { joining } from '../support/streams-member.mjs';

@@ -63,7 +63,10 @@ export const users = [
   ...singles.map((each) => `wildcard+deny.${each}`),
 ].map((name, index) => ({ name, id: `u${index}` }));
 
-/** The resource names that single-operation ACLs cover. No user has such an ACL for `secret`. */
+/**
+ * The names of the resources covered by ACLs that grant a single operation. No user has such an ACL for the resource
+ * called `secret`.
+ */
 function namesOf(type, id) {
   const own = (names) => names.split(' ').map((name) => `a-${name}-${id}`);
   const groups = ['consumer', 'share', 'streams'].flatMap((kind) => [`a-${kind}`, `a-${kind}-of-secret`]);

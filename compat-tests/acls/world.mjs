@@ -13,7 +13,7 @@ import { aclsOf, publicAcl, users } from './users.mjs';
 
 const superUser = users.find(({ name }) => name === 'super');
 const logins = users.map(({ id }) => `user_${id}="${id}"`).join(' ');
-/** Longer than a run, so that members and transactions do not expire. */
+/** A timeout longer than the whole test run, so that group members and transactions do not expire. */
 const LONG_MS = 900_000;
 
 export const records = buildBatch([{ timestamp: Date.now(), key: null, value: Buffer.from('v') }]);

@@ -34,13 +34,13 @@ await withContainers(async (home) => {
       .replaceAll('\n', ', ');
   });
   if (process.exitCode === 1) return;
-  await scenario('release: checksums and SBOMs', () => checkLists(out));
+  await scenario('release: provides checksums and SBOMs', () => checkLists(out));
   await scenario('npx: runs the tarball in an empty directory', () => npx(out, join(home, 'empty')));
   await wheelScenarios(out, join(home, 'python'), !short);
   await scenario('chart: passes helm lint and rejects invalid values', () => lintChart(out));
   if (!short) {
-    await scenario('chart: kubeconform', () => checkSchemas(out, home));
-    await scenario('workflows: actionlint', () => {
+    await scenario('chart: passes schema validation with kubeconform', () => checkSchemas(out, home));
+    await scenario('workflows: pass actionlint', () => {
       installProgram('actionlint');
       run('actionlint', []);
       run('actionlint', ['docs/recipes/github-actions.yaml']);
@@ -57,7 +57,8 @@ function checkLists(out) {
   const [ofPackage, ofFile, ofImage] = artefacts.map((name) =>
     JSON.parse(readFileSync(join(out, `${name}.cdx.json`), 'utf8')).components.map((component) => component.name),
   );
-  // One package of each kind: bundled into the broker, bundled into the console, and installed.
+  // Check one package of each kind: one bundled into the broker, one bundled into the console, and one installed as a
+  // dependency.
   for (const name of ['fastify', 'react', 'snappy']) assert.ok(ofPackage.includes(name) && ofFile.includes(name), name);
   assert.ok(!ofPackage.includes('vitest'));
   assert.ok(ofFile.includes('node') && !ofFile.includes('@napi-rs/snappy-darwin-arm64'));

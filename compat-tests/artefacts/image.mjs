@@ -55,7 +55,7 @@ export async function imageScenarios(out, isFull) {
   });
 
   await scenario(
-    'image: a user of any group can use a new volume, and gets instructions for an existing one',
+    'image: a user in any group can use a new volume, and gets instructions on how to access an existing volume',
     async () => {
       const user = ['--network=none', '--user', '2345:6789'];
       await start([...user, '--volume', 'new:/bitnami/kafka']);
@@ -96,7 +96,7 @@ async function upgrade(out) {
   run('chown', ['--recursive', '1000:1000', data]);
   const keep = ['--env', 'KAFKA_LOG_RETENTION_MS=-1', '--env', 'KAFKA_LOG_CLEANER_ENABLE=false'];
   await start([...PORTS, '--volume', `${data}:/var/lib/kafka/data`, ...keep]);
-  // What clients saw while Apache Kafka ran on this data directory.
+  // The state that clients observed when Apache Kafka was running on this data directory.
   const { topics } = JSON.parse(readFileSync(join(golden, oldest.replace('.tar.gz', '.json')), 'utf8'));
   const { count } = topics.appendtime.partitions[0].read_committed;
   const offsets = await podman('exec', 'broker', 'samsa', 'consume', 'appendtime', '-e', '-f', '%o\\n');

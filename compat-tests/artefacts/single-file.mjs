@@ -22,7 +22,7 @@ import { run } from '../support/tools.mjs';
 import { CODEC_TOPICS, checkConsole, kafkajs, output, scenario, started } from './support.mjs';
 
 const CONSOLE = /console and HTTP API on/;
-/** A broker loads the lz4 library only for compression. */
+/** Make the broker recompress batches, because it loads the lz4 library only when it has to compress. */
 const RECOMPRESS = ['--set', 'compression.type=lz4'];
 const USER = 4321;
 /**

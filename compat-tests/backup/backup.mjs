@@ -44,7 +44,10 @@ for (const source of positionals.length > 0 ? positionals : ['samsa', 'kafka']) 
 }
 
 async function run(source, url) {
-  /** The committed transactions in order, each with its offsets and the time before its commit. */
+  /**
+   * The committed transactions, in order. Each entry holds the transaction's offsets and the time just before it was
+   * committed.
+   */
   const committed = [];
   let completeBeforeLast;
   await using(source === 'kafka' ? startKafka : startSamsa, async (broker) => {

@@ -50,7 +50,7 @@ try {
     ),
   );
   for (const command of Object.keys(responses.kafka ?? {})) {
-    await scenario(`same results: ${command}`, () => {
+    await scenario(`${command} gives the same result on Samsa and Apache Kafka`, () => {
       assert.deepEqual(responses.samsa?.[command], responses.kafka[command]);
     });
   }

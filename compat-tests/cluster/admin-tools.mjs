@@ -120,7 +120,8 @@ async function start(id) {
   const all = [
     'controller.listener.names=CONTROLLER',
     `controller.quorum.voters=1@${controller}`,
-    // Killed brokers are fenced immediately. A frozen broker's session must outlast the tool runs.
+    // A killed broker is fenced immediately, regardless of this timeout. The timeout is long so that a paused broker's
+    // session does not expire while the tools run.
     'broker.session.timeout.ms=120000',
   ];
   nodes.set(id, await startSamsa({ home, settings: [`node.id=${id}`, ...all, ...own], startLimitMs: limitMs }));

@@ -23,13 +23,17 @@ const partitions = 12;
 const everyMs = 10;
 const clientWarmUpMs = 2000;
 
-/** Each failure has limits in ms for its longest pause: the median and the maximum across repetitions. */
+/**
+ * The failure scenarios. Each repetition measures the longest client pause; `median` and `worst` limit the median and
+ * the maximum of those pauses, in ms.
+ */
 const failures = {
   broker: { title: 'a broker is killed', run: killBroker, median: 500, worst: 2000 },
   controller: { title: 'the active controller is killed', run: killController, median: 1000 },
   stop: { title: 'a node is stopped', run: stopNode, worst: 300 },
   rolling: { title: 'all nodes are restarted, one after the other', run: restartAll, worst: 300, times: 1 },
-  // A silent broker is detected only by the client's request timeout and the broker session timeout.
+  // A broker that stops responding is detected only when the client's request timeout and the broker's session timeout
+  // expire.
   silent: {
     title: 'a broker stops responding',
     run: silenceBroker,

@@ -21,7 +21,10 @@ import { startToolbox } from '../tools/toolbox.mjs';
 
 const fourNodes = ['broker,controller', 'broker,controller', 'controller', 'broker'];
 const singleNode = { roles: ['broker,controller'], replicas: '1' };
-/** Allows several attempts, even though Apache Kafka's tools take almost a minute if they query a hung broker. */
+/**
+ * Long enough for several attempts, even though Apache Kafka's tools take almost a minute when they query a hung
+ * broker.
+ */
 const limitMs = 180_000;
 /** A follower that has not caught up for this long is lagging. Healthy followers fetch twice per second. */
 const mostLagMs = 5000;
@@ -144,12 +147,13 @@ const { values: options } = parseArgs({
 });
 const files = mkdtempSync(join(tmpdir(), 'samsa-health-'));
 const adminProperties = join(files, 'admin.properties');
-// The tools may query any broker, including a hung one. Without controllers they would wait for a minute.
+// Shorten the timeouts of the tools. They may query any broker, including a hung one, and would wait for a minute when
+// no controller is available.
 writeFileSync(adminProperties, 'request.timeout.ms=4000\ndefault.api.timeout.ms=16000\n');
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that it depends on.
+// This module needs the build output, so it is imported dynamically after the build.
 const { Raw } = await import('../support/raw.mjs');
 const tools = startToolbox({ home: files });
 const rows = [];
@@ -181,7 +185,8 @@ async function examine(name, { roles = fourNodes, settings = [], replicas = '1:2
       assert.equal(code, 0, `${out}${err}`);
     };
     await topics(`--create --topic orders --replica-assignment ${replicas}`);
-    // Check the healthy cluster first, or a command that always reports problems would pass.
+    // First check that no problems are reported for the healthy cluster. Otherwise, a command that always reports
+    // problems would pass this test.
     await said(cluster, (found) => found.kafka.length === 0 && found.samsa.length === 0);
     await breaks(cluster, topics);
     const isSaid = (wanted, said) =>
@@ -207,8 +212,8 @@ async function beginTransactions(cluster) {
 }
 
 /**
- * Waits for problem reports. Fails if `samsa cluster` misses, twice in a row, a problem that Apache Kafka's tools
- * report.
+ * Waits until the expected problems are reported. Fails if, in two consecutive checks, Apache Kafka's tools report a
+ * problem and `samsa cluster` reports none.
  */
 async function said(cluster, isWanted) {
   let last;

@@ -46,7 +46,10 @@ const machines = [];
 class Machine {
   log = '';
 
-  /** @param place has `host(number)`, and `command(number, command)` to run a command there */
+  /**
+   * @param place provides `host(number)`, which returns a machine's address, and `command(number, command)`, which is
+   * used to run a command on that machine
+   */
   constructor(place, number, args, directory = mkdtempSync(join(data, 'machine-'))) {
     this.number = number;
     this.host = place.host(number);
@@ -245,30 +248,33 @@ async function growUnderLoad(place) {
       third = await start(3, '--join', second.host);
       await votersOn(first, second, third);
     });
-    await step('one command spreads replicas across machines, and balances disk usage and leaders', async () => {
-      await writer.ask('p99');
-      const { text, code } = await third.samsa('cluster', 'balance', '--throttle', options.throttle);
-      const balancingMs = Number(await writer.ask('p99'));
-      assert.equal(code, 0, text);
-      const partitions = await partitionsAt(third);
-      assert.ok(partitions.some(({ name }) => name === '__consumer_offsets'));
-      assert.deepEqual(
-        partitions.filter(({ hosts, replicaNodes }) => hosts.size !== 3 || replicaNodes.length !== 3),
-        [],
-      );
-      const ids = [1, 2, 201, 202, 301, 302];
-      assertEven(
-        'leaders',
-        ids.map((id) => partitions.filter(({ leaderId }) => leaderId === id).length),
-      );
-      assertEven(
-        'bytes',
-        [first, second, third].flatMap((machine) => machine.bytes()),
-      );
-      assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|losing machine|but not a voter/);
-      console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
-      if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
-    });
+    await step(
+      'a single command spreads replicas across machines, and balances disk usage and partition leadership',
+      async () => {
+        await writer.ask('p99');
+        const { text, code } = await third.samsa('cluster', 'balance', '--throttle', options.throttle);
+        const balancingMs = Number(await writer.ask('p99'));
+        assert.equal(code, 0, text);
+        const partitions = await partitionsAt(third);
+        assert.ok(partitions.some(({ name }) => name === '__consumer_offsets'));
+        assert.deepEqual(
+          partitions.filter(({ hosts, replicaNodes }) => hosts.size !== 3 || replicaNodes.length !== 3),
+          [],
+        );
+        const ids = [1, 2, 201, 202, 301, 302];
+        assertEven(
+          'leaders',
+          ids.map((id) => partitions.filter(({ leaderId }) => leaderId === id).length),
+        );
+        assertEven(
+          'bytes',
+          [first, second, third].flatMap((machine) => machine.bytes()),
+        );
+        assert.doesNotMatch((await third.samsa('cluster')).text, /the loss of|losing machine|but not a voter/);
+        console.log(`# the producer's p99: ${usualMs} ms before, ${balancingMs} ms during the command`);
+        if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
+      },
+    );
     await step('the first machine is lost permanently, and all partitions get three replicas again', async () => {
       const settings = {
         '': true,

@@ -1,9 +1,7 @@
 /**
  * Runs twelve brokers and 1,000 partitions with three replicas on one machine: `npm run test:compat -- many-brokers`.
- * Brokers fail one at a time while every partition is written to, and each must automatically regain leadership of its
- * partitions.
- *
- *   --brokers N  --partitions N
+ * Brokers are killed one at a time while a producer writes to every partition. After restarting, each broker must
+ * automatically regain leadership of its partitions. Use `--brokers N` and `--partitions N` to change the counts.
  */
 import { readFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';

@@ -83,8 +83,10 @@ try {
 }
 
 /**
- * Runs `work` while a producer writes to a topic and a group reads it, then verifies that no record is missing.
- * @param mayMislead stale metadata may route clients to the wrong broker, which makes them rebootstrap (KIP-1242)
+ * Runs `work` while a producer writes to a topic and a consumer group reads it, then verifies that no record is
+ * missing.
+ * @param mayMislead whether stale metadata may send clients to the wrong broker, which makes them bootstrap again
+ * (KIP-1242)
  */
 async function withCluster(title, descriptions, work, { mayMislead = false, ...how } = {}) {
   const settings = descriptions.length < 3 ? fewBrokers : [];
@@ -172,7 +174,7 @@ async function moveBothWays({ cluster, step, ask }) {
   });
 }
 
-/** Kills the active controller repeatedly until both kinds of node have been active. */
+/** Kills the active controller repeatedly, until both a Samsa node and an Apache Kafka node have held that role. */
 async function takeOver({ cluster, step, ask }) {
   const seen = new Set();
   const kinds = new Set(cluster.nodes.map(({ kind }) => kind));
@@ -190,7 +192,9 @@ async function takeOver({ cluster, step, ask }) {
   }
 }
 
-/** Replaces every broker and controller with a node of another kind, transparently to clients. */
+/**
+ * Replaces every broker and controller with a node of another kind (Samsa or Apache Kafka), without clients noticing.
+ */
 async function migrate({ cluster, step, ask }, kind) {
   const [old] = cluster.nodes;
   let added;

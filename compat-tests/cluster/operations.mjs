@@ -25,7 +25,7 @@ const settings = [
   'replica.fetch.max.bytes=1024',
   'auto.leader.rebalance.enable=false',
   'offsets.topic.num.partitions=1',
-  // In Apache Kafka a throttled follower backs off this long, even after the throttle is raised.
+  // In Apache Kafka, a throttled follower waits for this backoff period even after the throttle rate has been raised.
   'replica.fetch.backoff.ms=100',
 ];
 
@@ -59,7 +59,7 @@ try {
 function scenarios() {
   const describe = (topic) => `kafka-topics --describe --topic ${topic}`;
   const configsOf = (entity) => `kafka-configs --describe --entity-type ${entity}`;
-  // Without `--timeout`, the tool lingers for a second before each record.
+  // Without `--timeout`, the console producer waits a second for more input before it sends each record.
   const eachAlone = '--sync --timeout 0 --request-required-acks all --message-send-max-retries 1';
   const write = (topic, lines) =>
     tool(`kafka-console-producer --topic ${topic} ${eachAlone}`, {

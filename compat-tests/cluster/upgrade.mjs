@@ -16,9 +16,9 @@ export const settings = [
 ];
 
 /**
- * @param newer the node kinds that replace nodes of the earlier release
- * @param active the node kind that is the active controller during the upgrade. Default: any
- * @param isShort skips making each node kind the active controller beforehand
+ * @param newer the kinds of node (Samsa or Apache Kafka) that replace the nodes of the earlier release
+ * @param active the kind of node that must be the active controller during the upgrade; by default, any kind
+ * @param isShort skips the preliminary step that makes each kind of node the active controller in turn
  */
 export async function upgrade(run, { newer, active, isShort }) {
   const { cluster, step, ask, tool } = run;
@@ -47,7 +47,7 @@ export async function upgrade(run, { newer, active, isShort }) {
     assert.match(levels, new RegExp(`metadata\\.version.*FinalizedVersionLevel: ${featureRelease}-`));
     assert.match(levels, /share\.version.*FinalizedVersionLevel: 2/);
   });
-  await step('all brokers have an ACL for a host range', () => limitByRange(run));
+  await step('an ACL for a range of host addresses reaches all brokers', () => limitByRange(run));
   await step('a removed controller is unregistered', () => unregisterOne(run));
 }
 
@@ -85,7 +85,7 @@ async function limitByRange({ cluster, tool }) {
   for (const { isBroker, address } of cluster.nodes) {
     if (!isBroker) continue;
     const raw = await Raw.connect(address);
-    // 1 means ANY in each filter field.
+    // In each filter field, the value 1 means ANY.
     const filter = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
     const all = { resourceNameFilter: null, principalFilter: null, hostFilter: null };
     // Only the broker that the tool contacted is guaranteed to have the new metadata.

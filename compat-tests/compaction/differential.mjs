@@ -1,9 +1,9 @@
 /**
- * Compacts the same history with Samsa's log and Apache Kafka's. The resulting files must be byte-identical, except for
- * codec output. Each side then continues from the other's files. No broker runs: Kafka's classes work on one directory
- * and Samsa's on a copy, both with a mock clock.
- *
- * `npm run test:compat -- compaction --full` runs 60 seeds starting at 1; override with SEEDS=… and SEED=… (the first).
+ * Compacts the same sequence of batches with Samsa's log and with Apache Kafka's. The resulting files must be
+ * byte-identical, except for compressed data. Each implementation then continues from the other's files. No broker
+ * runs: Kafka's classes work on one directory and Samsa's on a copy, both with a mock clock. `npm run test:compat --
+ * compaction --full` runs 60 seeds starting at 1. Set SEEDS to change the number of seeds, and SEED to change the first
+ * one.
  */
 import assert from 'node:assert/strict';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -53,8 +53,9 @@ process.exitCode = failed === 0 ? 0 : 1;
 
 async function runSeed(seed) {
   const isCompressed = seed % 3 === 0;
-  // With little cleaner memory, Kafka may start a pass in the middle of a segment. It then treats transactions aborted
-  // earlier in that segment as open (FINDINGS.md), so low-memory runs have no aborts.
+  // When the cleaner has little memory, Kafka may start a pass in the middle of a segment. It then treats transactions
+  // that were aborted earlier in that segment as still open (FINDINGS.md). Runs with little memory therefore abort no
+  // transactions.
   const hasLittleMemory = seed % 4 === 1;
   const history = new samsa.RandomBatches(seed, {
     keys: 10 + (seed % 7) * 40,

@@ -26,7 +26,7 @@ export interface Run {
   readonly wasCleanlyClosed: boolean;
   /** Batches to append as a follower. */
   readonly appended: readonly Buffer[];
-  /** The first dirty offset, or −1 to compact nothing. */
+  /** The first dirty offset, where compaction starts, or −1 to skip compaction. */
   readonly from: number;
   readonly mapBytes: number;
   /** Whether to compact in a worker thread, using the built code. */
@@ -101,7 +101,7 @@ function describeBatch(batch: BatchView): string {
   return JSON.stringify({ ...header, producerId, producerEpoch, baseSequence, count, isValid, rows });
 }
 
-/** Counts the compressed batches in a file. Only their bytes may differ from Kafka's. */
+/** Counts the compressed batches in a file. These are the only batches whose bytes may differ from Kafka's. */
 export function compressedCount(file: string): number {
   return [...batches(readFileSync(file))].filter(({ compression }) => compression !== 'none').length;
 }
@@ -163,7 +163,7 @@ export class RandomBatches {
 
   #next(nowMs: number): Buffer {
     if (this.chance(0.02)) this.#leaderEpoch += 1 + this.below(3);
-    // The first producers write rarely, so compaction has to retain their last batches.
+    // The first few producers in the list write only rarely, so compaction has to retain the last batch of each.
     const producer = this.#producers[Math.max(this.below(8), 4) - 4 === 0 ? this.below(4) : 3];
     if (producer === undefined || this.chance(0.35)) return this.chance(0.1) ? this.#legacy(nowMs) : this.#plain(nowMs);
     if (producer.isInTransaction && this.chance(0.4)) return this.#marker(producer, nowMs);

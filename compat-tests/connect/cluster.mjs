@@ -1,4 +1,7 @@
-/** The workers of one Connect cluster, their connectors and tasks, and their group as seen by another client. */
+/**
+ * Manages the workers of one Kafka Connect cluster and their connectors and tasks, and inspects the workers' group
+ * through a separate client.
+ */
 import { startConnectWorker } from '../support/connect.mjs';
 import { until } from '../support/scenarios.mjs';
 
@@ -52,7 +55,7 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
       workers.delete(number);
       await worker.kill();
     },
-    /** Returns the exit code. */
+    /** Stops a worker and returns its exit code. */
     async stop(number) {
       const worker = workers.get(number);
       workers.delete(number);

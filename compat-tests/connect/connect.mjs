@@ -142,7 +142,10 @@ async function run() {
     await lines.areWhole();
   });
   await step('source offsets can be read, altered and reset', sourceOffsets);
-  await step('sink offsets are the group offsets, and are altered and reset with them', sinkOffsets);
+  await step(
+    "a sink connector's offsets are those of its consumer group, and altering or resetting them also changes the group's offsets",
+    sinkOffsets,
+  );
   await step('deleted connectors leave status tombstones and an empty group', async () => {
     for (const name of [...Object.keys(sources), 'sink']) await cluster.rest(1, 'DELETE', `/connectors/${name}`);
     await until('no connector to be left', async () => (await cluster.rest(2, 'GET', '/connectors')).length === 0);
@@ -153,7 +156,7 @@ async function run() {
       }
       const connectors = [...statuses].filter(([key]) => key.startsWith('status-connector-'));
       assert.equal(connectors.length, Object.keys(sources).length + 1);
-      // A task's former worker may write its last status after the tombstone.
+      // The worker that used to run a task may write the task's final status after the tombstone has been written.
       const tasks = [...statuses].filter(([key]) => key.startsWith('status-task-'));
       return (
         connectors.every(([, value]) => value === null) &&
@@ -256,7 +259,8 @@ function sourceConfig(name) {
     'tasks.max': '1',
     file: lines.fileOf(name),
     topic: name,
-    // Lines left over after a full batch are not sent until the file grows (FINDINGS.md).
+    // Use a huge batch size, because the connector does not send the lines left over after a full batch until the file
+    // grows again (FINDINGS.md).
     'batch.size': '1000000',
     'topic.creation.default.replication.factor': '-1',
     'topic.creation.default.partitions': `${sources[name]}`,

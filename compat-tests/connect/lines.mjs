@@ -80,8 +80,9 @@ export function createLines(folder, sources, observer) {
     },
 
     /**
-     * Waits until the sink has every line, then compares the topics with the files. A killed source resumes from its
-     * last commit, so a line may be duplicated, but never appears before its predecessors.
+     * Waits until the sink has every line, then compares the topics with the source files. A source connector that was
+     * killed resumes from its last commit, so a line may be duplicated, but it must never appear before the lines that
+     * precede it in the file.
      */
     async areWhole({ once = false } = {}) {
       await until(

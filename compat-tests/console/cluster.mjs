@@ -1,7 +1,7 @@
 /**
  * Tests the console on a three-process cluster while making changes and killing nodes. Prints `ok …` or `not ok …` for
- * each scenario, and how quickly the page reported the problem. LIMIT_MS=5000 enforces that time, which needs an idle
- * machine.
+ * each scenario, along with the time that the page took to report the problem. Set LIMIT_MS=5000 to fail if that takes
+ * more than 5 s; this needs an idle machine.
  */
 import assert from 'node:assert/strict';
 import { Cluster } from '../support/nodes.mjs';

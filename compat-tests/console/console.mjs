@@ -13,7 +13,7 @@ import { startSamsaWithHttp } from '../support/http-broker.mjs';
 import { runScenarios } from '../support/scenarios.mjs';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
-// Imported dynamically, after `browser.mjs` has built the broker.
+// This module needs the build output, so it is imported dynamically after `browser.mjs` has built the broker.
 const { fill, largeTopic, post } = await import('./data.mjs');
 const { registerSchemas, subject } = await import('./schemas.mjs');
 

@@ -33,7 +33,7 @@ const others = domains.flatMap((domain) =>
   subjects.flatMap((subject) => [`${domain}.${subject}`, `${domain}.${subject}.retry`]),
 );
 const partitions = 6;
-/** Keeps a batch within 1 MiB. */
+/** Few enough records to keep a batch within 1 MiB. */
 const recordsInBatch = 4000;
 const products = ['Earl Grey', 'Assam', 'Darjeeling', 'Sencha', 'Rooibos', 'Oolong', 'Matcha', 'Lapsang Souchong'];
 const cities = ['Prague', 'Vienna', 'Berlin', 'Turin', 'Lyon', 'Kraków', 'Zürich'];

@@ -34,7 +34,8 @@ try {
   await page.locator('.diff').waitFor();
   await page.screenshot({ path: join(folder, 'schemas.png') });
 
-  // Three nodes and an hour of traffic would take too long, so the responses are mocked. One node has just restarted.
+  // The responses are mocked, because running three nodes with an hour of traffic would take too long. The mock data
+  // shows one node that has just restarted.
   await page.route('**/cluster', async (route) => route.fulfill({ json: ofThree(await (await route.fetch()).json()) }));
   const brokers = [1, 2, 3].map((id) => ({ id, history: hour(Date.now(), id) }));
   await page.route('**/cluster/history', (route) => route.fulfill({ json: { brokers } }));

@@ -1,7 +1,7 @@
 /**
- * Measures the console's time to interactive, with 200 topics and 1,000,000 records in one of them. Uses the best of
- * several attempts, and needs an idle machine. Prints `ok …` or `not ok …` for each. SLACK=2 doubles the limits, for
- * slow machines.
+ * Measures how long the console takes to become interactive on a broker with 200 topics, one of which holds 1,000,000
+ * records. Uses the best of several attempts, and needs an idle machine. Prints `ok …` or `not ok …` for each
+ * measurement. On a slow machine, set SLACK=2 to double the limits.
  */
 import assert from 'node:assert/strict';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';

@@ -98,7 +98,10 @@ function checkRecord({ topic, index, name }, { offset, key, value, headers }) {
   }
 }
 
-/** Every number must appear once and in order. Only a prefix that is eligible for retention may be missing. */
+/**
+ * Checks that every record number appears exactly once and in order. Records may be missing only at the start of the
+ * log, and only if retention was allowed to delete them.
+ */
 function checkWhole(partition, found, readToMs) {
   const first = found[0] ?? partition.next;
   for (const [at, number] of found.entries())

@@ -31,7 +31,7 @@ const settings = [
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { Raw } = await import('../support/raw.mjs');
 const { Partition, topics } = await import('./partitions.mjs');
 const { checkPartition, checkSomewhere } = await import('./checker.mjs');
@@ -141,8 +141,8 @@ async function begin(broker, random) {
 }
 
 /**
- * Runs producers on separate connections, offset commits and a reader until the broker is killed, while running or
- * during shutdown.
+ * Runs producers on separate connections, an offset committer and a reader until the broker is killed. The kill comes
+ * either during normal operation or during shutdown.
  */
 async function loadAndKill(broker, partitions, commits, random) {
   let isOver = false;

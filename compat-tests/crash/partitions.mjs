@@ -11,7 +11,7 @@ const keys = 40;
 const retryMs = 20;
 const resendLimitMs = 10_000;
 
-/** Small indexes force small segments, since Kafka's minimum segment.bytes is 1 MiB. */
+/** Use small indexes to force small segments, because Kafka does not allow `segment.bytes` below 1 MiB. */
 const smallSegments = { 'segment.index.bytes': '240', 'index.interval.bytes': '2000' };
 
 export const retentionBytes = 200_000;
@@ -31,8 +31,8 @@ export const topics = {
       ...smallSegments,
       'cleanup.policy': 'compact',
       'min.cleanable.dirty.ratio': '0.01',
-      // Must be longer than one read of the partition, so that a reader that saw a key's older values also sees its
-      // tombstone.
+      // Tombstones must be retained for longer than it takes to read the partition once, so that a reader that saw a
+      // key's older values also sees its tombstone.
       'delete.retention.ms': '3000',
     },
   },
@@ -81,8 +81,8 @@ export class Partition {
   }
 
   /**
-   * Sends batches, five in flight, until the connection closes or `isOver`. A broker that is shutting down may reject
-   * them.
+   * Sends batches, keeping five in flight, until the connection closes or `isOver` returns true. A broker that is
+   * shutting down may reject the batches.
    */
   async load(raw, { isOver, mayRefuse }) {
     const inFlight = new Set();

@@ -1,4 +1,4 @@
-/** Compares two dumps leaf by leaf. */
+/** Compares two dumps of a broker's data, one leaf value at a time. */
 
 /** Flattens a dump into a map from path to number or string. An empty object is also a leaf. */
 function leaves(value, path = [], found = new Map()) {

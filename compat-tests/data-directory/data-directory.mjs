@@ -48,7 +48,7 @@ for (const [maker, heir] of [
     'unfinished',
     `${heir} recovers the open, prepared and finished transactions left when ${maker} is killed`,
     async (home) => {
-      // Imported dynamically, after the build that it depends on.
+      // This module needs the build output, so it is imported dynamically after the build.
       const { unfinished } = await import('./unfinished.mjs');
       return unfinished(home, maker, heir);
     },

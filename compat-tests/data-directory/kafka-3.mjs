@@ -23,8 +23,8 @@ const settings = [...still, 'offsets.topic.num.partitions=3', 'transaction.state
 const SNAPSHOTS = 'metadata.log.max.record.bytes.between.snapshots=1';
 
 /**
- * Responses that differ in older releases, regardless of which broker wrote the directory. `before` is the first
- * release that agrees with Samsa.
+ * Known differences in the responses of older Kafka releases, regardless of which broker wrote the directory. A
+ * difference applies only to releases earlier than `before`.
  */
 const ofOlderReleases = [
   { before: '3.5', path: /^scram$/, reason: 'KRaft has no SCRAM' },

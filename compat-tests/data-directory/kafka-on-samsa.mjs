@@ -100,7 +100,10 @@ export async function dumpLogIsClean(data) {
   return files.length;
 }
 
-/** The tool's errors by file, excluding those that it reports for any compacted log or any nonzero start offset. */
+/**
+ * Returns the errors that `kafka-dump-log` reports, by file. Omits the false alarms that it raises for every compacted
+ * log and for every log with a nonzero start offset.
+ */
 function faults(errors, data) {
   const found = [];
   let file = '';

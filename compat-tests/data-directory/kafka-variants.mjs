@@ -11,7 +11,10 @@ import { dumpOfKafka } from './kafka-on-samsa.mjs';
 import { fill } from './programs.mjs';
 import { dumpOfSamsa } from './samsa-on-kafka.mjs';
 
-/** For each variant, `lives` lists how each successive broker run ends. Every run adds data. */
+/**
+ * The ways in which Apache Kafka writes the directory. `lives` has one entry per broker run: the signal that ends that
+ * run. Every run adds data.
+ */
 export const variants = {
   'after a graceful shutdown': { lives: ['SIGTERM'] },
   'after a kill': { lives: ['SIGKILL'] },

@@ -8,12 +8,12 @@ import { dataDirectoryClassPath } from '../support/tools.mjs';
 
 const limitMs = 150_000;
 
-/** Fills an empty broker, or adds to an earlier fill. */
+/** Writes test data to an empty broker or, with `more`, adds data to a broker that was filled earlier. */
 export function fill(address, seed, { more = false } = {}) {
   return java('Fill', [more ? 'more' : 'first', address, String(seed)]);
 }
 
-/** What clients see of the broker's data. */
+/** Returns a dump of the broker's data as clients see it. */
 export async function dump(address) {
   const home = mkdtempSync(join(tmpdir(), 'dump-'));
   try {

@@ -18,7 +18,10 @@ const DESCRIBE = {
   share: ['ShareGroupDescribe', 1],
 };
 
-/** `maker` writes the directory and `heir` takes it over. Each is `samsa` or `kafka`. */
+/**
+ * `maker` is the broker that writes the directory, and `heir` is the broker that is started on it afterwards. Each is
+ * either `samsa` or `kafka`.
+ */
 export async function runningGroups(home, maker, heir) {
   let raw;
   const request = (...asked) => raw.request(...asked);

@@ -23,7 +23,10 @@ const settings = [
 const TOPOLOGY = countingTopology('app', 'lines');
 const TOPICS = ['lines', 'app-counts-repartition', 'app-counts-changelog'];
 const STATES = { stable: 'Stable', moving: 'Reconciling', away: 'Reconciling', unready: 'NotReady', empty: 'Empty' };
-/** Record types. An assignment record ends with a timestamp. */
+/**
+ * The IDs of the first streams group record type and of the assignment record type. An assignment record ends with a
+ * timestamp.
+ */
 const [FIRST_OF_STREAMS, ASSIGNMENT] = [17, 20];
 
 export async function streamsGroupsThereAndBack(home) {

@@ -22,7 +22,10 @@ const producers = 40;
 const mostTries = 8;
 const settings = ['transaction.state.log.num.partitions=3'];
 
-/** `maker` and `heir` are each `samsa` or `kafka`. Returns the number of transactions left in each state. */
+/**
+ * Kills the `maker` broker and starts the `heir` broker on its directory; each is either `samsa` or `kafka`. Returns
+ * the number of transactions that the kill left in each state.
+ */
 export async function unfinished(home, maker, heir) {
   let left;
   for (let tries = 1; ; tries++) {
@@ -104,7 +107,7 @@ async function statesIn(data) {
     '--files',
     logs.join(','),
   ]);
-  // The last record of each transaction wins.
+  // If a transaction has several records, the last one determines its state.
   return new Map(
     Array.from(out.matchAll(/"transactionalId":"([^"]+)".*"transactionStatus":"(\w+)"/g), ([, id, state]) => [
       id,

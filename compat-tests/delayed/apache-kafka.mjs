@@ -1,4 +1,7 @@
-/** Apache Kafka opens a directory with delayed messages and rejects the options that need Samsa. Samsa then takes over again. */
+/**
+ * Tests that Apache Kafka can open a data directory that contains delayed messages, and that it rejects the options
+ * that only Samsa supports. Samsa is then started on the directory again.
+ */
 import assert from 'node:assert/strict';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { Cluster } from '../support/nodes.mjs';

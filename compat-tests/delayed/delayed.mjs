@@ -54,7 +54,8 @@ try {
     peakMb = Math.max(peakMb, ...cluster.nodes.map(anonymousMb));
   }, 200);
 
-  // Leaves time to schedule 10,000 messages per second, including failovers, before the first one is due.
+  // The time at which the first message is due. It leaves enough time to schedule all messages at 10,000 per second,
+  // including failovers.
   const firstMs = Date.now() + (5000 + count / 10) * slowdown;
   const dueMs = Float64Array.from({ length: count }, () => Math.ceil(firstMs + random() * spreadMs));
   const offsets = new Float64Array(count).fill(-1);

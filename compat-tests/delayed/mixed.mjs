@@ -1,6 +1,7 @@
 /**
- * In a cluster with an Apache Kafka broker, scheduling fails with a clear error while that broker leads the scheduler or
- * the target. A stored message survives both, and is delivered to a partition that Apache Kafka leads.
+ * Tests delayed messages in a cluster that includes an Apache Kafka broker. Scheduling must fail with a clear error
+ * while that broker leads the partitions of `__scheduled_messages` or of the target topic. A message that is already
+ * stored must survive both situations, and must be delivered even to a partition that Apache Kafka leads.
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,7 +11,7 @@ import { until } from '../support/scenarios.mjs';
 
 const [SAMSA, KAFKA] = [1, 2];
 const SCHEDULER = '__scheduled_messages';
-/** Long enough to reassign the scheduler before the message is due. */
+/** Long enough to reassign the partitions of `__scheduled_messages` before the message is due. */
 const DELAY_MS = 45_000;
 const TIMEOUT_MS = 120_000;
 
@@ -39,7 +40,8 @@ try {
   };
   const endOffset = async () => Number((await admin.fetchTopicOffsets('jobs'))[0].high);
 
-  // Creates both topics on the Samsa broker.
+  // Scheduling a message now, before Apache Kafka joins, creates both the target topic and `__scheduled_messages` on
+  // the Samsa broker.
   const distant = await jobs.add('distant', { delayMs: 86_400_000 });
   await cluster.add('kafka:broker');
   await jobs.add('soon', { delayMs: DELAY_MS });

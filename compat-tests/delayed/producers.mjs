@@ -1,7 +1,8 @@
 /**
- * The Java client and librdkafka schedule records with a header. In each mode, a client sends COUNT records whose value
- * is the current time. It delays the even ones and the second half, so that there are mixed and fully scheduled batches.
- * It then reads its topic up to the delayed record `last`, and prints each record's key, value, timestamp and header count.
+ * Tests scheduling records with a header from the Java client and from librdkafka. In each mode, a client sends COUNT
+ * records whose value is the current time. It delays the even-numbered records and all records in the second half, so
+ * that some batches are partly delayed and others entirely. It then reads its topic up to the delayed record `last`,
+ * and prints each record's key, value, timestamp and header count.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

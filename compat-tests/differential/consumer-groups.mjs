@@ -1,4 +1,4 @@
-/** Well-behaved and misbehaving members of consumer groups (KIP-848). */
+/** Sends the requests of both well-behaved and misbehaving consumer group members (KIP-848). */
 
 const TOPIC = 'consumed';
 

@@ -11,7 +11,7 @@ const GROUP = 32;
 const SET = 0;
 const DELETE = 1;
 
-/** Waits for a condition, since Apache Kafka acknowledges changes before its broker applies them. */
+/** Waits briefly, because Apache Kafka acknowledges a change before its broker has applied it. */
 const settled = () => new Promise((resolve) => setTimeout(resolve, 500));
 
 export async function controller(broker) {

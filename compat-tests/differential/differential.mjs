@@ -82,7 +82,10 @@ function comparable(value, name = '') {
   return kept;
 }
 
-/** Samsa's response, without the error messages that Kafka omits: Samsa may give more detail. */
+/**
+ * Returns Samsa's response without any error messages that Kafka's response lacks, because Samsa is allowed to give
+ * more detail.
+ */
 function asSilentAs(theirs, ours) {
   if (ours === null || typeof ours !== 'object' || theirs === null || typeof theirs !== 'object') return ours;
   if (Array.isArray(ours)) return ours.map((entry, at) => asSilentAs(theirs[at], entry));
@@ -101,7 +104,7 @@ async function run(address) {
     (connect) =>
     async (what, api, version, body, compared = (response) => response) => {
       const raw = await connect();
-      // A missing response is compared too: Apache Kafka sends none to some malformed requests.
+      // The absence of a response is also compared, because Apache Kafka does not respond to some malformed requests.
       const response = await raw.request(api, version, body).catch(({ message }) => message);
       if (connect.isKept !== true) raw.close();
       if (what !== null) responses.push([`${what} (${api} v${version})`, comparable(compared(response))]);
@@ -118,7 +121,7 @@ async function run(address) {
       await work({ ask: askBy(Object.assign(() => raw, { isKept: true })) });
       raw.close();
     },
-    /** Records a value computed by the script, to be compared too. */
+    /** Records a value computed by the script, so that it is compared between the brokers like a response. */
     note: (what, value) => responses.push([what, value]),
     askController: controllers === undefined ? undefined : askAt(controllers),
   };

@@ -68,7 +68,10 @@ async function voters({ ask, of = '' }, clusterId) {
   }
 }
 
-/** Sends the requests that other controllers would send, except those that would make this controller resign. */
+/**
+ * Sends the requests that other controllers would send, except those that would make this controller give up its
+ * leadership.
+ */
 async function peers(ask, clusterId) {
   const { leaderEpoch, directoryId } = await described(ask);
   const ofLog = (partition) => [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0, ...partition }] }];

@@ -1,4 +1,7 @@
-/** Batches with a valid header and checksum, but malformed or unusual records. Each gets its own partition. */
+/**
+ * Produces batches that have a valid header and checksum but contain malformed or unusual records. Each batch is sent
+ * to its own partition.
+ */
 import { gzipSync } from 'node:zlib';
 import { GZIP, LOG_APPEND_TIME, rawBatch, varint } from '../support/raw-batch.mjs';
 

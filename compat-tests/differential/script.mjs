@@ -1,4 +1,7 @@
-/** The requests to send, in order. An `ask` with a name has its response compared; the others are setup. */
+/**
+ * The requests to send to both brokers, in order. Responses are compared only for `ask` calls that have a name; unnamed
+ * calls are setup steps.
+ */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { admin } from './admin.mjs';
 import { consumerGroups } from './consumer-groups.mjs';
@@ -59,7 +62,7 @@ export async function script(broker, part) {
     streamsGroups,
   };
   if (part !== '') return parts[part](broker);
-  // Runs first, because a failure inside Apache Kafka's controller starts a new epoch.
+  // The quorum requests go first, because any failure inside Apache Kafka's controller starts a new leader epoch.
   await quorum(broker);
   await topics(broker);
   await produces(broker);

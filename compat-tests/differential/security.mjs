@@ -1,4 +1,4 @@
-/** ACLs, delegation tokens and client metrics, in every version. Cleans up after itself. */
+/** Sends every version of the ACL, delegation token and client metrics requests, and removes whatever they create. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
 /** An unknown client instance. */

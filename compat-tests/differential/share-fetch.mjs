@@ -5,7 +5,7 @@ import { until } from '../support/scenarios.mjs';
 
 const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
 const UNKNOWN_ID = 'AAAAAAAAAAAAAAAAAAAAZg';
-/** For fetches that return no records. */
+/** A short wait, for fetches that are expected to return no records. */
 const BRIEFLY = { maxWaitMs: 50 };
 const STRICT = { shareAcquireMode: 1 };
 const RENEWING = { isRenewAck: true, maxWaitMs: 0, minBytes: 0, maxBytes: 0, maxRecords: 0 };

@@ -58,7 +58,7 @@ async function coordinators(ask, topicId) {
   await ask('share state: without topics', 'WriteShareGroupState', 1, { groupId: 'g', topics: [] });
 }
 
-/** The five APIs of the share coordinator, for one partition. */
+/** Returns helpers that call the five share coordinator APIs for one partition. */
 function stateOf(ask, groupId, topicId) {
   const call =
     (api, newest) =>
@@ -143,7 +143,7 @@ async function states(ask, topicId) {
   await read('deleted, read by an earlier leader', { leaderEpoch: 0 });
 }
 
-/** Writes more than 500 updates, the threshold for a snapshot. */
+/** Writes more than 500 state updates, which is enough to make the coordinator write a snapshot. */
 async function randomWrites(ask, topicId) {
   const { initialize, read, write } = stateOf(ask, 'random', topicId);
   const random = randomFrom(1);

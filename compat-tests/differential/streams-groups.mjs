@@ -1,4 +1,7 @@
-/** Well-behaved and misbehaving members of streams groups (KIP-1071). Each group has at most three members. */
+/**
+ * Sends the requests of both well-behaved and misbehaving streams group members (KIP-1071). Each group has at most
+ * three members.
+ */
 import { until } from '../support/scenarios.mjs';
 import { coordinatorReady, joining, NO_TASKS } from '../support/streams-member.mjs';
 
@@ -40,7 +43,8 @@ export async function streamsGroups({ ask }) {
     await configure({ 'streams.initial.rebalance.delay.ms': '0', 'streams.assignment.interval.ms': '0', ...configs });
     const told = new Map();
     const send = async (what, body, version = 1) => {
-      // Samsa resends a member's tasks until it acknowledges them (ADR 0072), so compare the member's resulting state.
+      // Samsa resends a member's task assignment until the member acknowledges it (ADR 0072), so compare the member's
+      // resulting state instead of the individual responses.
       const known = (response) => {
         const isRepeated = response.errorCode === 0 && response.activeTasks === null;
         return isRepeated ? { ...response, ...told.get(body.memberId) } : response;
@@ -310,7 +314,8 @@ function topologies() {
         copartitionGroups: join([0], [0]),
       },
     );
-  // Subtopology 11 precedes 2 in Java's HashMap, so its partition count is fixed before its larger input is known.
+  // Java's HashMap iterates over subtopology 11 before subtopology 2, so Apache Kafka decides the partition count of
+  // subtopology 11 before it knows about its larger input.
   const twelve = Array.from({ length: 12 }, () => ({ sourceTopics: ['narrow'] }));
   twelve[2] = { sourceTopics: ['streamed'], repartitionSinkTopics: ['early'] };
   twelve[11] = {

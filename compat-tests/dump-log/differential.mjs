@@ -29,12 +29,15 @@ const home = mkdtempSync(join(tmpdir(), 'dump-log-'));
 const totals = { lines: 0, runs: 0, ended: 0, onlySamsa: 0 };
 let failed = 0;
 try {
-  await scenario('a directory that Apache Kafka wrote: every file, every flag', async () => {
-    const archive = join(root, 'test', 'golden', 'data-directory', '4.4.0.tar.gz');
-    run('tar', ['-xzf', archive, '-C', home]);
-    await compareDirectory(join(home, 'data'));
-  });
-  await scenario('a directory that a Samsa broker wrote: every file, every flag', async () => {
+  await scenario(
+    'both tools print the same output for every file that Apache Kafka wrote, with every flag',
+    async () => {
+      const archive = join(root, 'test', 'golden', 'data-directory', '4.4.0.tar.gz');
+      run('tar', ['-xzf', archive, '-C', home]);
+      await compareDirectory(join(home, 'data'));
+    },
+  );
+  await scenario('both tools print the same output for every file that Samsa wrote, with every flag', async () => {
     const broker = await startSamsa();
     let stopped = false;
     try {
@@ -49,14 +52,17 @@ try {
     await compareDirectory(join(home, 'samsa'));
     assert.ok(filesBelow(join(home, 'samsa', 'rolled-0')).filter((path) => path.endsWith('.log')).length >= 3);
   });
-  await scenario(`${randomLogs} random logs with transactions, all codecs and magic 0 to 2, compacted`, async () => {
-    for (let log = 0; log < randomLogs; log++) {
-      await writeRandomLog(join(home, `random-${log}`), seed * 1000 + log);
-      await compareDirectory(join(home, `random-${log}`), { isAllWell: false });
-    }
-  });
+  await scenario(
+    `both tools print the same output for ${randomLogs} random compacted logs with transactions, all codecs and magic 0 to 2`,
+    async () => {
+      for (let log = 0; log < randomLogs; log++) {
+        await writeRandomLog(join(home, `random-${log}`), seed * 1000 + log);
+        await compareDirectory(join(home, `random-${log}`), { isAllWell: false });
+      }
+    },
+  );
   await scenario(`${damages} damaged files: Samsa detects everything that Kafka detects`, compareDamaged);
-  await scenario('the CLI command: same output and exit codes', compareCommand);
+  await scenario("the CLI command has the same output and exit codes as Kafka's tool", compareCommand);
 } finally {
   rmSync(home, { recursive: true, force: true });
   kafka.end();
@@ -165,7 +171,7 @@ async function compareOne(path, flags, what) {
   assert.ok(!/^\s+at .*\.(ts|mjs|js):\d+|bug in samsa/m.test(text), `${what}: a stack trace`);
 }
 
-/** For an unreadable snapshot, Kafka prints an error message where Samsa prints its verdict. */
+/** For an unreadable snapshot, Kafka prints an error message, whereas Samsa prints a `verdict:` line. */
 function isSnapshotSentence(path, line) {
   return path.endsWith('.snapshot') && /^Snapshot|corrupt/i.test(line);
 }

@@ -43,7 +43,10 @@ const limits = {
   suiteMs: 3_000,
   firstClusterMs: 400,
 };
-/** Allows for a busy machine, but catches a client that waits for a retry in each test, which takes 30 s. */
+/**
+ * The time limit for a test suite. It is generous enough for a busy machine, but is exceeded if a client waits for a
+ * retry in every test, which makes the suite take 30 s.
+ */
 const MAX_SUITE_MS = 15_000;
 const MAX_TARBALL_BYTES = 5_000_000;
 const MAX_FILES = 300;
@@ -114,7 +117,7 @@ async function scenario(name, work) {
   }
 }
 
-/** Packs a copy, because declarations written into the repository would interfere with other suites. */
+/** Packs a copy of the repository, because packing writes type declarations that would interfere with other suites. */
 function pack() {
   const clone = join(project, 'clone');
   mkdirSync(clone);

@@ -50,7 +50,10 @@ export class Clients {
     for (const { ask } of Object.values(this.#services)) for (const worker of workers) await ask(`stop ${worker}`);
   }
 
-  /** Counts the successful operations of each running worker. The copiers count as one, since one may be idle. */
+  /**
+   * Counts the successful operations of each running worker. The two `copy` workers are counted together, because one
+   * of them may be idle.
+   */
   async progress() {
     const counts = new Map();
     for (const [name, { ask }] of Object.entries(this.#services)) {
@@ -62,7 +65,10 @@ export class Clients {
     return counts;
   }
 
-  /** Returns the call that each thread of the librdkafka process is currently executing. */
+  /**
+   * Returns the function call that each thread of the librdkafka process is currently executing, to help diagnose a
+   * hang.
+   */
   blockedCalls() {
     return this.#services.librdkafka.ask('stacks');
   }

@@ -73,7 +73,8 @@ const brokerSettings = [
   `min.insync.replicas=${minInSync}`,
   `transaction.state.log.min.isr=${minInSync}`,
   'auto.create.topics.enable=false',
-  // Timeouts are shorter than the longest faults, so that those cause elections, ISR changes and rebalances.
+  // These timeouts are shorter than the longest faults, so that long faults cause elections, ISR changes and
+  // rebalances.
   'broker.session.timeout.ms=4000',
   'broker.heartbeat.interval.ms=500',
   'replica.lag.time.max.ms=4000',
@@ -86,13 +87,14 @@ const brokerSettings = [
   ...(options.durable ? ['log.flush.interval.messages=1'] : []),
 ];
 const topicConfigs = [
-  // An eight-day forward clock jump exceeds this retention. A backward jump must not cause records to be rejected.
+  // Retention is seven days, so an eight-day forward clock jump exceeds it. The timestamp tolerance is large so that
+  // records are not rejected after a backward jump.
   `retention.ms=${7 * 86_400_000}`,
   `message.timestamp.after.max.ms=${30 * 86_400_000}`,
   'segment.ms=20000',
 ];
 
-// The sandbox has no access to package registries.
+// Install and build everything now, because the sandbox has no access to package registries.
 ensureInstalled();
 await ensureBuilt();
 faultsClassPath();
@@ -122,7 +124,7 @@ const injected = Object.fromEntries(faults.map((fault) => [fault, 0]));
 /** The digest of each topic at the end of its round. */
 const digests = new Map();
 let clients;
-/** Set at the first step, so that a slow startup does not use up the time. */
+/** The time at which the run ends. It is set at the first step, so that a slow startup does not shorten the run. */
 let endMs;
 
 try {
@@ -157,7 +159,7 @@ try {
   for (const { id, data } of cluster.nodes) cpSync(data, join(kept, `${id}`, 'data'), { recursive: true });
   console.log(`# the events, logs and data are in ${kept}`);
 }
-// Leaving the sandbox ends the clients.
+// The client processes are killed automatically when this process exits the sandbox.
 await cluster.end();
 process.exit();
 
@@ -165,7 +167,10 @@ function isOver() {
   return totals.steps >= maxSteps || performance.now() > (endMs ?? Infinity);
 }
 
-/** Tests the safety check of the power cut. Both targets are in the sandbox, so a broken check does no harm. */
+/**
+ * Tests the safety check that stops a simulated power cut from hitting the wrong disk. Both targets are inside the
+ * sandbox, so no harm is done if the check is broken.
+ */
 function checkPowerCutGuard() {
   const { path, image } = machineOf(1).disk;
   for (const disk of [
@@ -207,7 +212,8 @@ async function runRound(round) {
   await eventually(expectInSync);
   const groupProtocol = round % 2 === 0 ? 'consumer' : 'classic';
   await clients.start({ input, output, groupProtocol, seed: Math.floor(random() * 2 ** 31) });
-  // A log accepts any sequence number from an unknown producer, so its first batches are not protected from reordering.
+  // Let the producers complete some writes first. A log accepts any sequence number from a producer that it does not
+  // know yet, so a producer's first batches are not protected from reordering.
   await awaitRecovery(6);
   endMs ??= options.short || options.steps ? Infinity : performance.now() + Number(options.minutes) * 60_000;
   let isRecovered = true;

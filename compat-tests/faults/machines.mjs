@@ -9,16 +9,18 @@ export const scratch = '/run/samsa-faults';
 const DISK_BYTES = 1024 ** 3;
 
 /**
- * Runs this program again in new network, mount and PID namespaces, and exits with its status. Returns only in that
- * second run. However it ends, the kernel then removes its processes, bridges, mounts and loop devices.
+ * Runs this program again in new network, mount and PID namespaces, and exits with the status of that run. The function
+ * returns only inside the sandbox. No matter how the sandboxed run ends, the kernel then removes its processes,
+ * bridges, mounts and loop devices.
  */
 export function enterSandbox() {
   if (process.pid === 1 && existsSync(scratch)) return;
   if (process.getuid?.() !== 0 || !existsSync('/dev/loop-control')) {
     throw new Error('the fault suite needs Linux, root and loop devices');
   }
-  // `unshare` detaches the mounts from the host's. Sharing them again lets an unmount reach the copies that
-  // `ip netns exec` makes, which would otherwise keep a file system alive through a power cut.
+  // `unshare` makes the mounts private. Mark them as shared again, so that an unmount propagates to the copies of the
+  // mounts that `ip netns exec` makes. Those copies would otherwise keep a file system mounted during a simulated power
+  // cut.
   const setup = `mount --make-rshared / && mount -t tmpfs none /run && mkdir ${scratch} && ip link set lo up && exec "$@"`;
   const unshare = ['unshare', '--net', '--mount', '--propagation=private', '--pid', '--mount-proc', '--kill-child'];
   const command = ['--pdeathsig=KILL', ...unshare, 'sh', '-c', setup, 'sh', ...process.argv];
@@ -75,14 +77,15 @@ export function clockLibrary() {
   return library;
 }
 
-/** The wall clock of the processes that are started with `command`. */
+/** An adjustable wall clock, seen by every process that is started through `command`. */
 export class Clock {
   #file;
 
   constructor(id) {
     this.#file = join(scratch, `clock-${id}`);
     writeFileSync(this.#file, Buffer.alloc(8));
-    // LD_PRELOAD cannot name a path with a space, which the checkout may have.
+    // Copy the library, because LD_PRELOAD does not support paths with spaces, and the path of the checkout may contain
+    // one.
     copyFileSync(clockLibrary(), `${this.#file}.so`);
   }
 

@@ -1,11 +1,14 @@
-/** Injects faults, and heals them. All choices come from the seed; their timing relative to the clients does not. */
+/**
+ * Injects faults and later undoes them. The seed determines every choice, but not the timing of the faults relative to
+ * client activity.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { batches } from '../../dist/protocol/index.js';
 import { cutPower } from './machines.mjs';
 
 const DAY_SECONDS = 86_400;
-/** The position of the CRC in a batch. It covers everything after it. */
+/** The position of the CRC in a batch. The CRC covers all bytes that follow it. */
 const CRC_POSITION = 17;
 
 export class Nemesis {
@@ -44,13 +47,13 @@ export class Nemesis {
     return faults[fault]();
   }
 
-  /** Undoes all faults. Nodes are started, but not awaited. */
+  /** Undoes all faults. Restarts stopped nodes, but does not wait for them to become ready. */
   heal() {
     for (const undo of this.#undo.splice(0)) undo();
     this.supervise();
   }
 
-  /** Call when the cluster has recovered. From then on, no node may exit. */
+  /** Call this once the cluster has recovered. From then on, any node that exits causes a test failure. */
   recovered() {
     this.#restartable.clear();
   }
@@ -95,7 +98,8 @@ export class Nemesis {
 
   #jumpClock() {
     const node = this.pick(this.#nodes);
-    // Apache Kafka expires records and producers immediately after a clock jump.
+    // Apache Kafka gets a smaller jump, because it expires records and producer state immediately after its clock
+    // jumps.
     const far = node.kind === 'samsa' ? 8 * DAY_SECONDS : DAY_SECONDS / 2;
     const seconds = this.pick([far, far, -far, 60, -60]);
     const { clock } = this.#machineOf(node.id);
@@ -113,7 +117,10 @@ export class Nemesis {
     return `fill the disk of ${node.id}`;
   }
 
-  /** Corrupts the last segment of a log while its broker is down. Startup verifies only those segments. */
+  /**
+   * Corrupts the last segment of a log while its broker is down. Only the last segment is chosen, because a broker
+   * verifies no other segments at startup.
+   */
   async #flipBit(prefix) {
     const node = this.pick(this.#nodes);
     await node.kill();
@@ -139,9 +146,11 @@ export class Nemesis {
   }
 
   async #cutPower() {
-    // Without durable mode, an acknowledged record is only guaranteed to be in the memory of two nodes.
+    // Unless durable mode is on, cut the power to only one node: an acknowledged record is then only guaranteed to be
+    // in the memory of two nodes.
     const nodes = this.#isDurable ? this.#some() : [this.pick(this.#nodes)];
-    // A machine without power does not reset its connections. One that reboots quickly does.
+    // Simulate both cases: a machine that stays powered off never resets its TCP connections, whereas one that reboots
+    // quickly does.
     const isSilent = this.#random() < 0.5 && this.#nodes.length > 1;
     for (const node of nodes) node.expectRunning();
     if (isSilent) for (const node of nodes) node.silence();

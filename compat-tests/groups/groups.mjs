@@ -185,14 +185,17 @@ async function runGroup(name) {
 }
 
 try {
-  await step('the checkers detect double ownership, a late reader and a commit regression', () => {
-    const event = (member, at, kind, ...words) => ({ member, at, kind, words });
-    const handover = [event('a', 1, 'assigned', '0'), event('b', 5, 'assigned', '0'), event('a', 4, 'revoked', '0')];
-    assert.equal(findDoubles(handover).length, 0);
-    assert.equal(findDoubles(handover.with(2, event('a', 6, 'revoked', '0'))).length, 1);
-    assert.equal(findDoubles([...handover, event('a', 6, 'read', '0:9')]).length, 1);
-    assert.equal(findBackwards([3, 3, 2, 4].map((offset) => ({ partition: 0, offset }))).length, 1);
-  });
+  await step(
+    'the checkers detect a partition with two owners, a read by a former owner, and a committed offset that moves backwards',
+    () => {
+      const event = (member, at, kind, ...words) => ({ member, at, kind, words });
+      const handover = [event('a', 1, 'assigned', '0'), event('b', 5, 'assigned', '0'), event('a', 4, 'revoked', '0')];
+      assert.equal(findDoubles(handover).length, 0);
+      assert.equal(findDoubles(handover.with(2, event('a', 6, 'revoked', '0'))).length, 1);
+      assert.equal(findDoubles([...handover, event('a', 6, 'read', '0:9')]).length, 1);
+      assert.equal(findBackwards([3, 3, 2, 4].map((offset) => ({ partition: 0, offset }))).length, 1);
+    },
+  );
   await cluster.start('samsa', 'samsa', 'samsa');
   for (const name of names) await runGroup(name);
 } catch (failure) {

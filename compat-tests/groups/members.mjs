@@ -27,7 +27,7 @@ export class Watch {
   events = [];
   /** The partitions that each running member last reported. */
   owned = new Map();
-  /** Read counts, by `partition:offset`. */
+  /** How many times each record has been read, keyed by `partition:offset`. */
   reads = new Map();
   #waiting = [];
 

@@ -1,4 +1,7 @@
-/** A raw-request consumer group member (KIP-848). It revokes partitions immediately and honors the heartbeat interval. */
+/**
+ * A consumer group member (KIP-848) implemented with raw protocol requests. It revokes partitions immediately and
+ * honors the heartbeat interval.
+ */
 import { Raw } from '../support/raw.mjs';
 
 /** COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. */
@@ -29,7 +32,8 @@ export class RawMember {
 
   async connect(address) {
     this.#raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
-    // The connection may still be in the listener's accept backlog.
+    // Send a request to make sure that the broker has accepted the connection, which may still be in the listener's
+    // backlog.
     await this.#raw.request('ApiVersions', 0, {});
     return this;
   }

@@ -1,8 +1,7 @@
 /**
- * Large consumer groups, and many of them. Each member has its own connection. Timings need an idle machine; memory is
- * read from /proc.
- *
- *   WORD   only the cases whose name contains it
+ * Tests very large consumer groups and very many groups. Each member has its own connection. The timings need an idle
+ * machine, and memory usage is read from /proc. Pass a word as an argument to run only the cases whose name contains
+ * it.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectHealthyClient } from '../support/healthy-client.mjs';
 
-/** The pause between rounds, which bounds how much a stall can be underestimated. */
+/** The pause between rounds. A measurement can underestimate a stall by at most this much. */
 const pauseMs = 5;
 const [address, pid] = process.argv.slice(2);
 const nothing = { waitMs: 0, cpuMs: 0 };

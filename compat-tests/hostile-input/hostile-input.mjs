@@ -1,10 +1,9 @@
 /**
  * `npm run test:compat -- hostile-input`: attacks every Kafka API and HTTP route on loopback with long values, huge
- * arrays and inputs that expand when processed. Each attack runs as a user without ACLs and as one with all
- * permissions. README.md describes the attacks and the limits. Requires Linux, for /proc.
- *
- * Arguments: words that select rows by name; `--attack TEXT` selects attacks by name; `--table FILE` writes the table
- * as Markdown; `--verbose` prints each attack.
+ * arrays and inputs that expand when processed. Each attack runs once as a user without ACLs and once as a user with
+ * all permissions. README.md describes the attacks and the limits. Requires Linux, for /proc.
+ * Positional arguments select APIs and routes by name. `--attack TEXT` selects attacks by name, `--table FILE` writes
+ * the results as a Markdown table, and `--verbose` prints each attack.
  */
 import { writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
@@ -28,7 +27,7 @@ const { values: options, positionals: words } = parseArgs({
 });
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { startTarget, users } = await import('./target.mjs');
 const { kafkaRows } = await import('./kafka-rows.mjs');
 const { httpRows } = await import('./http-rows.mjs');

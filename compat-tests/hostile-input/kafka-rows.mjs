@@ -22,7 +22,8 @@ export function kafkaRows(corpus) {
           name,
           async send(user) {
             const responses = await exchange(target.ports[listener], user, frames, api.startsWith('Sasl') && api);
-            // Decoding every response would take most of the run time.
+            // Decode only the first and the last response, because decoding all of them would take most of the run
+            // time.
             const ends = responses.length > 2 ? [responses[0], responses.at(-1)] : responses;
             const codes = ends.map((frame) => errorName(firstError(corpus.decodeResponse(response, version, frame))));
             return responses.length < frames.length ? [...codes, 'closed'] : codes;
@@ -35,7 +36,7 @@ export function kafkaRows(corpus) {
             const frames = bodies().map((body) => framed(api, version, body));
             yield attack(name, frames);
           } catch (error) {
-            // An int8 array cannot have many distinct entries, so it gets duplicates.
+            // An int8 array cannot hold many distinct values, so it is filled with duplicates instead.
             if (!(error instanceof EncodeError && name.startsWith('many entries'))) throw error;
           }
         }
@@ -95,8 +96,9 @@ function firstError(value) {
 }
 
 /**
- * Authenticates, pipelines the frames, and resolves with the responses that arrive before the broker closes the connection.
- * @param stopBefore the step of the authentication that the frames replace, if any
+ * Authenticates, pipelines the frames, and resolves with the responses that arrive before the broker closes the
+ * connection.
+ * @param stopBefore if set, authentication stops before this step and the frames are sent in its place
  */
 async function exchange(port, user, frames, stopBefore) {
   const socket = connect(port, '127.0.0.1').on('error', () => {});

@@ -68,7 +68,7 @@ export async function startTarget({ nodeArgs } = {}) {
         healthy.send('report', () => {});
         const report = await nextMessage();
         const peakMib = memoryMib('VmHWM');
-        // Resets the peak (proc(5)).
+        // Reset the peak resident memory that the kernel reports for the broker (see proc(5)).
         writeFileSync(`/proc/${broker.pid}/clear_refs`, '5');
         return { ...report, peakMib };
       },
@@ -87,7 +87,7 @@ export async function startTarget({ nodeArgs } = {}) {
   }
 }
 
-/** Grants the permissions, and loads the coordinators. */
+/** Creates the ACLs for the privileged user, and makes the broker load its coordinators. */
 async function prepare(request) {
   const creations = resourceTypes.map((resourceType) => ({
     ...{ resourceType, resourceName: resourceType === 4 ? 'kafka-cluster' : '*', resourcePatternType: 3 },

@@ -20,7 +20,7 @@ const slowRecordBytes = 16_000;
 const slowMemoryLimitBytes = 64 * 1024 * 1024;
 const slowMs = 4000;
 const allLimitMs = 120_000;
-/** How long a group waits for its former members after a kill. */
+/** The session timeout: how long a group waits for its former members after the broker has been killed. */
 const sessionMs = 3000;
 
 ensureInstalled();
@@ -55,8 +55,9 @@ try {
   await scenario('a WebSocket resumes after two kills without loss or duplicates', () =>
     throughKills('ws', openSocket),
   );
-  await scenario('a binary WebSocket that starts at latest resumes after kills, even before its first record', () =>
-    fromLatest('latest'),
+  await scenario(
+    'a binary WebSocket that starts at the latest offset resumes after the broker is killed, even if it has not received a record yet',
+    () => fromLatest('latest'),
   );
   await scenario('a group member loses nothing across two kills, and only uncommitted records are redelivered', () =>
     asMember('group'),
@@ -86,7 +87,9 @@ async function throughKills(topic, open) {
   await page.close();
 }
 
-/** Kills the broker and writes the first record while the page has received only its start position. */
+/**
+ * Kills the broker and writes the first record at a point when the page has received its start position but no records.
+ */
 async function fromLatest(topic) {
   await post('/topics', { name: topic, partitions: 2 });
   for (const partition of [0, 0, 1]) await post('/produce', { topic, partition, value: 'before' });
@@ -105,7 +108,7 @@ async function fromLatest(topic) {
   await page.close();
 }
 
-/** Asserts the page's final records, per partition and in order. */
+/** Asserts that the page ends up with exactly the expected records, in order within each partition. */
 async function holdsExactly(page, wanted) {
   await until('the page to receive all records', async () => (await seen(page)).length >= wanted.length, allLimitMs);
   await new Promise((resolve) => setTimeout(resolve, 500));
@@ -117,9 +120,10 @@ async function holdsExactly(page, wanted) {
 }
 
 /**
- * At-least-once delivery with minimal duplicates. On each assignment the page resumes from the group's position: at or
- * after the last commit reported to it, and not beyond what it acknowledged. From there it receives each record once,
- * in order. So the only duplicates are records delivered before a kill and not yet reported as committed.
+ * Checks at-least-once delivery with minimal duplicates. After each assignment, the page resumes from the group's
+ * committed offset. That offset must be no lower than the last commit reported to the page, and no higher than what the
+ * page has acknowledged. From there, the page receives each record once, in order. The only duplicates are therefore
+ * records that were delivered before a kill and not yet reported as committed.
  */
 async function asMember(topic) {
   await post('/topics', { name: topic, partitions: 2 });
@@ -175,8 +179,8 @@ async function asMember(topic) {
 }
 
 /**
- * Each record is in the log unless its write failed because the broker died. `isReady` resolves when the broker may be
- * killed.
+ * Writes records while the broker is killed and restarted. Every record ends up in the log unless its write failed
+ * because the broker died. `isReady` resolves when the broker may be killed.
  */
 async function writeThroughKills(topic, isReady = async () => {}) {
   const acknowledged = [];
@@ -213,7 +217,7 @@ async function slowPage(topic, open) {
   await post('/topics', { name: topic, partitions: 1, configs: { 'max.message.bytes': 10_000_000 } });
   const records = Array.from({ length: 100 }, () => ({ value: 'x'.repeat(slowRecordBytes) }));
   for (let written = 0; written < slowRecords; written += records.length) await post('/produce', { topic, records });
-  // Restart first, or memory allocated for the writes would mask any growth.
+  // Restart the broker first, because memory that it allocated for the writes would otherwise mask any growth.
   await restart();
   const before = residentBytes();
   const page = await newPage();

@@ -25,7 +25,7 @@ const checks = [
 ensureInstalled();
 await ensureBuilt();
 const python = pythonWith('http');
-// Short waits allow more requests in the available time.
+// Shorten the wait for records, so that the fuzzer can send more requests in the available time.
 const broker = await startSamsaWithHttp({ settings: ['http.consume.max.wait.ms=20'] });
 const { url } = broker;
 const place = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
@@ -34,7 +34,7 @@ try {
   const { code, output } = await run(python, [
     ...args,
     ...['-c', checks.join(','), '--continue-on-failure', '--no-color', '--request-timeout', '30', '--warnings', 'off'],
-    // This stream never ends.
+    // Exclude `streamTopic`, because its response never ends.
     ...['--exclude-operation-id', 'streamTopic', '--phases', 'examples,coverage,fuzzing'],
   ]);
   const [, cases = '0'] = /(\d+) generated/.exec(output) ?? [];

@@ -17,7 +17,10 @@ const half = Math.floor(records / 2);
 const partitions = 12;
 const valueBytes = 100;
 const permitsAtOnce = 100;
-/** Far below the total backlog of all consumers. Most of the allowance covers one pending read per consumer. */
+/**
+ * The memory limit is far below the total backlog of all consumers. Most of it is an allowance for one pending read per
+ * consumer.
+ */
 const memoryLimitBytes = 64e6 + consumers * 400_000;
 const limitMs = 300_000;
 /** Linux clock ticks, the time unit of /proc. */

@@ -23,7 +23,7 @@ export const tool = {
 /** Runs a tool and returns its standard output. A long-running tool is stopped once its output satisfies `until`. */
 export function runTool(mainClass, args, { input = '', until, classPath = javaClassPath() } = {}) {
   return new Promise((resolve, reject) => {
-    // Performance tools get full JIT compilation.
+    // Only the performance tools run with full JIT compilation.
     const options = /Performance$/.test(mainClass) ? ['-Xmx512m'] : quickJvm;
     const child = spawn('java', [...options, '-cp', classPath, mainClass, ...args], {
       stdio: ['pipe', 'pipe', 'pipe'],
@@ -53,7 +53,10 @@ export function runTool(mainClass, args, { input = '', until, classPath = javaCl
   });
 }
 
-/** Producer and consumer metrics at 100,000 records of 100 bytes per second on one partition. */
+/**
+ * Returns producer and consumer metrics for one partition under a load of 100,000 records per second, each of 100
+ * bytes.
+ */
 export async function performance(address, topic, records) {
   const server = ['--bootstrap-server', address];
   await runTool(tool.topics, [...server, '--create', '--topic', topic, '--partitions', '1']);

@@ -80,11 +80,15 @@ function copyRecipe(name, changePom) {
   return [directory, join(directory, 'src', 'test', 'java', 'shop')];
 }
 
-// The system scope keeps a jar with this run's checksums out of the local Maven repository.
+// Use the `system` scope so that the jar is not installed in the local Maven repository. The jar contains checksums
+// that match only the executable built in this run.
 const withJar = (pom) =>
   pom.replace(/(samsa-junit<.*?<scope>)test<\/scope>/s, `$1system</scope><systemPath>${artifact('.jar')}</systemPath>`);
 
-/** Returns the sum of Surefire's times for the test classes, which include starting their contexts and brokers. */
+/**
+ * Runs Maven and checks that `count` tests pass. Returns the total time that Surefire reports for the test classes,
+ * including the startup of their Spring contexts and brokers.
+ */
 async function passes(directory, count, ...args) {
   const { code, log } = await maven(directory, ...args).exited;
   const errors = log.split('\n').filter((line) => /^\[ERROR|^Caused by/.test(line));

@@ -1,4 +1,4 @@
-/** Shared by the suites `jvm` and `jvm-spring`. */
+/** Helpers shared by the `jvm` and `jvm-spring` suites. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ process.on('exit', () => {
   rmSync(home, { recursive: true, force: true, maxRetries: 3 });
 });
 
-/** The environment of a user who has configured nothing, with a timeout that suits a busy machine. */
+/** An environment without any of the user's Samsa variables, plus a timeout that is long enough for a busy machine. */
 export const environment = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('SAMSA_'))),
   SAMSA_WAIT_TIMEOUT_MS: '60000',

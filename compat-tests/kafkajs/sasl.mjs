@@ -7,7 +7,7 @@ import { readFrom } from './scenarios.mjs';
 
 const { Kafka, logLevel } = kafkajs;
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
-/** A short fetch wait, because a consumer cannot stop until its fetch returns. */
+/** Keep the maximum fetch wait short, because a consumer cannot stop until its pending fetch returns. */
 const soon = { maxWaitTimeInMs: 100 };
 
 /** @param addresses the broker's listener addresses, by name */

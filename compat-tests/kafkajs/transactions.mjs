@@ -6,7 +6,7 @@ import { serveCommands } from './commands.mjs';
 
 const { Kafka, logLevel } = kafkajs;
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
-// franz-go compresses with snappy.
+// Register the codecs, because the franz-go client in these tests compresses its batches with snappy.
 await registerCodecs();
 const kafka = new Kafka({ clientId: 'compat-kafkajs', brokers: [process.argv[2]], logLevel: logLevel.NOTHING });
 /** Each producer and its open transaction, by name. */

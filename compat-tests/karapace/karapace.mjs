@@ -1,8 +1,9 @@
 /**
  * Tests Karapace, a schema registry whose instances elect a master through a group of protocol type `sr` and store
- * everything in a compacted topic. Runs two instances and kills one. Karapace is in no package registry, so it is not
- * run by default: use `KARAPACE_PYTHON=/path/to/python npm run test:compat -- karapace` with a Python that has it
- * installed. AGAINST=kafka validates the suite against Apache Kafka.
+ * everything in a compacted topic. Runs two instances and kills one. This suite does not run by default, because
+ * Karapace is not published in any package registry. To run it, use `KARAPACE_PYTHON=/path/to/python npm run
+ * test:compat -- karapace` with a Python that has Karapace installed. Set AGAINST=kafka to validate the suite against
+ * Apache Kafka.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -133,7 +134,11 @@ async function run() {
     }
     await until('an empty group', async () => (await observer.group(groupId)).state === 'Empty', limitMs);
   });
-  if (!againstKafka) await step("Samsa's registry takes over the topic, and Karapace takes it back", () => move(first));
+  if (!againstKafka)
+    await step(
+      "Samsa's schema registry can take over Karapace's topic, and Karapace can use the topic again afterwards",
+      () => move(first),
+    );
 }
 
 async function move(first) {

@@ -105,7 +105,10 @@ export async function createCluster(name, address) {
       const found = partitions.map(({ partition, offset }) => [partition, Number(offset)]);
       return new Map(found.filter(([, offset]) => offset >= 0));
     },
-    /** Resumes from the group's offsets until it has seen all of `wanted`; returns the fingerprints of what it read. */
+    /**
+     * Consumes from the group's committed offsets until every record in `wanted` has been seen, and returns the
+     * fingerprints of the records read.
+     */
     async readAsGroup(groupId, topic, wanted) {
       const missing = new Set(wanted);
       const prints = [];

@@ -47,7 +47,7 @@ const mirrorSettings = [
   'offset.lag.max=0',
   'sync.group.offsets.enabled=true',
   ...everySecond.map((what) => `${what}.interval.seconds=1`),
-  // Limits how long it takes to detect a killed worker.
+  // Short timeouts, so that a killed MirrorMaker worker is detected quickly.
   ...aliases.flatMap((alias) => [
     `${alias}.session.timeout.ms=3000`,
     `${alias}.heartbeat.interval.ms=500`,

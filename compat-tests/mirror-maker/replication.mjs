@@ -28,7 +28,10 @@ export function createReplication(from, source, target, topic) {
       }
     },
 
-    /** Like `isWhole`, but after a kill: a record may be duplicated, but never appears before its predecessors. */
+    /**
+     * Like `isWhole`, but for use after a process was killed. A record may then be duplicated, but it must never appear
+     * before the records that precede it on the source.
+     */
     async hasLostNothing() {
       const sent = await source.fingerprints(topic);
       const received = await until(
@@ -79,8 +82,8 @@ export function createReplication(from, source, target, topic) {
     },
 
     /**
-     * Resumes on the target a group that was at `offsets` on the source, and asserts that it misses no record. It may
-     * reread some, because offset translation rounds down to the nearest offset sync.
+     * Takes a group whose position on the source was `offsets`, resumes it on the target, and asserts that it misses no
+     * record. The group may reread some records, because offset translation rounds down to the nearest offset sync.
      */
     async groupGoesOn(groupId, offsets) {
       await until(`${groupId}`, async () => (await target.committed(groupId, remote)).size > 0, limitMs);

@@ -23,7 +23,7 @@ import { folder, groupsClassPath, pythonWith, streamsClassPath } from '../suppor
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { Raw } = await import('../support/raw.mjs');
 const { tlsListener } = await import('../support/tls.mjs');
 const { batches, records } = await import('../../dist/protocol/index.js');
@@ -142,7 +142,7 @@ try {
       assert.deepEqual([all.length, new Set(all).size], [1500, 1500]);
     });
   }
-  await step('Kafka Streams continues exactly once, from its mirrored changelog', async () => {
+  await step('Kafka Streams resumes from its mirrored changelog and preserves exactly-once processing', async () => {
     words.kill();
     app = startApp(destination, 'after');
     words = startJavaService(classPath, 'Words', [], [destination.address, 'lines', 'counts']);

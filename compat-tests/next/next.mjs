@@ -19,7 +19,10 @@ const broker = await startSamsa();
 const next = join(project, 'node_modules', 'next', 'dist', 'bin', 'next');
 const options = { cwd: project, env: { ...process.env, BROKERS: broker.address, NEXT_TELEMETRY_DISABLED: '1' } };
 
-/** Installs the package with its native dependencies, which would break the build if the bundler found them. */
+/**
+ * Installs the package together with its native dependencies. They are included on purpose, because the build would
+ * fail if the bundler tried to bundle them.
+ */
 function install() {
   cpSync(folder('next', 'app'), project, { recursive: true });
   for (const name of ['package.json', 'node_modules']) {

@@ -1,8 +1,8 @@
 /**
- * `npm run test:compat -- python`: builds the wheels, tests this machine's (`wheel.mjs`), and runs Python's linters.
- *
- *   --short         only what the gate runs as part of `artefacts`
- *   --release DIR   uses wheels that are already built
+ * `npm run test:compat -- python`: builds the wheels, tests the wheel for this machine's platform (`wheel.mjs`), and
+ * runs the Python linters.
+ * `--short` runs only the checks that are also part of the `artefacts` suite in CI.
+ * `--release DIR` uses the wheels already built in DIR.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -15,7 +15,7 @@ import { release } from '../support/containers.mjs';
 import { folder, run } from '../support/tools.mjs';
 import { PACKAGE, pip, wheelScenarios } from './wheel.mjs';
 
-/** For each target, a platform tag that pip reports there. */
+/** For each build target, a platform tag that pip reports on that platform. */
 const PLATFORMS = {
   'linux-x64': 'manylinux_2_28_x86_64',
   'linux-arm64': 'manylinux_2_28_aarch64',

@@ -22,10 +22,11 @@ export function pip(...args) {
 }
 
 /**
- * @param out the directory with the wheels
- * @param home a directory to create
- * @param isFull adds the plugin's options, SIGKILL under xdist, and the times
- * @returns the path of the environment's interpreter
+ * @param out the directory that contains the wheels
+ * @param home the working directory, which this function creates
+ * @param isFull whether to also test the pytest plugin's options and SIGKILL under xdist, and to measure startup and
+ * reset times
+ * @returns the path of the virtual environment's Python interpreter
  */
 export async function wheelScenarios(out, home, isFull) {
   const bin = join(home, 'venv', 'bin');
@@ -43,16 +44,19 @@ export async function wheelScenarios(out, home, isFull) {
 
   await scenario('python: the wheel installs without dependencies', () => install(out, python));
   await Promise.all([
-    scenario('python: 20 parallel tests with three clients are isolated from each other and a dev broker', () =>
-      isolation(project('clients'), plain),
+    scenario(
+      'python: 20 parallel tests that use three client libraries are isolated from each other and from a running development broker',
+      () => isolation(project('clients'), plain),
     ),
     scenario('python: the API tests pass', () => ownTests(project('api'), 'test_broker.py')),
     scenario("python: the README's examples run", () => readme(project)),
-    scenario('python: SIGKILL of pytest leaves no broker', () => killRunner(project('killed'), 0)),
+    scenario('python: killing pytest with SIGKILL leaves no broker running', () => killRunner(project('killed'), 0)),
   ]);
   if (!isFull) return python;
   await scenario("python: the plugin's options take effect", () => ownTests(project('plugin'), 'test_plugin.py'));
-  await scenario('python: SIGKILL of pytest -n 2 leaves no broker', () => killRunner(project('killed-xdist'), 2));
+  await scenario('python: killing pytest -n 2 with SIGKILL leaves no broker running', () =>
+    killRunner(project('killed-xdist'), 2),
+  );
   await scenario('python: measures startup and reset times', async () =>
     (await output(['python', folder('python', 'times.py')], { env })).trim(),
   );
@@ -113,7 +117,7 @@ async function readme(project) {
   return `${names.length} examples; the failover test has ${failoverLines} lines`;
 }
 
-/** Kills only the process that the user started, while each worker is in a test. */
+/** Kills only the main pytest process, at a moment when each of its workers is running a test. */
 async function killRunner({ cwd, env }, workers) {
   cpSync(folder('python', 'test_hangs.py'), join(cwd, 'test_hangs.py'));
   const runner = spawn('pytest', ['-n', String(workers)], { cwd, env, stdio: 'ignore' });

@@ -1,6 +1,6 @@
 /**
- * A worker for `kills.mjs`. Arguments: brokers, queue, the event file, and the lock duration. Each event is written
- * before it takes effect, so a kill loses none.
+ * A queue worker for `kills.mjs`. Its arguments are the broker addresses, the queue name, the event file and the lock
+ * duration. The worker logs each event before acting on it, so no event is lost when the worker is killed.
  */
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

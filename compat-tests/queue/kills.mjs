@@ -42,7 +42,8 @@ const cluster = new Cluster({
     ...['num.partitions=6', 'default.replication.factor=3', 'min.insync.replicas=2'],
     ...['offsets.topic.num.partitions=3', 'share.coordinator.state.topic.num.partitions=3'],
     `group.share.min.record.lock.duration.ms=${LOCK_MS}`,
-    // A leader change releases all locks, but workers notice it immediately only if the old leader has died.
+    // Disable automatic leader changes. A leader change releases all record locks, but workers notice this immediately
+    // only if the old leader has died.
     'auto.leader.rebalance.enable=false',
   ],
 });

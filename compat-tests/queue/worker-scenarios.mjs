@@ -253,8 +253,9 @@ export function workerScenarios(kind, brokers, admin, queues) {
       const frozenAtMs = performance.now();
       const seen = watch(jobs.process(() => {}));
       await seen.has('completed', 1);
-      // The worker's lock timer starts when the message arrives, so it expires later than the broker's. Wait for it, or
-      // the worker would renew the lock, which Apache Kafka confirms even for finished messages.
+      // The worker's lock timer starts when the message arrives, so it expires later than the broker's timer. Wait
+      // until it has expired. Otherwise the worker would renew the lock, and Apache Kafka confirms a renewal even for a
+      // message that is already finished.
       await until('the worker to lose its lock', () => performance.now() - frozenAtMs > SHORT_LOCK_MS);
       child.kill('SIGCONT');
       assert.deepEqual(await exited, [0, null]);

@@ -1,10 +1,9 @@
 /**
- * Verifies that a throttled client that ignores its throttle times and floods the broker does not slow down another
- * client.
- *
- * Each round measures that client three times, in rotating order: alone, with the throttled neighbour, and with the
- * same neighbour unthrottled. Single rounds are noisy, so a slowdown counts only if it appears in a large majority of
- * rounds. The unthrottled neighbour is a control, which shows that a slowdown is detectable.
+ * Verifies that a client that exceeds its quota, ignores its throttle times and floods the broker does not slow down a
+ * well-behaved client. Each round measures the well-behaved client three times, in rotating order: alone, alongside the
+ * flooding client with a quota, and alongside the flooding client without a quota. Single rounds are noisy, so a
+ * slowdown counts only if it appears in a large majority of rounds. The run without a quota is a control, which shows
+ * that the test can detect a slowdown.
  */
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
@@ -15,7 +14,10 @@ import { Raw } from '../support/raw.mjs';
 
 const rounds = 42;
 const measuredMs = 150;
-/** The chance of this many slower rounds from noise alone is below 1 in 2,000. */
+/**
+ * The number of slower rounds that counts as a real slowdown. The chance that noise alone produces this many is below 1
+ * in 2,000.
+ */
 const majority = 32;
 const tolerance = 0.05;
 
@@ -48,7 +50,7 @@ function flood(address, clientId) {
   };
 }
 
-/** The broker must have the topic `out`, and `neighbourQuota`. */
+/** Requires a broker that has a topic named `out` and has `neighbourQuota` applied. */
 export async function checkNeighbour({ address }) {
   const client = await Raw.connect(address);
   const request = produceOf(100);

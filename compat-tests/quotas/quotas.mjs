@@ -1,7 +1,7 @@
 /**
- * Quotas on Samsa and on Apache Kafka: the same requests get the same throttle times, and Java's clients reach the configured rates.
- * A throttled client does not slow others down; `-- neighbour` checks only that, and needs no Java.
- * SECONDS: how long the rates are measured (110).
+ * Compares quotas on Samsa and on Apache Kafka: the same requests must get the same throttle times, and the Java
+ * clients must reach the configured rates. Also checks that a throttled client does not slow down others; `--
+ * neighbour` runs only that check, which needs no Java. SECONDS sets how long the rates are measured (110 by default).
  */
 import assert from 'node:assert/strict';
 import { buildBatch } from '../../dist/protocol/index.js';
@@ -13,7 +13,10 @@ import { step, until } from '../support/scenarios.mjs';
 import { quotasClassPath } from '../support/tools.mjs';
 import { checkNeighbour, neighbourQuota } from './neighbour.mjs';
 
-/** Skips the initial burst, which can last ten quota windows. After that, client rates repeat every eleven windows. */
+/**
+ * The warm-up skips the initial burst, which can last for ten quota windows. After that, each client's rate follows a
+ * pattern that repeats every eleven windows.
+ */
 const warmupSeconds = 16;
 const seconds = Number(process.env.SECONDS ?? 110);
 const limits = { producer_byte_rate: 1_000_000, consumer_byte_rate: 1_000_000, controller_mutation_rate: 1 };

@@ -6,11 +6,17 @@ import { freePort } from '../support/ports.mjs';
 const module = (name) => `org.apache.kafka.common.security.${name} required`;
 export const users = { alice: "alice's secret", bob: 'bob' };
 const jaas = `${module('plain.PlainLoginModule')} user_alice="${users.alice}" user_bob="${users.bob}";`;
-/** Session lifetimes in milliseconds, for the listeners that test expiry and re-authentication. */
+/**
+ * The SASL session lifetimes in milliseconds, by listener name. ENDING is used to test session expiry, and AGAIN to
+ * test re-authentication.
+ */
 export const sessionMs = { ENDING: 2000, AGAIN: 60_000 };
 const names = ['SASL', 'ENDING', 'AGAIN'];
 
-/** Returns the address of each listener. ENDING and AGAIN limit the session lifetime. */
+/**
+ * Starts a broker and returns the address of each listener. The listeners named ENDING and AGAIN limit the lifetime of
+ * SASL sessions.
+ */
 export async function startBrokerOf(kind, { authorizes = false } = {}) {
   const listeners = [];
   for (const name of names) listeners.push({ name, port: await freePort(), protocol: 'SASL_PLAINTEXT' });

@@ -149,7 +149,8 @@ try {
       return responses;
     };
     const [ours, theirs] = await Promise.all(Object.values(addresses).map(responsesOf));
-    // Apache Kafka fails while it builds its error message, and closes the connection without one.
+    // For this case, Apache Kafka throws while building its error message and closes the connection without sending it,
+    // so the responses are not compared.
     theirs['with another scheme'].responses = ours['with another scheme'].responses;
     const different = Object.keys(messages).filter((what) => !isDeepStrictEqual(ours[what], theirs[what]));
     for (const what of different)

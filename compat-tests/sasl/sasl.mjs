@@ -57,7 +57,10 @@ async function librdkafka() {
   await promisify(execFile)(pythonWith('librdkafka'), args);
 }
 
-/** The Java client re-authenticates in time: no connection is closed over five session lifetimes. */
+/**
+ * Checks that the Java client re-authenticates before its session expires: no connection may be closed during five
+ * session lifetimes.
+ */
 async function javaProducer() {
   const before = await sessions();
   const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="${users.alice}";`;

@@ -27,7 +27,7 @@ const url = `http://127.0.0.1:${await freePort()}`;
 const broker = await startSamsaWithHttp({ settings: [`schema.registry.listeners=${url}`] });
 
 async function post(to, body) {
-  // No keep-alive: installers block this process for longer than the broker's idle timeout.
+  // Disable keep-alive, because the installers block this process for longer than the broker's idle timeout.
   const headers = { 'content-type': 'application/json', connection: 'close' };
   const response = await fetch(to, { method: 'POST', headers, body: JSON.stringify(body) });
   assert.equal(response.status, 200, `${await response.clone().text()} for ${JSON.stringify(body)}`);

@@ -22,7 +22,7 @@ const { values: options } = parseArgs({
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { quickSettings } = await import('./queue.mjs');
 const { notFor, runScenarios } = await import('./scenarios.mjs');
 

@@ -1,7 +1,7 @@
 /**
- * Share group state in data directories, in both directions: `npm run test:compat -- share-directories`. One broker
- * writes it and is killed. The other must report the same state, continue the queue, and leave data that the first can
- * read again.
+ * Tests that Samsa and Apache Kafka can read each other's share group state from a data directory: `npm run test:compat
+ * -- share-directories`. One broker writes the state and is killed. The other broker must report the same state,
+ * continue delivering the queue's records, and leave data that the first broker can read again.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
@@ -18,7 +18,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { numbered, Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 

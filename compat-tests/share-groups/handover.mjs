@@ -2,7 +2,10 @@
 import assert from 'node:assert/strict';
 import { numbered, once } from './queue.mjs';
 
-/** Leaves two twice-delivered records among accepted and rejected ones, plus one undelivered record. */
+/**
+ * Leaves the queue partly consumed: two records that were delivered twice but are still unfinished lie among accepted
+ * and rejected records, and one record has not been delivered at all.
+ */
 export async function leaveUnfinished(queue, client) {
   await queue.configure({ 'share.auto.offset.reset': 'earliest' });
   await queue.send(numbered(8));

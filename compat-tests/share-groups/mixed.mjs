@@ -10,7 +10,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that they depend on.
+// These modules need the build output, so they are imported dynamically after the build.
 const { Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 const { runScenarios } = await import('./scenarios.mjs');
@@ -19,8 +19,8 @@ const oneReplica = ['offsets.topic', 'share.coordinator.state.topic', 'transacti
   (prefix) => `${prefix}.replication.factor=1`,
 );
 
-// If both internal topics had two partitions, a group's coordinator would determine its share coordinator, so use
-// different counts.
+// Give the two internal topics different partition counts. If both had two partitions, the choice of a group's
+// coordinator would also determine its share coordinator.
 const cluster = new Cluster({ settings: [...quickSettings, ...oneReplica, 'offsets.topic.num.partitions=3'] });
 let client;
 try {

@@ -154,7 +154,7 @@ export class Queue {
     });
   }
 
-  /** "startOffset+lag" of each partition that has state. */
+  /** Returns a "startOffset+lag" string for each partition that has share group state. */
   async positions() {
     const { groups } = await this.#ofGroup('DescribeShareGroupOffsets', 1, {
       groups: [{ groupId: this.group, topics: null }],
@@ -215,7 +215,7 @@ function node(broker) {
   return broker && { id: broker.nodeId, address: `${broker.host}:${broker.port}` };
 }
 
-/** "r0", "r1" … */
+/** Returns `count` numbered values: "r0", "r1" and so on. */
 export function numbered(count, from = 0) {
   return Array.from({ length: count }, (_, at) => `r${from + at}`);
 }

@@ -1,7 +1,7 @@
 /**
- * Expected share consumer behaviour, with any client and any broker. The cases follow Apache Kafka's
- * `ShareConsumerTest`, which is not published. A final "end" record, or a lag of 0, proves that nothing else is
- * delivered.
+ * The behaviour expected of a share consumer, for any client and any broker. The cases are modelled on Apache Kafka's
+ * `ShareConsumerTest`, which is not published as a jar. To prove that no further records are delivered, a scenario
+ * waits for a final "end" record or for a lag of 0.
  */
 import assert from 'node:assert/strict';
 import { until } from '../support/scenarios.mjs';
@@ -10,7 +10,7 @@ import { numbered, once, Queue } from './queue.mjs';
 const INVALID_RECORD_STATE = 121;
 const HOUR_MS = 3_600_000;
 
-/** Features that clients lack, and the scenarios that need them. */
+/** The scenarios to skip for each client, because they need a feature that the client lacks. */
 export const notFor = {
   librdkafka: ['a renewal restarts the lock timeout', 'a strict record limit splits a batch'],
 };
@@ -72,7 +72,7 @@ const scenarios = {
     await q.send(['slow']);
     const first = await open(q, { limit: 10 });
     const records = await first.next();
-    // The next lock must not expire on a slow machine.
+    // Raise the lock duration, so that the next lock does not expire on a slow machine.
     await q.configure({ 'share.record.lock.duration.ms': 30_000 });
     const second = await open(q, { limit: 10 });
     const again = await second.next();
@@ -91,7 +91,8 @@ const scenarios = {
     await q.send(['long']);
     const worker = await open(q, { limit: 10 });
     const records = await worker.next();
-    // A renewal uses the currently configured timeout. Shortening it verifies this without racing the old timeout.
+    // A renewal uses the lock timeout that is currently configured. Shortening the timeout lets the test verify this
+    // without racing against the old timeout.
     await q.configure({ 'share.record.lock.duration.ms': 1000 });
     const startMs = Date.now();
     await worker.finish(records, () => 'RENEW');
@@ -134,7 +135,8 @@ const scenarios = {
     const q = await queue({ 'share.auto.offset.reset': 'latest' });
     await q.send(['old']);
     const worker = await open(q);
-    // The group starts at the log end offset as of its first fetch. That moment is not observable, so keep producing.
+    // The group starts at whatever the log end offset is when it first fetches. The test cannot observe that moment, so
+    // it keeps producing until a record arrives.
     const records = await until('a new record', async () => {
       await q.send(['new']);
       const polled = await worker.poll();

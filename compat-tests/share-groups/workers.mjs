@@ -58,7 +58,7 @@ class Worker {
     return (await this.#program.ask([command, this.name, ...words].join(' '))).split(' ').filter(Boolean);
   }
 
-  /** One poll. `seen` is "value#deliveryCount". */
+  /** Polls once. Each returned record has a `seen` property of the form "value#deliveryCount". */
   async poll() {
     return (await this.#ask('poll', POLL_MS)).map((text) => {
       const [topic, partition, offset, count, value] = text.split('/');
@@ -78,7 +78,7 @@ class Worker {
     if (records.length > 0) await this.#ask('ack', type, ...records.map(({ place }) => place));
   }
 
-  /** Resolves with the error codes. */
+  /** Commits the acknowledgements, and resolves with the error codes of those that were rejected. */
   async commit() {
     return (await this.#ask('commit')).map(Number);
   }

@@ -24,7 +24,7 @@ const SEARCHES = {
   backup: 'backup',
   'exactly once': 'guarantees',
 };
-/** One page of each kind. All pages are checked for their links and their width. */
+/** The pages that get an accessibility audit: one of each kind. Links and page width are checked on all pages. */
 const AUDITED = [
   'index',
   'quick-start-python',
@@ -111,7 +111,7 @@ try {
   server.close();
 }
 
-/** Later scenarios run even if this one fails. */
+/** Runs a scenario. A failure sets the exit code but does not stop later scenarios. */
 function scenario(name, work) {
   return step(name, work).catch(() => {
     process.exitCode = 1;

@@ -1,4 +1,4 @@
-/** A TCP proxy on loopback that delays both directions, and can lose responses. */
+/** A TCP proxy on the loopback interface that delays traffic in both directions and can drop responses. */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import { codec, messageNamed, Reader } from '../../dist/protocol/index.js';

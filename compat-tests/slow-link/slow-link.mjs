@@ -34,7 +34,8 @@ const { values: options, positionals } = parseArgs({
   options: { groups: { type: 'string', default: '20' }, kafka: { type: 'boolean', default: false } },
   allowPositionals: true,
 });
-// Waits for partition leaders, since Apache Kafka responds to CreateTopics before its broker has the partitions.
+// Tell the clients to wait for partition leaders when running against Apache Kafka, which responds to CreateTopics
+// before its broker has created the partitions.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.kafka ? '1' : '' };
 
 ensureInstalled();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { run } from './tools.mjs';
 
 const executablePath = '/usr/bin/chromium';
-/** Chromium would otherwise contact update servers and other vendor services. */
+/** These flags stop Chromium from contacting update servers and other vendor services. */
 const args = ['--disable-background-networking', '--disable-component-update', '--disable-sync', '--no-first-run'];
 
 export async function launchChromium({ chromium }) {

@@ -1,6 +1,6 @@
 /**
- * Containers for tests: Podman with its own storage, and its own network, mount and PID namespaces. All ports are free,
- * no packets escape, and nothing outlives the test. Needs Linux and root.
+ * Runs containers for tests, using Podman with separate storage and separate network, mount and PID namespaces. Inside
+ * them, every port is available, no packets reach the outside, and no process outlives the test. Needs Linux and root.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -46,7 +46,7 @@ export async function withContainers(work) {
 function configure(home) {
   const files = {
     CONTAINERS_STORAGE_CONF: `[storage]\ndriver = "overlay"\ngraphroot = "${home}/storage"\nrunroot = "${home}/run"\n`,
-    // Podman's default limits are higher than a sandbox may allow.
+    // Lower the ulimits, because Podman's defaults may exceed what a sandboxed environment allows.
     CONTAINERS_CONF: `[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 [network]
@@ -95,7 +95,7 @@ export async function untilHealthy(container) {
       await podman('healthcheck', 'run', container);
       return true;
     } catch ({ code }) {
-      // Other exit codes mean that the container is not running.
+      // Exit code 1 means that the container is not healthy yet. Any other code means that it is not running.
       if (code === 1) return false;
       throw new Error(`${container} has ended:\n${logOf(container)}`);
     }

@@ -1,4 +1,7 @@
-/** Samsa and Apache Kafka lock each other out of a log directory, and a killed broker leaves no stale lock. */
+/**
+ * Tests that Samsa and Apache Kafka each refuse to use a log directory that the other has locked, and that a killed
+ * broker leaves no stale lock.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -16,7 +16,8 @@ const small = ['-Xmx512m', '-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-XX:-
 export const quickJvm = [
   ...small,
   `-XX:SharedArchiveFile=${archive}`,
-  // Silently ignore an archive from another JVM version. The warning would go to standard output.
+  // Disable JVM logging, so that a class archive from another JVM version is ignored silently. The warning would
+  // otherwise go to standard output.
   '-Xlog:disable',
 ];
 

@@ -35,8 +35,8 @@ export function namespaces() {
     ip('link', 'set', port(id), 'master', bridge, 'up');
     ip(...inside, 'address', 'add', `${host(id)}/24`, 'dev', 'eth0');
     for (const device of ['lo', 'eth0']) ip(...inside, 'link', 'set', device, 'up');
-    // Routing table 100 discards packets silently, by way of a gateway that does not exist. A blackhole route would
-    // report an error to the sender.
+    // Routing table 100 discards packets silently by routing them to a gateway that does not exist. A blackhole route
+    // would not work, because it reports an error to the sender.
     ip(...inside, 'neighbour', 'add', host(253), 'lladdr', '02:00:00:00:00:01', 'dev', 'eth0');
     ip(...inside, 'route', 'add', 'default', 'via', host(253), 'table', '100');
     made.add(id);

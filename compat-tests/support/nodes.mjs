@@ -1,9 +1,8 @@
 /**
  * A cluster of real processes. Each node runs Samsa or Apache Kafka on its own address, keeps its data when it exits,
- * and can be killed, stopped, paused and restarted.
- *
- * A node is described by its kind, plus its role unless it has both: `samsa`, `kafka:broker`, `samsa:controller`.
- * `kafka-4.3.1` is an earlier release of Apache Kafka.
+ * and can be killed, stopped, paused and restarted. A node is specified as a kind with an optional role, such as
+ * `samsa`, `kafka:broker` or `samsa:controller`. A node without a role is both broker and controller. The kind
+ * `kafka-4.3.1` selects that earlier release of Apache Kafka.
  */
 import { execFile, spawn } from 'node:child_process';
 import { randomBytes, randomInt } from 'node:crypto';
@@ -37,7 +36,7 @@ export class Cluster {
   #knownAhead;
   #network;
   #dataOf;
-  /** Contains the nodes' data, configuration files and logs. */
+  /** The directory that contains the nodes' data, configuration files and logs. */
   folder;
 
   /**
@@ -80,7 +79,8 @@ export class Cluster {
 
   /** Formats and starts the first nodes, concurrently. */
   async start(...descriptions) {
-    // The class archive cuts startup CPU time to a quarter, which matters when several nodes start together.
+    // The JVM class data archive cuts Apache Kafka's startup CPU time to a quarter, which matters when several nodes
+    // start together.
     if (descriptions.some((each) => each.startsWith('kafka'))) archiveClasses();
     for (const description of descriptions) this.#place(description);
     const voters = this.#controllers.map((node) => `${node.id}@${node.controllerAddress}:${newId()}`);
@@ -322,7 +322,7 @@ function classPathOf(kind) {
   return release === undefined ? javaClassPath() : earlierClassPath(release);
 }
 
-/** One loopback address per node, so ports never clash and a stopped node's port stays free. */
+/** Gives each node its own loopback address, so that ports never clash and a stopped node's port stays free. */
 function loopback() {
   const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
   return {

@@ -1,8 +1,7 @@
 /**
- * Ports for programs that need a port in advance, or that reuse it after a restart.
- *
- * A port from `listen(0)` is not safe for that. Once it is closed, the OS may give it to the next caller, in this
- * process or in a concurrent suite. Linux picks from only 7,000 ports.
+ * Allocates ports for programs that must know their port before they start, or that reuse it after a restart. A port
+ * obtained from `listen(0)` is not safe for this: once it is closed, the OS may give it to another caller, in this
+ * process or in a concurrent suite. That is likely, because Linux picks from only 7,000 ports.
  */
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';

@@ -1,6 +1,6 @@
 /**
- * Go programs such as Helm. They are installed from conda-forge if micromamba is available, or else built, which takes
- * minutes.
+ * Installs Go programs such as Helm. They come from conda-forge if micromamba is available. Otherwise they are built
+ * from source, which takes minutes.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -6,7 +6,10 @@ import { until } from './scenarios.mjs';
 const passing = new Set([14, 15, 16, 51]);
 const retried = (code) => !passing.has(code);
 
-/** Waits for the coordinator of a transactional ID. Apache Kafka creates its topic in the background. */
+/**
+ * Waits until the coordinator for a transactional ID is available. Apache Kafka creates the transaction state topic in
+ * the background.
+ */
 export function transactionCoordinator(request, transactionalId) {
   return until(`the coordinator of ${transactionalId}`, async () => {
     const { coordinators } = await request('FindCoordinator', 4, { keyType: 1, coordinatorKeys: [transactionalId] });
@@ -14,7 +17,7 @@ export function transactionCoordinator(request, transactionalId) {
   });
 }
 
-/** Waits until a transaction has all its markers; returns its outcome. */
+/** Waits until all markers of a transaction have been written, and returns the transaction's outcome. */
 export function settled(request, transactionalId) {
   return until(`the transaction of ${transactionalId} to end`, async () => {
     const { transactionStates } = await request('DescribeTransactions', 0, { transactionalIds: [transactionalId] });
@@ -58,7 +61,7 @@ export class RawProducer {
     this.#sequences.clear();
   }
 
-  /** The next batch of a partition. */
+  /** Builds this producer's next batch for a partition. */
   batch(topic, partition, values, { timestamp = Date.now(), ...options } = {}) {
     const { producerId, producerEpoch } = this;
     const key = `${topic}-${partition}`;

@@ -1,4 +1,7 @@
-/** Share groups with raw requests: a group without a group coordinator, and scripted members. */
+/**
+ * Helpers for testing share groups with raw requests. They set up a group without involving the group coordinator, and
+ * build the requests of scripted members.
+ */
 import { Raw } from './raw.mjs';
 import { until } from './scenarios.mjs';
 

@@ -8,7 +8,7 @@ const binary = Buffer.from([0x00, 0xff, 0x80]);
 
 export function recordAt(topic, offset) {
   const text = `value ${offset} of ${topic} `;
-  // One value exceeds the block size of every codec's framing.
+  // The value at offset 50 is made larger than the block size of every compression codec.
   const times = offset === 50 ? 4000 : 1 + (offset % 40);
   return {
     key: offset % 10 === 9 ? null : Buffer.from(`${topic}-${offset}`),

@@ -1,4 +1,7 @@
-/** REST API calls; an unsuccessful response throws an error with `status`. */
+/**
+ * Returns a function that calls the REST API at `base`. An unsuccessful response makes it throw an error that has a
+ * `status` property.
+ */
 export function restOf(base) {
   return async (method, path, body) => {
     const response = await fetch(`${base}${path}`, {

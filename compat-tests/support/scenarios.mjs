@@ -34,8 +34,9 @@ export async function step(what, work) {
 }
 
 /**
- * Forces an exit with `process.exitCode`. A kafkajs consumer crashes if Apache Kafka's group coordinator is not
- * available yet, and reconnects forever if it is disconnected before it has restarted.
+ * Forces the process to exit with `process.exitCode`, because kafkajs may keep it alive. A kafkajs consumer crashes if
+ * Apache Kafka's group coordinator is not available yet, and if it is then disconnected before it has restarted, it
+ * keeps reconnecting forever.
  */
 export function leave() {
   process.exit();

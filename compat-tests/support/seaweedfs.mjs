@@ -37,7 +37,8 @@ export async function startSeaweedFs() {
   const args = ['server', ...Object.entries(flags).map(([name, value]) => `-${name}=${value}`)];
   const child = spawn('weed', args, {
     cwd: data,
-    // One volume is enough. After startup the server takes 15 seconds to create a second one, which would block writes.
+    // Limit SeaweedFS to creating one volume at a time. Right after startup, creating a second volume takes 15 seconds,
+    // which would block writes.
     env: { ...process.env, TMPDIR: data, WEED_MASTER_VOLUME_GROWTH_COPY_1: '1' },
     stdio: ['ignore', 'ignore', 'pipe'],
   });

@@ -1,4 +1,4 @@
-/** Raw members of streams groups (KIP-1071). */
+/** Streams group members (KIP-1071) implemented with raw protocol requests. */
 import { until } from './scenarios.mjs';
 
 export const NO_TASKS = { activeTasks: [], standbyTasks: [], warmupTasks: [] };
@@ -19,7 +19,7 @@ export function countingTopology(groupId, source) {
   };
 }
 
-/** The first heartbeat of a member, with its own process ID. */
+/** Builds the first heartbeat request of a joining member. Each member gets its own process ID. */
 export function joining(groupId, memberId, topology) {
   return { groupId, memberId, memberEpoch: 0, rebalanceTimeoutMs: 60_000, processId: memberId, topology, ...NO_TASKS };
 }
@@ -57,7 +57,7 @@ export class StreamsMember {
   }
 }
 
-/** The members send heartbeats in turn until their group is stable. */
+/** Makes the members take turns sending heartbeats until their group is stable. */
 export function settle(request, members) {
   const { groupId } = members[0].next;
   return until(`group ${groupId} to be stable`, async () => {

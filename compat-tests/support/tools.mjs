@@ -11,7 +11,10 @@ export const cache = join(root, '.cache', 'compat');
 export const folder = (...names) => join(root, 'compat-tests', ...names);
 /** The Apache Kafka release that Samsa tracks. The suites use its jars. */
 export const { kafkaRelease } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-/** The release without its patch number, as used by `--release-version` and in feature level names. */
+/**
+ * The Kafka release number without its patch version, in the form used by `--release-version` and in feature level
+ * names.
+ */
 export const featureRelease = kafkaRelease.replace(/\.\d+$/, '');
 
 /** Runs an installer; its output is shown only when it fails. */
@@ -24,8 +27,8 @@ export function run(command, args, options = {}) {
 }
 
 /**
- * Runs `work`, which creates the folder `made`, unless it has already run for the same contents of `inputs`. Waits if
- * another suite is running it.
+ * Runs `work`, which must create the directory `made`. Skips it if it has already run and the files in `inputs` have
+ * not changed since. If another suite is running the same work, waits for it to finish.
  */
 export function once(name, inputs, made, work) {
   const stamp = join(cache, `${name}.stamp`);
@@ -105,7 +108,7 @@ export function compactionClassPath() {
   return compiledJava('java-compaction', [folder('compaction', 'KafkaLog.java')]);
 }
 
-/** Kafka's jars, plus the programs that fill a broker and dump its data. */
+/** The class path of Kafka's jars and of the programs that write test data to a broker and dump its contents. */
 export function dataDirectoryClassPath() {
   return compiledJava(
     'java-data-directory',
@@ -122,7 +125,7 @@ export function adminClassPath() {
   );
 }
 
-/** Kafka's jars, plus clients that run as fast as their quotas allow. */
+/** The class path of Kafka's jars and of the test clients that run as fast as their quotas allow. */
 export function quotasClassPath() {
   return compiledJava('java-quotas', [folder('quotas', 'Throttled.java')]);
 }
@@ -163,12 +166,14 @@ export function groupsClassPath() {
   return compiledJava('java-groups', [folder('groups', 'Member.java')]);
 }
 
-/** Kafka's jars, plus the scripted share consumers. */
+/** The class path of Kafka's jars and of the share consumers that the tests control through commands. */
 export function shareGroupsClassPath() {
   return compiledJava('java-share-groups', [folder('share-groups', 'Workers.java')]);
 }
 
-/** Apache Kafka's own tests as published, and the program that runs them against other brokers. */
+/**
+ * The class path of Apache Kafka's published test jars and of the program that runs those tests against other brokers.
+ */
 export function kafkaTestsClassPath() {
   const libsOf = folder('share-groups', 'kafka-tests.pom.xml');
   return compiledJava('java-kafka-tests', [folder('share-groups', 'KafkaTests.java')], { libsOf });
@@ -191,7 +196,10 @@ export function streamsClassPath() {
   return compiledJava('java-streams', sources, { libsOf: folder('transactions', 'streams.pom.xml') });
 }
 
-/** Stock Flink with its Kafka connector and that connector's client, plus the test job. */
+/**
+ * The class path of unmodified Flink, its Kafka connector, the Kafka client that the connector depends on, and the test
+ * job.
+ */
 export function flinkClassPath() {
   const sources = ['Numbers.java'].map((file) => folder('transactions', file));
   return compiledJava('java-flink', sources, { libsOf: folder('transactions', 'flink.pom.xml') });
@@ -228,7 +236,7 @@ export function connectClassPath() {
   return jarsOf('java-connect', folder('connect', 'pom.xml'));
 }
 
-/** @param libsOf the pom that names the jars */
+/** @param libsOf the pom.xml file that lists the jars to compile against */
 function compiledJava(kind, sources, { libsOf: pom = folder('java', 'pom.xml') } = {}) {
   const name = `${kind}-${kafkaRelease}`;
   const jars = jarsOf(pom === folder('java', 'pom.xml') ? 'java' : kind, pom);
@@ -238,7 +246,10 @@ function compiledJava(kind, sources, { libsOf: pom = folder('java', 'pom.xml') }
   return classPath;
 }
 
-/** The class path of a pom's jars. The pom omits the Apache Kafka version, which `release` supplies. */
+/**
+ * Returns the class path of the jars that a pom.xml file lists. The file leaves the Apache Kafka version open, and
+ * `release` supplies it.
+ */
 export function jarsOf(kind, pom, release = kafkaRelease) {
   const name = `${kind}-libs-${release}`;
   const libs = join(cache, name);

@@ -71,10 +71,13 @@ try {
       if (turn === 0) await create(raw);
       else
         await step(
-          `${NAMES[kind]} reads what ${NAMES[turns[turn - 1]]} has tiered, and returns the same responses`,
+          `${NAMES[kind]} reads the segments that ${NAMES[turns[turn - 1]]} uploaded to remote storage, and returns the same responses`,
           () => check(raw, kind),
         );
-      if (turn < turns.length - 1) await step(`${NAMES[kind]} tiers and reads more data`, () => write(raw, turn, kind));
+      if (turn < turns.length - 1)
+        await step(`${NAMES[kind]} uploads more segments to remote storage and reads them back`, () =>
+          write(raw, turn, kind),
+        );
     } finally {
       raw.close();
       await broker.stop();
@@ -137,7 +140,7 @@ async function ready(raw) {
 
 async function check(raw, kind) {
   await ready(raw);
-  // Kafka learns its highest remote offset in the background.
+  // Apache Kafka looks up the highest offset in remote storage asynchronously, so wait until it reports one.
   for (const partition of PARTITIONS) {
     await until(
       'the tiered offsets',

@@ -66,7 +66,8 @@ try {
   });
   ends.push(() => broker.stop());
   const compilers = options.short ? [] : ['-XX:TieredStopAtLevel=4', '-Xmn256m'];
-  // The measured producer has its own JVM, so that the consumer's garbage collection does not pause it.
+  // The producer whose latency is measured runs in its own JVM, so that the consumer's garbage collection does not
+  // pause it.
   const [java, pinger] = [0, 1].map(() => startJavaService(classPath, 'Archive', compilers, [broker.address]));
   const raw = await Raw.connect(broker.address, { responseTimeoutMs: limitMs });
   ends.push(
@@ -91,29 +92,32 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
     promisify(execFile)(process.execPath, [join(root, 'dist', 'cli', 'main.js'), ...args, '-b', broker.address]);
   let localStart;
 
-  await step(`${options.megabytes} MB go through a topic with ${localBytes / MB} MB of local retention`, async () => {
-    const configs = { 'segment.bytes': segmentBytes, 'local.retention.bytes': localBytes, 'file.delete.delay.ms': 0 };
-    assertDone(await createTopic(raw, 'archive', configs));
-    assertDone(
-      await createTopic(raw, 'live', {
-        'remote.storage.enable': false,
-        'segment.bytes': 2 ** 23,
-        'retention.bytes': 0,
-        'file.delete.delay.ms': 0,
-      }),
-    );
-    await java.ask(`write ${count} ${options.rate * MB}`);
-    const isTiered = async () => {
-      localStart = (await listOffset(raw, 'archive', 0, MARKS.earliestLocal)).offset;
-      return (count - localStart) * RECORD_BYTES <= localBytes + segmentBytes;
-    };
-    await until('the local retention', isTiered, limitMs);
-    await until(
-      'the files to be deleted',
-      () => bytesIn(join(broker.home.data, 'archive-0')) < localBytes + 2 * segmentBytes,
-      limitMs,
-    );
-  });
+  await step(
+    `${options.megabytes} MB are written to a topic that retains only ${localBytes / MB} MB locally`,
+    async () => {
+      const configs = { 'segment.bytes': segmentBytes, 'local.retention.bytes': localBytes, 'file.delete.delay.ms': 0 };
+      assertDone(await createTopic(raw, 'archive', configs));
+      assertDone(
+        await createTopic(raw, 'live', {
+          'remote.storage.enable': false,
+          'segment.bytes': 2 ** 23,
+          'retention.bytes': 0,
+          'file.delete.delay.ms': 0,
+        }),
+      );
+      await java.ask(`write ${count} ${options.rate * MB}`);
+      const isTiered = async () => {
+        localStart = (await listOffset(raw, 'archive', 0, MARKS.earliestLocal)).offset;
+        return (count - localStart) * RECORD_BYTES <= localBytes + segmentBytes;
+      };
+      await until('the local retention', isTiered, limitMs);
+      await until(
+        'the files to be deleted',
+        () => bytesIn(join(broker.home.data, 'archive-0')) < localBytes + 2 * segmentBytes,
+        limitMs,
+      );
+    },
+  );
 
   await step('records are found by timestamp', () =>
     java.ask(`search ${count} ${Math.max(10, Math.floor(options.megabytes / 10))}`),
@@ -160,7 +164,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   judge(`the p99 of a producer with Kafka's defaults ${p99('usual')}`, besideBroker.usual <= 2 * alone.usual);
   judge(`the p99 of a producer with linger.ms=0 ${p99('eager')}`, besideBroker.eager <= 2 * alone.eager);
 
-  await step('objects are deleted with their topic, and no secret is logged', async () => {
+  await step('deleting a topic deletes its remote objects, and the broker logs no credentials', async () => {
     const configs = [{ name: 'samsa.remote.storage.delete.grace.ms', configOperation: 0, value: '0' }];
     await raw.request('IncrementalAlterConfigs', 1, { resources: [{ resourceType: 4, resourceName: '', configs }] });
     await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });

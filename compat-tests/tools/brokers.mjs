@@ -1,4 +1,7 @@
-/** The broker for the tools: one node with two log directories, an authorizer and a controller listener. */
+/**
+ * Starts the broker that the command line tools are tested against: a single node with two log directories, an
+ * authorizer and a controller listener.
+ */
 import { mkdirSync } from 'node:fs';
 import { startSamsa } from '../support/broker.mjs';
 import { quorumSetting, startKafka } from '../support/kafka.mjs';
@@ -70,7 +73,7 @@ export async function startBrokerOf(kind, logDirs, { keystore, hasStaticVoters, 
   const [port, controllerPort] = [await freePort(), await freePort()];
   const listeners = [`PLAINTEXT://127.0.0.1:${port}`, `CONTROLLER://127.0.0.1:${controllerPort}`];
   if (keystore !== undefined) listeners.push(`SSL://127.0.0.1:${tlsPort}`);
-  // The settings that startKafka gives Apache Kafka, so that the configs are comparable.
+  // Give Samsa the same settings that `startKafka` gives Apache Kafka, so that their configs are comparable.
   const own = [
     ...['process.roles=broker,controller', 'node.id=1', quorumSetting(controllerPort, hasStaticVoters)],
     ...[`listeners=${listeners}`, `advertised.listeners=${listeners}`, 'controller.listener.names=CONTROLLER'],

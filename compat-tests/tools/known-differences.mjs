@@ -1,6 +1,6 @@
 /**
- * Intentional differences in tool output between Samsa and Apache Kafka: the command, and the output expected from
- * Samsa.
+ * Intentional differences between the tools' output for Samsa and for Apache Kafka. Each entry names a command and
+ * describes the output expected from Samsa.
  */
 import { readFileSync } from 'node:fs';
 import { root } from '../../scripts/bootstrap.mjs';

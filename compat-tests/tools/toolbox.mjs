@@ -36,7 +36,10 @@ const scripts = {
   'kafka-transactions': ['org.apache.kafka.tools.TransactionsCommand', 'first'],
 };
 
-/** Time limit per tool: the longest runs wait for a request timeout, and Kafka clients retry for a minute. */
+/**
+ * The time limit for one tool run. The slowest runs wait for a request timeout, and Kafka clients keep retrying for a
+ * minute.
+ */
 const limitMs = 100_000;
 
 /**
@@ -73,7 +76,10 @@ export function startToolbox({ home, names = [] }) {
   };
 
   return {
-    /** Points the tools at this broker. `settles` waits until the broker has applied an acknowledged command. */
+    /**
+     * Points the tools at this broker. `settles` is a function that waits until the broker has applied a change that it
+     * has acknowledged.
+     */
     connect({ address, controllerAddress, settles }) {
       server = address;
       controller = controllerAddress;
@@ -157,7 +163,10 @@ function lines(text) {
   return all.filter((line) => line !== '');
 }
 
-/** Filters out stack trace frames, and the timing-dependent lines that a rejected producer logs while it closes. */
+/**
+ * Filters out stack trace frames, as well as the timing-dependent lines that a producer logs while closing after the
+ * broker has rejected it.
+ */
 function isSteady(line) {
   return !/^\s+(at |\.\.\. \d+ more)|while aborting transaction when during closing|^Transactional method invoked/.test(
     line,

@@ -31,7 +31,8 @@ let failed = 0;
 try {
   const start = (name) => startService(name, [...commands.get(name), broker.address]);
   for (const name of names) clients.set(name, { one: start(name), other: start(name) });
-  // Limits concurrency: the clients mostly wait, but two cores cannot run them all.
+  // Limit how many clients run at once. They spend most of their time waiting, but two CPU cores still cannot run them
+  // all.
   const queue = [...clients];
   const worker = async () => {
     for (let next = queue.shift(); next !== undefined; next = queue.shift()) await runClient(...next);

@@ -14,8 +14,8 @@
 import assert from 'node:assert/strict';
 
 /**
- * Each scenario receives two client processes, `one` and `other`, and `topic()`, which creates a topic with two
- * partitions. The wording of fencing errors is client-specific.
+ * Each scenario receives two client processes, named `one` and `other`, and a `topic()` function that creates a topic
+ * with two partitions. Note that each client words its fencing errors differently.
  */
 export const scenarios = {
   async 'commit: a reader that was there before sees all, in order'({ one, other, topic }) {
@@ -86,7 +86,10 @@ export const scenarios = {
   },
 };
 
-/** Each client reads the records written by every client. `clients` maps names to objects with a `one` process. */
+/**
+ * Checks that each client can read the records written by every client. `clients` maps each client name to an object
+ * whose `one` property is that client's process.
+ */
 export async function readByAll(clients, topic) {
   const name = await topic();
   for (const [client, { one }] of clients) {
@@ -116,7 +119,10 @@ async function end(client, topic) {
 
 const values = (prefix, count, suffix = '') => Array.from({ length: count }, (_, i) => `${prefix}${i}${suffix}`);
 
-/** Splits values by partition. They must have been sent in batches of even length. */
+/**
+ * Splits the values into those for partition 0 and those for partition 1. This works only if every `send` command wrote
+ * an even number of values.
+ */
 const inPartitions = (all) => [all.filter((_, i) => i % 2 === 0), all.filter((_, i) => i % 2 === 1)];
 
 /** Parses the response to `read`, omitting the end markers. */

@@ -27,7 +27,8 @@ const waits = process.env.WAITS !== '0';
 const firstSeed = Number(process.env.SEED ?? 1);
 const kills = Number(process.env.KILLS ?? 6);
 /**
- * How long input is produced for each kill. Some kills happen while the previously killed process is still starting.
+ * How long input is produced between two kills. Some kills happen while the previously killed process is still
+ * restarting.
  */
 const roundMs = 2000;
 const GROUP = 'word-count';
@@ -49,7 +50,7 @@ const clusterSettings = [
 
 ensureInstalled();
 await ensureBuilt();
-// Imported dynamically, after the build that it depends on.
+// This module needs the build output, so it is imported dynamically after the build.
 const { Raw } = await import('../support/raw.mjs');
 const classPath = streamsClassPath();
 let failed = 0;
@@ -124,7 +125,10 @@ async function run(seed, protocol) {
   }
 }
 
-/** Like `startMortalBroker`. `restart` takes the index of a node. */
+/**
+ * Starts a three-node cluster with the same interface as `startMortalBroker`, except that `restart` takes the index of
+ * the node to restart.
+ */
 async function startCluster() {
   const cluster = new Cluster({ settings: [...settings, ...clusterSettings] });
   await cluster.start(kind, kind, kind);

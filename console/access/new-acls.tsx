@@ -87,7 +87,7 @@ export function NewAcls({ onClose }: { readonly onClose: () => void }) {
         <div className="outcome" role="status">
           <p className={acls.length === 0 ? 'muted' : undefined}>
             {acls.length === 0
-              ? 'A producer needs write on its topic. A consumer needs read on its topic and its group.'
+              ? 'A producer needs write permission on its topic. A consumer needs read permission on its topic and its group.'
               : aclSentence(acls)}
           </p>
           {draft.permission === 'deny' && (

@@ -5,7 +5,7 @@ import type { Column } from '../parts/data-table.tsx';
 
 interface RowActionProps {
   readonly text: string;
-  /** Names the row for screen readers. */
+  /** Identifies the row in the button's label for screen readers. */
   readonly of: string;
   readonly isDangerous?: boolean;
   readonly onClick: () => void;

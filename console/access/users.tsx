@@ -121,7 +121,7 @@ function Password({ user, users, onClose }: PasswordProps) {
         <TextInput
           {...field}
           label="Password"
-          description="It cannot be shown again."
+          description="The password cannot be displayed again later."
           type="password"
           autoComplete="new-password"
           data-autofocus

@@ -5,7 +5,10 @@ import { get, patch } from './request.ts';
 export type Config = FromSchema<typeof configList>['configs'][number];
 export type ChangedConfig = FromSchema<typeof changedConfigs>['configs'][number];
 
-/** @param owner the API path of a topic or a broker: `topics/orders`, `cluster/brokers/1` */
+/**
+ * Lists the configs of a topic or a broker.
+ * @param owner the API path of the topic or broker, such as `topics/orders` or `cluster/brokers/1`
+ */
 export async function listConfigs(owner: string, signal?: AbortSignal): Promise<readonly Config[]> {
   return (await get<FromSchema<typeof configList>>(`${owner}/configs`, { signal })).configs;
 }

@@ -11,7 +11,7 @@ type Reset = FromSchema<typeof offsetReset>;
 type MovedOffsets = FromSchema<typeof movedOffsets>;
 export type ResetOffset = MovedOffsets['offsets'][number];
 
-/** @param topic lists only the groups that consume this topic, with their lag on it */
+/** @param topic if set, only the groups that consume this topic are listed, each with its lag on that topic */
 export async function listGroups(signal?: AbortSignal, topic?: string): Promise<readonly Group[]> {
   const { groups } = await get<GroupList>('groups', { query: { topic }, signal });
   return groups;

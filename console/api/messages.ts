@@ -31,7 +31,7 @@ export function headersOf({ headers }: Message): Header[] {
   return Object.entries(headers).flatMap(([key, values]) => [values].flat().map((value) => ({ key, value })));
 }
 
-/** The start position and direction of a message listing. */
+/** Where a message listing starts, and whether it runs from oldest to newest or the reverse. */
 export type Position = Partial<Pick<Query, 'order' | 'partition' | 'since' | 'until'> & Page['next']>;
 
 type PageRequest = Position & Partial<Pick<Query, 'max' | 'search' | 'partitions'>>;

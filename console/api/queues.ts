@@ -13,7 +13,7 @@ export interface DeadLetter extends Message {
 }
 
 interface DeadLetterPage {
-  /** Oldest first. */
+  /** The dead letters, oldest first. */
   readonly deadLetters: readonly DeadLetter[];
   readonly next: string | null;
 }
@@ -28,7 +28,10 @@ export function readDeadLetters(name: string, after?: string, signal?: AbortSign
   return get(`${pathOf(name)}/dead-letters`, { query: { limit: MAX_DEAD_LETTERS, after }, signal });
 }
 
-/** @param ids undefined for all */
+/**
+ * Retries or discards a queue's dead letters.
+ * @param ids the IDs of the dead letters, or undefined for all of them
+ */
 export function resolveDeadLetters(
   name: string,
   action: 'retry' | 'discard',

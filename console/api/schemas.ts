@@ -8,7 +8,7 @@ export interface Reference {
 }
 
 export interface NewSchema {
-  /** Absent for Avro. */
+  /** The schema format. The registry omits it for Avro schemas. */
   readonly schemaType?: string;
   readonly schema: string;
   readonly references?: readonly Reference[];

@@ -4,7 +4,7 @@ import { get, patch, post, remove } from './request.ts';
 
 type TopicList = FromSchema<typeof topicList>;
 type ListedTopic = TopicList['topics'][number];
-/** A listed topic, including its size fields. */
+/** An entry of the topic list, with its optional size fields marked as present. */
 export type Topic = { readonly [Name in keyof ListedTopic]-?: Exclude<ListedTopic[Name], undefined> };
 export type TopicDetails = FromSchema<typeof topicDetails>;
 export type Partition = TopicDetails['partitions'][number];

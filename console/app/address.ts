@@ -20,7 +20,10 @@ export function parse(hash: string): Place {
   return { path: segments.map(decoded), query: new URLSearchParams(search) };
 }
 
-/** Placeholder for an empty segment. `encodeURIComponent` never returns this. */
+/**
+ * The placeholder for an empty path segment. It cannot clash with a real name, because `encodeURIComponent` never
+ * returns this string.
+ */
 const EMPTY = '=';
 
 /** Encodes a path segment. Empty segments are supported, because a group name can be empty. */

@@ -7,7 +7,10 @@ import { type Loaded, useLoaded } from './use-loaded.ts';
 
 const WATCHED_MS = 1000;
 const IN_BACKGROUND_MS = 3000;
-/** The cost of a health request grows with the replica count. Above this count, the page polls less often. */
+/**
+ * The page polls health less often in a cluster with more replicas than this, because the cost of a health request
+ * grows with the replica count.
+ */
 const FEW_REPLICAS = 5000;
 
 export const HealthContext = createContext<Loaded<Cluster>>({ data: undefined, failure: undefined, reload: () => {} });
@@ -16,7 +19,10 @@ export function useHealth(): Loaded<Cluster> {
   return useContext(HealthContext);
 }
 
-/** Polls cluster health for the shell. Polling stops if the user is not authorized to describe the cluster. */
+/**
+ * Polls the cluster's health for the layout that all pages share. Polling stops if the user is not authorized to
+ * describe the cluster.
+ */
 export function useLoadedHealth(isWatched: boolean): Loaded<Cluster> {
   const [isForbidden, setIsForbidden] = useState(false);
   const [slowness, setSlowness] = useState(1);

@@ -15,7 +15,7 @@ export function onPageKey(event: KeyboardEvent): void {
   }
 }
 
-/** Opens the only row or, if there are several, the row with exactly this name. */
+/** Opens the table's only row. If there are several rows, opens the one whose name matches `name` exactly. */
 export function openOnlyMatch(name?: string): void {
   const links = rowLinks();
   (links.length === 1 ? links[0] : links.find(({ textContent }) => textContent === name))?.click();

@@ -50,7 +50,7 @@ function subscribe(listener: () => void): () => void {
 
 let known: { readonly hash: string; readonly place: Place } | undefined;
 
-/** Returns the same object until the URL changes. */
+/** Returns the current route. The result is the same object until the URL changes. */
 export function place(): Place {
   const { hash } = location;
   if (known?.hash !== hash) known = { hash, place: parse(hash) };

@@ -25,7 +25,10 @@ const SECTIONS = {
   access: 'Access',
 } as const;
 
-/** Loaded lazily. Loading can fail after a broker upgrade, because the chunk names change. */
+/**
+ * These pages are loaded lazily. Loading can fail after a broker upgrade, because the names of the JavaScript chunks
+ * change.
+ */
 const ClusterPage = lazy(() => import('../cluster/cluster-page.tsx').catch(() => ({ default: OldPage })));
 const AccessPage = lazy(() => import('../access/access-page.tsx').catch(() => ({ default: OldPage })));
 

@@ -25,7 +25,7 @@ export function useLoaded<Data>(
   const latest = useRef(load);
   latest.current = load;
 
-  // A layout effect, because regular effects run only after the page is painted.
+  // Use a layout effect so that the request starts sooner: regular effects run only after the page has been painted.
   // biome-ignore lint/correctness/useExhaustiveDependencies: `turn` triggers a reload
   useLayoutEffect(() => {
     const controller = new AbortController();

@@ -14,13 +14,13 @@ export interface Field {
   readonly kind?: 'number' | 'lines';
 }
 
-/** Empty fields are omitted. */
+/** The values entered in the dialog, by field name. Empty fields are omitted. */
 export type Values = Readonly<Partial<Record<string, string>>>;
 
 export interface Preview {
   /** Describes the changes; empty if nothing would change. */
   readonly lines: readonly string[];
-  /** Describes what cannot be done or needs caution. */
+  /** Warnings about the parts of the action that cannot be carried out or that call for caution. */
   readonly warnings?: readonly string[];
   readonly moves?: Json<'plan'>['moves'];
 }
@@ -93,7 +93,7 @@ function ofPlan({ moves, brokers = [], topics = [], logDirs = [], steps = [], fi
 function ofElections({ partitions }: Json<'elected'>): Preview {
   return {
     lines: partitions.flatMap((each) =>
-      each.error === null ? [`Broker ${each.to} becomes leader of ${partitionName(each)}`] : [],
+      each.error === null ? [`Broker ${each.to} will become the leader of ${partitionName(each)}`] : [],
     ),
     warnings: partitions.flatMap(({ error }) => error ?? []),
   };
@@ -187,7 +187,8 @@ export const dataActions: readonly Action[] = [
       title: 'Unclean election',
       verb: 'Elect',
       fields: [{ ...TOPICS, isRequired: true }],
-      danger: 'Acknowledged messages missing from the new leader are lost, even if the old leader returns.',
+      danger:
+        'Any acknowledged messages that the new leader does not have will be lost, even if the old leader comes back.',
     },
     ({ topics: topic }, preview) => post('cluster/elections', { topic, unclean: true, preview }),
     ofElections,
@@ -221,7 +222,11 @@ export const setThrottle = action<Json<'throttleSet'>>(
 );
 
 export const removeThrottles = action<Json<'throttlesRemoved'>>(
-  { title: 'Remove throttles', verb: 'Remove', fields: [{ ...TOPICS, placeholder: 'all, including broker rates' }] },
+  {
+    title: 'Remove throttles',
+    verb: 'Remove',
+    fields: [{ ...TOPICS, placeholder: 'All topics, and the broker throttle rates' }],
+  },
   ({ topics }, preview) => post('cluster/throttles/remove', { topics: wordsOf(topics), preview }),
   ({ brokers, topics }) => ({
     lines: [...brokers.map(({ broker }) => `broker ${broker ?? 'default'}`), ...topics.map(({ topic }) => topic)].map(

@@ -10,7 +10,9 @@ import { Failure } from '../parts/failure.tsx';
 /** Matches a CLI command in the broker's advice, up to the end of the sentence or clause. */
 const COMMAND = /((?:samsa|kafka-[a-z-]+)(?: (?!finds )[\w=:.-]*\w)*)/;
 
-/** After splitting on `COMMAND`, the odd-numbered parts are commands. */
+/**
+ * Renders one part of a text that was split on `COMMAND`. The parts at odd indexes are commands, and are shown as code.
+ */
 function withCode(part: string, at: number) {
   return at % 2 === 0 ? part : <code key={at}>{part}</code>;
 }

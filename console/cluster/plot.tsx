@@ -6,7 +6,7 @@ import { clockTime } from '../format/times.ts';
 const HEIGHT = 130;
 /** Synchronizes the cursor across all plots. */
 const SYNC = 'broker';
-/** Minimum span of the time axis. A newly started broker's samples appear at its right edge. */
+/** The minimum span of the time axis. The samples of a newly started broker appear at the right edge of the plot. */
 const MIN_SECONDS = 600;
 const POWERS_OF_TWO = Array.from({ length: 50 }, (_, index) => 2 ** index);
 const minutes = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit' });
@@ -19,7 +19,7 @@ export interface PlotLook {
   readonly format: (value: number) => string;
   /** How values are aggregated across brokers. */
   readonly summary: 'sum' | 'highest';
-  /** Byte axes use powers of two for their ticks. */
+  /** Whether the values are byte counts, in which case the axis ticks are powers of two. */
   readonly isBytes?: boolean;
 }
 
@@ -28,16 +28,19 @@ interface PlotProps {
   /** Broker IDs. They must not change while the plot is mounted. */
   readonly brokers: readonly number[];
   readonly seconds: readonly number[];
-  /** One column per broker. */
+  /** The values to plot, as one array per broker. */
   readonly columns: readonly (number | null)[][];
 }
 
-/** A broker keeps its colour when other brokers join or leave. */
+/** Derives the colour from the broker ID, so that a broker keeps its colour when other brokers join or leave. */
 export function colourOf(broker: number): string {
   return `series-${((broker + COLOURS - 1) % COLOURS) + 1}`;
 }
 
-/** A time series per broker, plus the aggregate value at the cursor or at the latest sample. */
+/**
+ * Plots one time series per broker. Also shows the aggregate of all brokers at the cursor position, or at the latest
+ * sample if there is no cursor.
+ */
 export function Plot({ look, brokers, seconds, columns }: PlotProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(undefined);
@@ -106,7 +109,7 @@ function optionsFor(
     legend: { show: false },
     cursor: { y: false, points: { size: 6 }, drag: { x: false, y: false }, sync: { key: SYNC } },
     scales: {
-      // For a single sample, uPlot's default range spans years.
+      // Set the range explicitly, because with a single sample uPlot's default time range spans years.
       x: { range: ({ data: [seconds] }) => rangeOf(seconds[0], seconds[seconds.length - 1]) },
       y: { range: (_, __, max) => [0, max > 0 ? max * 1.1 : 1] },
     },

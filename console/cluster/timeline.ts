@@ -9,7 +9,7 @@ const VALID_INTERVALS = 1.5;
 
 export interface Timeline {
   readonly seconds: readonly number[];
-  /** One column per history, with null where a sample is missing. */
+  /** Returns the values of a metric as one array per broker history, with null where a sample is missing. */
   columns(figure: Figure): (number | null)[][];
 }
 

@@ -27,7 +27,7 @@ interface ConfigsProps {
   readonly owner: string;
   /** Display name: `orders`, `broker 1`. */
   readonly name: string;
-  /** Rendered before the filter. */
+  /** Content to render before the filter field. */
   readonly children?: ReactNode;
 }
 
@@ -46,7 +46,7 @@ export function Configs({ owner, name, children }: ConfigsProps) {
         {children}
         <Filter label="Filter configs" />
         <Switch
-          label="Show read-only and unused"
+          label="Show read-only and unused configs"
           checked={showsAll}
           onChange={(event) => setShowsAll(event.currentTarget.checked)}
         />

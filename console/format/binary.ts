@@ -19,7 +19,10 @@ export function areBinary(column: readonly Data[]): boolean {
   return given.filter(isBinary).length > given.length / 2;
 }
 
-/** Converts a string to bytes if it looks binary or its column is mostly binary. JSON remains text. */
+/**
+ * Converts a string to bytes for display if it looks like binary data, or if most values in its table column are
+ * binary. JSON is always displayed as text.
+ */
 export function asShown(data: Data, isAmongBinary: boolean): Data {
   if (typeof data !== 'string' || data === '') return data;
   if (!isBinary(data) && (!isAmongBinary || isJsonDocument(data))) return data;

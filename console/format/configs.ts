@@ -15,7 +15,10 @@ const SUGGESTIONS: readonly (readonly [name: RegExp, values: readonly string[]])
   [/^(segment|log\.roll)\.ms$|delete\.retention\.ms$|compaction\.lag\.ms$/, ['1 hour', '1 day', '7 days']],
 ];
 
-/** Formats a value: `7 days`, `1 GB`, `no limit`. Sizes that are not round also show an approximation. */
+/**
+ * Formats a config value, for example as `7 days`, `1 GB` or `no limit`. A size that is not a round number is shown
+ * together with a rounded approximation.
+ */
 export function valueText({ name, unit, isSecret }: Config, value: string | null): string {
   if (value === null) return isSecret ? 'secret' : 'none';
   if (value === '') return 'empty';

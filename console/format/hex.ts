@@ -1,7 +1,7 @@
 /** Hexadecimal formatting of bytes. */
 
 const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
-/** Bytes per line: few enough to fit a narrow window. */
+/** The number of bytes per line of a hex dump, chosen so that a line fits in a narrow window. */
 const PER_LINE = 8;
 
 export function fromBase64(base64: string): Uint8Array {

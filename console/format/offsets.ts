@@ -15,9 +15,9 @@ export function formatOffsets(offsets: Offsets): string {
 
 interface Range {
   readonly partition: number;
-  /** Null while the partition has no leader. */
+  /** The log start offset, or null while the partition has no leader. */
   readonly earliest: number | null;
-  /** The offset of the next message. */
+  /** The offset that the next message will be written to. */
   readonly latest: number | null;
 }
 

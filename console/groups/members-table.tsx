@@ -7,7 +7,10 @@ interface MembersTableProps {
   readonly members: readonly Member[];
 }
 
-/** The members of a group of any type. Epochs and tasks are shown if the type has them. */
+/**
+ * A table of a group's members, for any group type. Member epochs and tasks are shown only for the group types that
+ * have them.
+ */
 export function MembersTable({ members }: MembersTableProps) {
   const hasEpochs = members.some(({ epoch }) => epoch !== null);
   const hasTasks = members.some(({ tasks }) => tasks !== null);
@@ -28,7 +31,7 @@ const identity: Column<Member>[] = [
   {
     title: 'Member',
     isMinor: true,
-    // Users recognize a static member by its instance ID.
+    // Show the instance ID of a static member, because that is the name that users know it by.
     cell: ({ member, instanceId }) => <VisibleText text={instanceId ?? member} />,
   },
 ];

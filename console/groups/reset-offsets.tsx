@@ -11,7 +11,7 @@ import { Form } from '../parts/form.tsx';
 
 type Target = 'earliest' | 'latest' | 'time' | 'last' | 'offset';
 
-/** The input field shown next to each reset target. */
+/** The input field shown next to each reset option that needs a value. */
 const FIELDS: Readonly<Record<'time' | 'last' | 'offset', { readonly type: string; readonly first: () => string }>> = {
   time: { type: 'datetime-local', first: () => localInput(Date.now() - 3_600_000) },
   last: { type: 'number', first: () => '100' },
@@ -24,7 +24,7 @@ interface ResetOffsetsProps {
   readonly onDone: () => void;
 }
 
-/** Previews the new offsets as the user chooses a target. */
+/** A dialog for resetting a group's offsets. It previews the new offsets while the user chooses where to reset to. */
 export function ResetOffsets({ group: { group, members, offsets }, onClose, onDone }: ResetOffsetsProps) {
   const [target, setTarget] = useState<Target | ''>('');
   const [value, setValue] = useState('');
@@ -108,7 +108,7 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
   );
 }
 
-/** Converts a target to the API's `to` parameter. */
+/** Converts the chosen reset option to the API's `to` parameter. */
 function toOf(target: Target, value: string): string {
   if (target === 'time') {
     const time = new Date(value);

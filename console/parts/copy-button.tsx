@@ -4,7 +4,7 @@ import { notify } from '../app/notices.tsx';
 
 interface CopyButtonProps {
   readonly text: string;
-  /** Names the copied content, such as `value`. */
+  /** A short name for the content being copied, such as `value`. */
   readonly what: string;
 }
 

@@ -9,9 +9,9 @@ export interface Column<Row> {
   /** The sort key. Columns without one are not sortable. */
   readonly by?: (row: Row) => string | number | null;
   readonly isNumber?: boolean;
-  /** Hidden in narrow windows. */
+  /** Whether the column is hidden in narrow windows. */
   readonly isMinor?: boolean;
-  /** Fills the remaining width. */
+  /** Whether the column fills the remaining width of the table. */
   readonly isWide?: boolean;
 }
 

@@ -18,7 +18,7 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
   const [isBusy, setIsBusy] = useState(false);
   const [failure, setFailure] = useState<Error>();
   const submit = async (): Promise<void> => {
-    // Ctrl+Enter bypasses the disabled button.
+    // Check again here, because Ctrl+Enter submits the form even when the button is disabled.
     if (isDisabled || isBusy) return;
     setIsBusy(true);
     setFailure(undefined);

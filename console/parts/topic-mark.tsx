@@ -4,14 +4,14 @@ import { counted } from '../format/numbers.ts';
 
 const REFRESH_MS = 3000;
 
-/** Loads topic health for lists that have only topic names. */
+/** Loads the set of unhealthy topics, for use by lists whose own data contains only topic names. */
 export function useUnhealthyTopics(): UnhealthyTopics | undefined {
   return useLoaded('sick topics', listUnhealthyTopics, REFRESH_MS).data;
 }
 
 interface TopicMarkProps {
   readonly topic: Pick<Topic, 'offline' | 'underReplicated'> | undefined;
-  /** In a partition list, whether this partition has a leader. */
+  /** Whether the partition has a leader. Set only when the badge appears in a list of partitions. */
   readonly isLed?: boolean;
 }
 

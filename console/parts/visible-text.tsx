@@ -1,8 +1,8 @@
 import { escaped, splitHidden } from '../format/hidden.ts';
 
 /**
- * Text with more runs of hidden characters than this uses plain-text escapes, since rendering an element for each is
- * slow.
+ * The maximum number of runs of hidden characters that get their own element. Above this, the escapes are rendered as
+ * plain text, because rendering so many elements is slow.
  */
 const MAX_ELEMENTS = 1000;
 

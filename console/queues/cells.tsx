@@ -13,7 +13,7 @@ interface MessageLinkProps {
   readonly offset: number;
 }
 
-/** Opens the message in its topic. */
+/** A link that opens the message on its topic's page. */
 export function MessageLink(place: MessageLinkProps) {
   return (
     <a className="message-link" href={href(['topics', place.topic], { message: idOf(place) })}>

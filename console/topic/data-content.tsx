@@ -16,7 +16,7 @@ const BLOCK_CHARACTERS = 10_000;
 interface DataContentProps {
   readonly label: string;
   readonly data: Data;
-  /** Set if the broker has decoded the data. */
+  /** The schema that the broker used to decode the data, if any. */
   readonly schema: Message['valueSchema'];
 }
 

@@ -13,7 +13,7 @@ export interface Content {
 
 interface DataInputProps {
   readonly label: string;
-  /** The label of the null option. */
+  /** The label of the option that sets the key or value to null. */
   readonly none: string;
   readonly content: Content;
   /** The schema registry's subjects. */
@@ -46,7 +46,7 @@ export function DataInput({
     value: text,
     placeholder: schema && 'JSON',
     'data-autofocus': hasFocus || undefined,
-    // Typing switches a null value to text.
+    // If the value is null, typing in the field turns it into a text value.
     onChange: (event: { readonly currentTarget: { readonly value: string } }) => {
       const { value } = event.currentTarget;
       onChange({ schema, data: kind === 'base64' ? { base64: value } : value });

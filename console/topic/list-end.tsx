@@ -52,7 +52,10 @@ export function ListEnd({ state, view, topic, onMore, onPause }: ListEndProps) {
   );
 }
 
-/** The number of messages to search, or undefined for a time range, where it is unknown. */
+/**
+ * Returns the number of messages that the search has to scan. Returns undefined when a time range is selected, because
+ * the number is then unknown.
+ */
 function messagesToSearch(
   { partition, offset, since, until }: View,
   topic: TopicDetails | undefined,

@@ -1,4 +1,6 @@
-/** Streams a topic's new messages, delivered in a few batches per second regardless of throughput. */
+/**
+ * Streams a topic's new messages. They are passed on in batches, only a few times per second, however fast they arrive.
+ */
 import type { Message } from '../api/messages.ts';
 import { withQuery } from '../api/request.ts';
 import { pathOf } from '../api/topics.ts';
@@ -9,20 +11,23 @@ const FLUSH_MS = 200;
 export interface Arrived {
   /** Newest first. */
   readonly messages: readonly Message[];
-  /** Set if messages were dropped because too many arrived: the offsets just after the dropped messages. */
+  /**
+   * If messages were dropped because too many arrived, these are the offsets just after the dropped messages. Otherwise
+   * undefined.
+   */
   readonly skippedTo: Offsets | undefined;
 }
 
 export interface LiveTailOptions {
   readonly topic: string;
   readonly from: Offsets;
-  /** The number of newest messages to keep when a batch overflows. */
+  /** If more messages than this arrive between two updates, only the newest `max` are kept. */
   readonly max: number;
   readonly onArrived: (arrived: Arrived) => void;
   readonly onFailure: (sentence: string) => void;
 }
 
-/** Returns a function that stops the live tail. */
+/** Starts tailing a topic, and returns a function that stops it. */
 export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTailOptions): () => void {
   const query = { offset: formatOffsets(from), partition: [...from.keys()].join(','), decode: true };
   const source = new EventSource(withQuery(`${pathOf(topic)}/stream`, query));
@@ -42,7 +47,8 @@ export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTail
     const skipped = waiting.splice(0, waiting.length - max);
     skippedTo = parseOffsets(skipped.at(-1)!.lastEventId);
   };
-  // An `error` event from the broker carries a problem document; the browser fires one without data when it reconnects.
+  // An `error` event sent by the broker carries a problem document (RFC 9457). The browser also fires `error`, without
+  // any data, when it is about to reconnect.
   source.onerror = (event: Event & { readonly data?: string }) => {
     if (event.data !== undefined) onFailure((JSON.parse(event.data) as { detail: string }).detail);
     else if (source.readyState === EventSource.CLOSED) onFailure('The broker closed the live tail.');

@@ -20,7 +20,7 @@ interface MessageDetailsProps {
   readonly onClose: () => void;
 }
 
-/** Shown beside the list, or as an overlay in a narrow window. */
+/** The details panel for a message. It appears beside the message list, or on top of it in a narrow window. */
 export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgain, onClose }: MessageDetailsProps) {
   const { partition, offset, timestamp } = message;
   const [key, value] = useMemo(

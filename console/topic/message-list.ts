@@ -146,8 +146,8 @@ export class MessageList {
   }
 
   /**
-   * Reads the next page. A search continues until the page is full, and shows matches as they are found.
-   * @param start replaces the displayed state when the first response arrives
+   * Reads the next page. A search keeps reading until the page is full, and shows matches as they are found.
+   * @param start if set, the state that replaces the displayed one when the first response arrives
    */
   async #read(signal: AbortSignal, start?: ListState): Promise<void> {
     const { search, order, until } = this.#view;

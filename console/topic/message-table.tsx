@@ -7,7 +7,7 @@ import { count, counted } from '../format/numbers.ts';
 import { clockTime, dayOf, kindOfDay } from '../format/times.ts';
 import { DataPreview } from './data-preview.tsx';
 
-/** Whether the listed keys and values, respectively, are mostly binary. */
+/** Whether most of the listed keys are binary, and whether most of the listed values are. */
 export interface Binary {
   readonly keys: boolean;
   readonly values: boolean;

@@ -28,7 +28,7 @@ export function Messages({ topic, details, sent, onSendAgain }: MessagesProps) {
   const view = useView(choice);
   const list = useMemo(() => new MessageList(topic, view), [topic, view]);
   const state = useSyncExternalStore(list.subscribe, list.state);
-  /** Whether the next list should start in live tail mode. */
+  /** Whether to start the live tail as soon as the next message list is created. */
   const followsNext = useRef(false);
   // biome-ignore lint/correctness/useExhaustiveDependencies: reload to show a message sent from this page
   useLayoutEffect(() => {

@@ -103,7 +103,7 @@ function columnsWith(open: (partition: Partition) => void): Column<Partition>[] 
   ];
 }
 
-/** Labels each broker and its role, because bare IDs can be mistaken for counts. */
+/** Shows each replica as a labelled broker with its role, because a bare broker ID could be mistaken for a count. */
 function Replicas({ partition: { leader, replicas, inSyncReplicas } }: { readonly partition: Partition }) {
   return (
     <span className="replicas">

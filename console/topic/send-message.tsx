@@ -37,7 +37,7 @@ export function SendMessage({ topic, partitions, original, onClose, onSent }: Se
   const { data: subjects = [] } = useLoaded('subjects', listSubjects);
   const [key, setKey] = useState(contentOf(original?.key ?? null, original?.keySchema));
   const [edited, setValue] = useState(original && contentOf(original.value, original.valueSchema));
-  // Serializers name the subject after the topic.
+  // Preselect the subject `<topic>-value`, which is the name that serializers use by default.
   const subject = subjects.find((each) => each === `${topic}-value`);
   const value = edited ?? { data: '', schema: subject === undefined ? undefined : { subject } };
   const [partition, setPartition] = useState('');

@@ -25,7 +25,7 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
   const begin = (next: From): void =>
     choose({
       from: next,
-      // An offset needs a partition, so default to partition 0.
+      // An offset is meaningful only within a partition, so select partition 0 if none is selected.
       partition: next === 'offset' && partition === '' ? '0' : partition,
       offset: '',
       time: next === 'time' ? (isoOf(localInput(Date.now() - HOUR_MS)) ?? '') : '',
@@ -119,13 +119,16 @@ function TimeInput({ label, time, onChange }: TimeInputProps) {
 interface DeferredInputProps {
   readonly label: string;
   readonly type: 'search' | 'number' | 'datetime-local';
-  /** Shown while the field is empty. */
+  /** A hint that is shown while the field is empty. */
   readonly hint?: string;
   readonly value: string;
   readonly onChange: (value: string) => void;
 }
 
-/** Applies its value on Enter or blur, since each change triggers a broker request. */
+/**
+ * An input that applies its value only on Enter or when it loses focus, because each change triggers a request to the
+ * broker.
+ */
 function DeferredInput({ label, type, hint, value, onChange }: DeferredInputProps) {
   const [draft, setDraft] = useState(value);
   const [isWrong, setIsWrong] = useState(false);

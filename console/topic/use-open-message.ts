@@ -1,4 +1,7 @@
-/** The message open in the details panel is stored in the URL: `message=1:5`. */
+/**
+ * Keeps track of which message is open in the details panel. The message ID is stored in the URL, for example as
+ * `message=1:5`.
+ */
 import { useEffect, useRef, useState } from 'react';
 import { idOf, type Message, readMessage } from '../api/messages.ts';
 import { adjust, enter, leave, place, usePlace } from '../app/navigation.ts';
@@ -15,7 +18,10 @@ export function closeMessage(): void {
   leave({ message: null });
 }
 
-/** @param listed the loaded messages, which are checked before requesting the message from the broker */
+/**
+ * @param listed the messages that are already loaded; the message is requested from the broker only if it is not among
+ * them
+ */
 export function useOpenMessage(topic: string, listed: readonly Message[]): Message | undefined {
   const id = usePlace().query.get('message');
   const [read, setRead] = useState<Message>();
@@ -33,7 +39,7 @@ export function useOpenMessage(topic: string, listed: readonly Message[]): Messa
       notify(`Message ${id} not found`);
       closeMessage();
     };
-    // The list already reports read failures.
+    // Ignore the error, because the message list already reports read failures.
     open().catch(() => undefined);
     return () => controller.abort();
   }, [topic, id, isMissing]);

@@ -31,7 +31,7 @@ export function useChoice(): [Choice, (change: Partial<Choice>) => void] {
   return [choice, adjust];
 }
 
-/** Returns the same object until the choice changes. */
+/** Converts the user's toolbar selections to a `View`. The result is the same object until a selection changes. */
 export function useView({ from, partition, offset, time, until, search }: Choice): View {
   return useMemo(() => {
     return {

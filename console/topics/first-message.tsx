@@ -10,7 +10,7 @@ import { useLoaded } from '../app/use-loaded.ts';
 import { Form } from '../parts/form.tsx';
 import { TopicName } from './topic-name.tsx';
 
-/** The empty state for a broker without topics: the quickest way to send a first message. */
+/** Shown when the broker has no topics. Offers the quickest way to send a first message. */
 export function FirstMessage() {
   const [topic, setTopic] = useState('greetings');
   const [value, setValue] = useState('Hello, Samsa');

@@ -7,7 +7,10 @@ interface Sample {
   readonly rates: ReadonlyMap<string, number>;
 }
 
-/** Messages per second for each topic, computed from the last two responses. Empty until there are two. */
+/**
+ * Returns each topic's rate in messages per second, computed from the two most recent topic listings. The result is
+ * empty until two listings have been received.
+ */
 export function useRates(topics: readonly Topic[] | undefined): ReadonlyMap<string, number> {
   const last = useRef<Sample>(undefined);
   const before = last.current;

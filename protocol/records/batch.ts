@@ -103,7 +103,7 @@ export class BatchView {
       : readInt64(this.buffer, this.start) - this.baseOffset;
   }
 
-  /** The declared record count. A mismatch is detected only when the records are read. */
+  /** The record count declared in the batch header. A wrong count is detected only when the records are read. */
   get count(): number {
     if (this.magic >= 2) return readInt32(this.buffer, this.start + COUNT);
     return this.compression === 'none' ? 1 : this.legacyMessages().length;
@@ -135,7 +135,7 @@ export class BatchView {
     return this.magic >= 2 ? readInt64(this.buffer, this.start + BASE_TIMESTAMP) : this.maxTimestamp;
   }
 
-  /** `baseTimestamp` with all 64 bits. Only for magic 2. */
+  /** The exact 64-bit value of `baseTimestamp`. Available only for batches with magic 2. */
   get exactBaseTimestamp(): bigint {
     return this.buffer.readBigInt64BE(this.start + BASE_TIMESTAMP);
   }
@@ -145,7 +145,7 @@ export class BatchView {
     return readInt64(this.buffer, this.start + (this.magic >= 2 ? MAX_TIMESTAMP : LEGACY_TIMESTAMP));
   }
 
-  /** `maxTimestamp` with all 64 bits. */
+  /** The exact 64-bit value of `maxTimestamp`. */
   get exactMaxTimestamp(): bigint {
     if (this.magic === 0) return BigInt(NO_TIMESTAMP);
     return this.buffer.readBigInt64BE(this.start + (this.magic >= 2 ? MAX_TIMESTAMP : LEGACY_TIMESTAMP));
@@ -265,7 +265,8 @@ export function* batches(buffer: Buffer, start = 0, end = buffer.length): Genera
 export function allBatches(buffer: Buffer): BatchView[] {
   let batch = batchAt(buffer, 0);
   if (batch === undefined) return [];
-  // There is usually one batch. Pushing onto an empty array would allocate capacity for 17 elements.
+  // Start with an array literal, because there is usually just one batch. Pushing onto an empty array would make V8
+  // allocate room for 17 elements.
   const found = [batch];
   for (let at = batch.sizeInBytes; ; at += batch.sizeInBytes) {
     batch = batchAt(buffer, at);
@@ -292,7 +293,10 @@ function batchAt(buffer: Buffer, at: number, end = buffer.length): BatchView | u
   return batch;
 }
 
-/** Validates the size and magic of the batch at `at`; 17 bytes must be available. Returns the problem, or undefined. */
+/**
+ * Validates the size and magic byte of the batch at position `at`. The buffer must hold at least 17 bytes from that
+ * position. Returns a description of the problem, or undefined if there is none.
+ */
 export function frameFault(buffer: Buffer, at: number): string | undefined {
   const length = readInt32(buffer, at + LENGTH);
   const magic = readInt8(buffer, at + MAGIC);
@@ -331,8 +335,9 @@ export function recordBytes(
 }
 
 /**
- * Like `records`, for a magic 2 batch. `open` must return the batch's `recordBytes`; it is called when the first record
- * is read. To skip records, return only the bytes of the last `count`.
+ * Like `records`, but only for a magic 2 batch. `open` is called when the first record is read, and must return the
+ * batch's `recordBytes`. To skip the leading records, pass a smaller `count` and make `open` return only the bytes of
+ * the last `count` records.
  */
 export function recordsIn(batch: BatchView, open: () => Buffer, count = batch.count): Generator<Record> {
   const { buffer, start } = batch;

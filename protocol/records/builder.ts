@@ -44,7 +44,9 @@ export interface BatchOptions {
   readonly isTransactional?: boolean;
   readonly isControl?: boolean;
   readonly partitionLeaderEpoch?: number;
-  /** Stored in place of the base timestamp. */
+  /**
+   * The delete horizon that compaction sets. It is stored in the header field that otherwise holds the base timestamp.
+   */
   readonly deleteHorizonMs?: number | null;
   /**
    * Defaults to the last record's offset delta. Compaction preserves the original value when it removes trailing

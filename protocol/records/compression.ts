@@ -1,6 +1,7 @@
 /**
- * The five record batch compression codecs, in Kafka's formats. All are synchronous. Libraries are loaded lazily: most
- * brokers need only one or two, and loading one can take longer than broker startup.
+ * The five compression codecs for record batches, in the formats that Kafka uses. All of them are synchronous. Their
+ * libraries are loaded lazily, because most brokers need only one or two codecs, and loading a library can take longer
+ * than the rest of broker startup.
  */
 import { KafkaError } from '../errors.ts';
 import { compressGzip, decompressGzip } from './compression/gzip.ts';

@@ -4,7 +4,7 @@ import { packageRequire } from './package-require.ts';
 
 type Checksum = (data: Uint8Array, seed?: number) => number;
 
-/** Below this size, the call into the native library costs more than it saves. */
+/** For inputs below this size, the overhead of calling the native library outweighs its higher speed. */
 const NATIVE_FROM_BYTES = 256;
 
 /**
@@ -33,7 +33,9 @@ export function crc32(data: Buffer, start = 0, end = data.length): number {
   return process.getBuiltinModule('node:zlib').crc32(data.subarray(start, end));
 }
 
-/** The native library, or the portable one if no binary runs on this machine. */
+/**
+ * Loads the native CRC implementation, falling back to the portable one if there is no working binary for this machine.
+ */
 function loadNative(): Checksum {
   try {
     const require = packageRequire();

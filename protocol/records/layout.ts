@@ -10,8 +10,8 @@ export const PARTITION_LEADER_EPOCH = 12;
 export const MAGIC = 16;
 export const CRC = 17;
 /**
- * The position at which the CRC's coverage starts. It excludes the base offset and leader epoch, which the broker
- * overwrites.
+ * The position of the attributes field, which is the first field that the CRC covers. The CRC excludes the base offset
+ * and the leader epoch, because the broker overwrites them.
  */
 export const ATTRIBUTES = 21;
 export const LAST_OFFSET_DELTA = 23;

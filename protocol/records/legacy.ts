@@ -9,8 +9,8 @@ import { COMPRESSION_MASK, LEGACY_CRC, LENGTH, LOG_APPEND_TIME_FLAG, LOG_OVERHEA
 import { NO_SEQUENCE, NO_TIMESTAMP, type Record, readExactTimestamp, type TimestampType } from './record.ts';
 
 /**
- * The minimum message size for each magic, excluding offset and size: CRC, magic, attributes, timestamp, and the key
- * and value lengths.
+ * The minimum size of a message for each magic value. It counts the CRC, magic, attributes, timestamp, and key and
+ * value lengths, but not the offset and size prefix.
  */
 export const LEGACY_OVERHEAD_BYTES: { readonly [magic: number]: number; readonly 0: number } = { 0: 14, 1: 22 };
 
@@ -43,8 +43,8 @@ export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number):
   if (last === undefined) throw invalid(lastOffset, 'is compressed and holds no messages');
   let shift = 0;
   if (magic === 1) {
-    // Inner offsets are relative to the outer offset, unless that is 0: some librdkafka versions left it unset and
-    // wrote absolute inner offsets.
+    // The offsets of the inner messages are relative to the offset of the outer message, unless the outer offset is 0.
+    // Some librdkafka versions left it unset and wrote absolute inner offsets.
     if (lastOffset !== 0) shift = lastOffset - last.offset;
     if (shift < 0) throw invalid(lastOffset, `contains a message with invalid relative offset ${last.offset}`);
   }

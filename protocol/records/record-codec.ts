@@ -13,7 +13,7 @@ export interface RecordBase {
   /** See `Record.exactTimestamp`. */
   readonly exactTimestamp: bigint | null;
   readonly sequence: number;
-  /** With LogAppendTime all records have the batch's timestamp. */
+  /** Whether all records have the batch's timestamp, as they do with LogAppendTime. */
   readonly fixedTimestamp: boolean;
 }
 
@@ -55,7 +55,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
     );
   }
   const end = reader.position + size;
-  reader.int8(); // attributes: none are defined
+  reader.int8(); // Skip the record attributes, which Kafka does not use.
   const delta = readTimestampDelta(reader);
   const offsetDelta = reader.varint();
   const key = nullableBytes(reader);
@@ -67,7 +67,7 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   let { timestamp, exactTimestamp } = base;
   if (!base.fixedTimestamp) {
     if (typeof delta === 'number' && exactTimestamp === null) timestamp += delta;
-    // If the sum is a safe integer, no precision was lost.
+    // Fall back to bigint arithmetic only if precision may have been lost. A sum that is a safe integer is exact.
     if (typeof delta === 'bigint' || exactTimestamp !== null || !Number.isSafeInteger(timestamp)) {
       const exact = BigInt.asIntN(64, (base.exactTimestamp ?? BigInt(base.timestamp)) + BigInt(delta));
       timestamp = Number(exact);
@@ -110,7 +110,7 @@ function nullableBytes(reader: Reader): Buffer | null {
 function readHeaders(reader: Reader, end: number): readonly RecordHeader[] {
   const count = reader.varint();
   if (count === 0) return NO_HEADERS;
-  // A header takes at least two bytes.
+  // Each header takes at least two bytes, which limits how many can fit in the rest of the record.
   if (count < 0 || count > (end - reader.position) / 2) {
     throw new DecodeError(
       `invalid header count ${count} before byte ${reader.position}: ${end - reader.position} bytes remain`,

@@ -8,9 +8,12 @@ import { BATCH_HEADER_BYTES, type BatchView } from './batch.ts';
 export class RecordCursor {
   /** The current record's index in the batch; −1 before the first `next`. */
   index = -1;
-  /** Relative to the batch's base offset. */
+  /** The current record's offset, relative to the batch's base offset. */
   offsetDelta = 0;
-  /** Relative to the batch's base timestamp; `Infinity` if outside ±2^52. */
+  /**
+   * The current record's timestamp, relative to the batch's base timestamp. It is `Infinity` if the delta is outside
+   * ±2^52.
+   */
   timestampDelta = 0;
   hasKey = false;
   /** The start position of the current record, including its size prefix. */
@@ -50,8 +53,8 @@ export class RecordCursor {
       if (this.end !== this.#limit) throw this.#fault(`${this.#limit - this.end} bytes follow the last record`);
       return false;
     }
-    // Reading a few bytes past the record is harmless, since its end is checked before its fields are used. This is the
-    // produce hot path, so the common one-byte varint is handled inline.
+    // Reading a few bytes past the end of the record is harmless, because the record's bounds are checked before its
+    // fields are used. This is the produce hot path, so the common case of a one-byte varint is handled inline.
     let at = this.start;
     let field = bytes[at++]!;
     if (field >= 0x80) {
@@ -62,7 +65,7 @@ export class RecordCursor {
     const end = at + size;
     if (isNegative(field) || end > this.#limit) throw this.#fault('it does not fit into the batch');
     this.end = end;
-    at++; // attributes: none are defined
+    at++; // Skip the record attributes, which Kafka does not use.
     field = bytes[at++]!;
     if (field < 0x80) this.timestampDelta = signed(field);
     else {
@@ -97,7 +100,9 @@ export class RecordCursor {
     return true;
   }
 
-  /** The number of objects that reading the current record allocates: one, plus one per header. */
+  /**
+   * The number of objects that decoding the current record would allocate: one for the record and one for each header.
+   */
   get objects(): number {
     return 1 + (uvarint(this.#bytes, this.#headersAt) >>> 1);
   }
@@ -143,8 +148,8 @@ export class RecordCursor {
   }
 
   /**
-   * The current record's timestamp, as a bigint if it is outside ±(2^53 − 1). Does not account for LogAppendTime, under
-   * which all records have the batch's timestamp.
+   * The current record's timestamp, as a bigint if it is outside ±(2^53 − 1). This getter ignores LogAppendTime, which
+   * gives all records the batch's timestamp.
    */
   get timestamp(): number | bigint {
     if (typeof this.#baseTimestamp === 'number') {

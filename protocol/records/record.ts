@@ -62,13 +62,19 @@ export const NO_PARTITION_LEADER_EPOCH = -1;
 
 const MAX_SEQUENCE = 0x7fffffff;
 
-/** Sequences wrap from 2^31 − 1 to 0. Overflows like a Java int, even for invalid input. */
+/**
+ * Advances a producer sequence number, wrapping from 2^31 − 1 to 0. The arithmetic overflows like a Java int, so the
+ * result matches Kafka's even for invalid input.
+ */
 export function incrementSequence(sequence: number, increment: number): number {
   const isBeyond = sequence > ((MAX_SEQUENCE - increment) | 0);
   return isBeyond ? (increment - (MAX_SEQUENCE - sequence) - 1) | 0 : (sequence + increment) | 0;
 }
 
-/** The value of `Record.exactTimestamp` for the int64 at `at`. `timestamp` is its nearest double. */
+/**
+ * Returns the value of `Record.exactTimestamp` for the int64 at position `at`. `timestamp` must be that int64 rounded
+ * to the nearest double.
+ */
 export function readExactTimestamp(buffer: Buffer, at: number, timestamp: number): bigint | null {
   return Number.isSafeInteger(timestamp) ? null : buffer.readBigInt64BE(at);
 }

@@ -1,8 +1,14 @@
-/** Verifies stored batches before their records are used. All of Samsa's own readers go through here (ADR 0087). */
+/**
+ * Verifies stored batches before their records are used. All code in Samsa that reads stored records uses this module
+ * (ADR 0087).
+ */
 import { KafkaError } from '../errors.ts';
 import { type BatchView, batches } from './batch.ts';
 
-/** Stored data is corrupt. Unlike a CORRUPT_MESSAGE in response to a Produce request, a retry does not help. */
+/**
+ * Thrown when a stored batch is corrupt. Retrying does not help, unlike with a CORRUPT_MESSAGE error in a Produce
+ * response.
+ */
 export class CorruptBatchError extends KafkaError {
   readonly offset: number;
 
@@ -30,7 +36,7 @@ export function isCorruption(error: unknown): boolean {
 export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: number): Generator<BatchView> {
   const all = batches(bytes);
   let offset = fromOffset;
-  /** The next batch, or what is wrong with it. */
+  /** Returns the next batch, a description of its problem if it is corrupt, or undefined at the end. */
   const take = (): BatchView | string | undefined => {
     try {
       const { done, value } = all.next();
@@ -47,7 +53,8 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
     let next = take();
     // The base offset of a legacy batch is known only after decompression.
     if (typeof next === 'object' && next.magic >= 2 && next.baseOffset < batch.nextOffset) {
-      // After a gap, it is this batch that has moved.
+      // The two batches overlap. If there is also a gap before the current batch, then its base offset is the corrupt
+      // one.
       if (batch.baseOffset > offset)
         throw new CorruptBatchError(partition, offset, `unexpected base offset ${batch.baseOffset}`);
       next = `unexpected base offset ${next.baseOffset}`;

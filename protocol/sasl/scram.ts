@@ -26,7 +26,7 @@ export function scramMechanism(name: string): ScramMechanism | undefined {
   return scramMechanisms.find((each) => each.name === name);
 }
 
-/** Takes about 1 µs (SHA-256) or 2 µs (SHA-512) per iteration. */
+/** Derives the salted password. Takes about 1 µs per iteration with SHA-256, and about 2 µs with SHA-512. */
 export function saltPassword(
   { hash, keyBytes }: ScramMechanism,
   password: string,

@@ -14,7 +14,10 @@ export const BROKER_HEARTBEAT = api({
     wantShutDown: bool('0+'),
     offlineLogDirs: array('1+', 'uuid', { tagged: '1+', tag: 0 }),
     cordonedLogDirs: array('2+', 'uuid', { nullable: '2+', tagged: '2+', tag: 1, default: null }),
-    /** Samsa extension. The leaders that the sender cannot reach. Apache Kafka never sends this field and ignores it. */
+    /**
+     * Samsa extension. The IDs of the partition leaders that the sending broker cannot reach. Apache Kafka never sends
+     * this field, and ignores it if it receives it.
+     */
     unreachableBrokers: array('0+', 'int32', { tagged: '0+', tag: 10_000, ignorable: true }),
   },
   response: {

@@ -31,7 +31,10 @@ export const SHARE_FETCH = api({
       }),
     }),
     forgottenTopicsData: array('0+', topicIdPartitions),
-    /** Samsa extension. How many records the broker may acquire beyond `maxRecords`, if they were never delivered. */
+    /**
+     * Samsa extension. The number of records that the broker may acquire in addition to `maxRecords`. Only records that
+     * have never been delivered qualify.
+     */
     prefetchRecords: int32('2+', { tagged: '2+', tag: 10_000, default: 0, ignorable: true }),
   },
   response: {

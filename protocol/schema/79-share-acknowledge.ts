@@ -20,7 +20,10 @@ export const SHARE_ACKNOWLEDGE = api({
           firstOffset: int64('0+'),
           lastOffset: int64('0+'),
           acknowledgeTypes: array('0+', 'int8'),
-          /** Samsa extension. Why the records were released or rejected; it is added to their dead letters. */
+          /**
+           * Samsa extension. The reason why the records were released or rejected. If they are dead-lettered, the
+           * reason is added to their dead letters.
+           */
           errorMessage: string('0+', { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true }),
           /**
            * Samsa extension. The released records were never passed to a handler, so their delivery count is not

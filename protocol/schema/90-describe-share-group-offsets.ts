@@ -45,7 +45,7 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
               holders: array('0+', { memberId: string('0+'), count: int32('0+') }),
               /** The number of unfinished records with at least one failed delivery. */
               retrying: int32('0+'),
-              /** The number of records that wait for the end of a redelivery delay. */
+              /** The number of records that are waiting for their redelivery delay to expire. */
               delayed: int32('0+'),
               mostDelivered: array('0+', {
                 offset: int64('0+'),

@@ -1,5 +1,6 @@
 /**
- * Structs that are identical in several APIs. If Kafka changes one for a single API, that API gets its own copy.
+ * Structs that are identical in several APIs. If Kafka ever changes one of them for just one API, give that API its own
+ * copy.
  */
 import { array, type Fields, int8, int16, int32, int64, string, struct, uint16, uuid } from './table.ts';
 

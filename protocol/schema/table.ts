@@ -211,7 +211,10 @@ export interface VersionRange {
 const NO_VERSIONS: VersionRange = { low: 1, high: 0 };
 const MAX_VERSION = 32767;
 
-/** Cached, because compiling a codec reads each field's versions several times and there are few distinct strings. */
+/**
+ * A cache of parsed version ranges. Compiling a codec reads each field's versions several times, and there are only a
+ * few distinct range strings.
+ */
 const ranges = new Map<Versions, VersionRange>();
 
 /**

@@ -1,6 +1,6 @@
 /**
- * Up to this size, bytes are copied in a loop. `Buffer.copy` has a fixed overhead, which is many times higher with cold
- * CPU caches, for example at one request per millisecond.
+ * Buffers up to this size are copied with a loop. `Buffer.copy` has a fixed overhead, which is many times higher when
+ * the CPU caches are cold, as they are at a rate of one request per millisecond.
  */
 const MAX_LOOP_COPY_BYTES = 256;
 

@@ -5,8 +5,9 @@ import { readInt32 } from './integers.ts';
 /** Every request and response starts with an int32 size prefix. */
 export const SIZE_BYTES = 4;
 /**
- * An incomplete frame's buffer is at most this multiple of the bytes received so far. Declaring a large frame therefore
- * costs no memory, and a 1 MB frame that arrives in 64 KB chunks is copied only twice.
+ * The buffer for an incomplete frame is at most this many times larger than the data received so far. A client
+ * therefore cannot use up memory just by declaring a large frame, and a 1 MB frame that arrives in 64 KB chunks is
+ * still copied only twice.
  */
 const GROWTH_FACTOR = 4;
 /** If a frame is missing fewer bytes than this, reading directly into its buffer is not worthwhile. */
@@ -32,7 +33,7 @@ export class FrameSplitter {
   maxFrameBytes: number;
   readonly #memory: FrameMemory;
   readonly #growthFactor: number;
-  /** Complete frames. The first `#given` have already been returned. */
+  /** The complete frames. `#given` counts how many of them `next` has already returned. */
   #frames: Buffer[] = [];
   #given = 0;
   /** The error to throw once all complete frames have been returned. */
@@ -40,7 +41,7 @@ export class FrameSplitter {
   /** The partially read size prefix; `#sizeBytes` counts the bytes read so far. */
   #sizeSoFar = 0;
   #sizeBytes = 0;
-  /** The incomplete frame, in a buffer with free space. Null between frames. */
+  /** The buffer that holds the incomplete frame, which may have unused space at the end. Null between frames. */
   #frame: Buffer | null = null;
   #frameBytes = 0;
   /** How many bytes of the incomplete frame have arrived. */
@@ -54,7 +55,7 @@ export class FrameSplitter {
     this.#growthFactor = isTrusted ? Number.MAX_SAFE_INTEGER : GROWTH_FACTOR;
   }
 
-  /** Bytes that have arrived but not been returned, including size prefixes. */
+  /** The number of bytes that have been received but not yet returned by `next`, including size prefixes. */
   get bufferedBytes(): number {
     return this.#buffered;
   }

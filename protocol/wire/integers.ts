@@ -1,6 +1,7 @@
 /**
- * Reads and writes big-endian integers byte by byte. V8 compiles this to a few instructions, but does not inline
- * `Buffer`'s own methods. There are no checks: the bytes must exist and the value must fit.
+ * Reads and writes big-endian integers one byte at a time. This is faster than using `Buffer`'s own methods, which V8
+ * does not inline, whereas it compiles these functions to a few instructions. Nothing is checked: the position must be
+ * within the buffer, and the value must be within the range of its type.
  */
 
 const TWO_31 = 2 ** 31;
@@ -40,7 +41,10 @@ export function writeInt32(bytes: Uint8Array, value: number, at: number): void {
   bytes[at + 3] = value;
 }
 
-/** `value` must be an integer. 2^63 is written as 2^63 − 1, which `readInt64` returns as 2^63. */
+/**
+ * Writes an int64. `value` must be an integer. The value 2^63 is written as 2^63 − 1, the int64 maximum, which
+ * `readInt64` rounds back to 2^63.
+ */
 export function writeInt64(bytes: Uint8Array, value: number, at: number): void {
   const high = Math.floor(value / TWO_32);
   if (high === TWO_31) {

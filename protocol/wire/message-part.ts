@@ -4,19 +4,21 @@ import { EncodeError } from './decode-error.ts';
 export type MessagePart = Buffer | FileRegion;
 
 /**
- * Message bytes that are still in a file (the term comes from Netty). A `Writer` passes the region through, and the
- * connection has the operating system send it.
+ * A part of a message whose bytes are still in a file (the term comes from Netty). A `Writer` passes the region on
+ * without reading it, and the connection asks the operating system to send it directly.
  */
 export interface FileRegion {
   readonly length: number;
   /**
-   * Fills `piece` from the region, starting at byte `at`. Returns undefined if the bytes were already in memory.
-   * Otherwise `piece` must not be used until the promise settles. Throws or rejects if the bytes cannot be read.
+   * Fills `piece` with the region's bytes, starting at byte `at`. Returns undefined if it finished synchronously
+   * because the bytes were already in memory. Otherwise it returns a promise, and `piece` must not be used until that
+   * promise settles. Throws or rejects if the bytes cannot be read.
    */
   fill(piece: Buffer, at: number): Promise<void> | undefined;
   /**
-   * Has the operating system send up to `bytes` bytes, starting at byte `at`, to the given socket descriptor. Returns
-   * the number of bytes sent. 0 can also mean that a direct send is not possible right now; fall back to `fill`.
+   * Asks the operating system to send up to `bytes` bytes, starting at byte `at`, to the given socket descriptor.
+   * Returns the number of bytes sent. A result of 0 can mean that sending directly is not possible right now, in which
+   * case the caller should fall back to `fill`.
    */
   sendTo(socket: number, at: number, bytes: number): number;
 }

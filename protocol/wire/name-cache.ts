@@ -1,6 +1,6 @@
 import { readInt32 } from './integers.ts';
 
-/** Must be a power of two. */
+/** The number of cache slots, which must be a power of two. */
 const SLOTS = 256;
 const MAX_NAME_BYTES = 64;
 const UUID_BYTES = 16;

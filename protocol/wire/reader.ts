@@ -9,11 +9,14 @@ import type { NameCache } from './name-cache.ts';
 const MAX_ELEMENTS = 1_000_000;
 /** Kafka's limit for one tagged field section. */
 const MAX_TAGGED_FIELDS = 10_000;
-/** Long strings count as several elements, so that a request with many megabytes of them is decoded in slices. */
+/**
+ * A long string counts as one element per this many bytes, so that a request with many megabytes of strings is decoded
+ * incrementally instead of blocking the event loop.
+ */
 const STRING_BYTES_PER_ELEMENT = 2048;
 /**
- * Among IDs below this value, at most about 500 can collide in a map. A message may contain at most 500 distinct larger
- * IDs, which gives the same bound.
+ * These limits bound hash collisions. At most about 500 of the IDs below `SMALL_IDS` can collide in a map. Larger IDs
+ * could all collide, so a message may contain at most 500 distinct ones.
  */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;

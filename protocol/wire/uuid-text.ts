@@ -1,12 +1,12 @@
 /** Converts UUIDs to and from Kafka's text form: 22 characters of base64url. */
 
 export const UUID_BYTES = 16;
-/** The protocol's value for a missing ID. */
+/** The all-zero UUID, which the protocol uses to mean "no ID". */
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA';
 const TEXT_CHARACTERS = 22;
 const NONE = 0xff;
 
-/** The value of each base64url character. */
+/** The 6-bit value of each base64url character, indexed by character code. */
 const sextets = new Uint8Array(128).fill(NONE);
 for (const [bits, character] of [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'].entries()) {
   sextets[character.charCodeAt(0)] = bits;

@@ -3,13 +3,25 @@ import { writeInt16, writeInt32, writeInt64 } from './integers.ts';
 import { inMemory, type MessagePart } from './message-part.ts';
 import { UUID_BYTES, writeUuid } from './uuid-text.ts';
 
-/** Byte arrays of at least this size are referenced as separate parts instead of being copied. */
+/**
+ * Byte arrays below this size are copied into the output. Larger ones are not copied; they become separate parts of the
+ * message.
+ */
 const COPY_BELOW_BYTES = 1024;
-/** A chunk of this size stops growing, because copying it would be slow. A new chunk is started instead. */
+/**
+ * Once a chunk reaches this size, the writer starts a new chunk instead of growing it, because copying so much data
+ * would be slow.
+ */
 const MAX_CHUNK_BYTES = 64 * 1024;
-/** Larger than any message's element count, but still a V8 small integer (Smi). */
+/**
+ * A value that is larger than the element count of any message, but still small enough for V8 to store as a small
+ * integer (Smi).
+ */
 const UNLIMITED = 2 ** 30 - 1;
-/** Long strings count as several elements, so that a response with many megabytes of them is encoded in slices. */
+/**
+ * A long string counts as one element per this many bytes, so that a response with many megabytes of strings is encoded
+ * incrementally instead of blocking the event loop.
+ */
 const STRING_BYTES_PER_ELEMENT = 512;
 
 const TWO_63 = 2 ** 63;
@@ -201,11 +213,11 @@ export class Writer {
   }
 
   /**
-   * @internal Writes a human-readable message, truncating it if necessary, since it may quote an ID that is itself of
-   * maximum length.
+   * @internal Writes a human-readable message, and truncates it if it exceeds the protocol's string limit. That can
+   * happen when the message quotes an ID that itself has the maximum length.
    */
   text(value: string, compact: boolean): void {
-    // A UTF-16 code unit takes at most 3 bytes.
+    // 10,000 UTF-16 code units are always within the limit, because each takes at most 3 bytes in UTF-8.
     this.string(Buffer.byteLength(value) > 0x7fff ? `${value.slice(0, 10_000)}...` : value, compact);
   }
 

@@ -21,7 +21,10 @@ const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 
 const IMPORT = /(\bfrom |^import |\bimport\()"([^".][^"\n]*)"/gm;
 const REQUIRE = /(__toESM\()?\b(require\d*)\("([^".][^"\n]*)"\)(, 1\))?/g;
 
-/** Bundlers do not follow `createRequire`. This package specifier lets a user's bundle still resolve the libraries. */
+/**
+ * Bundlers do not follow `createRequire`, so a relative path to a library would break in a user's bundle. This package
+ * specifier still resolves from there.
+ */
 const BY_NAME = 'samsa/libraries';
 
 const packageName = (specifier) => /^(?:@[^/]+\/)?[^/]+/.exec(specifier)[0];
@@ -61,8 +64,8 @@ function link(text, directory, modules) {
       if (!modules.has(specifier)) return whole;
       const { name, file, isModule } = modules.get(specifier);
       const load = loader(name, file, requires === 'require' ? directory : BY_NAME, requires);
-      // With a second argument of 1, `__toESM` makes `module.exports` the default export. Omit it for ES modules, which
-      // have their own.
+      // When its second argument is 1, `__toESM` makes `module.exports` the default export. Omit that argument for ES
+      // modules, which have a default export of their own.
       return `${toEsm}${load}${toEsm && asNode && isModule ? ')' : asNode}`;
     });
 }
@@ -104,7 +107,8 @@ async function buildLibraries(esbuild, specifiers, into) {
 
 function facade({ name, file, isModule }, names) {
   const named = names.filter((each) => each !== 'default' && /^[\w$]+$/.test(each));
-  // Avoid `import`: Node would scan the file for exports, which takes 10 MB and 30 ms.
+  // Load the library with `require` instead of `import`. With `import`, Node would scan the file for its exports, which
+  // takes 10 MB of memory and 30 ms.
   return `const require = process.getBuiltinModule("node:module").createRequire(import.meta.url);
 const library = ${loader(name, file, BY_NAME)};
 const { ${named.map((each) => `${each}: _${each}`).join(', ')} } = library;
@@ -122,15 +126,16 @@ function settings(imported) {
     format: 'cjs',
     platform: 'node',
     target: 'node20.19',
-    // Resolve the files that Node would load, not the bundler variants.
+    // Resolve to the files that Node itself would load, not to the variants that packages provide for bundlers.
     conditions: [],
     supported: { 'dynamic-import': false },
     define: {
-      // Disable the optional native add-ons of ws. Node would search all parent directories for them, and other users
-      // may be able to write there.
+      // Disable the optional native add-ons of the `ws` package. Node would search all parent directories for them, and
+      // other users may have write access to those directories.
       'process.env.WS_NO_BUFFER_UTIL': 'true',
       'process.env.WS_NO_UTF_8_VALIDATE': 'true',
-      // The AWS SDK warns about the Node version that its future releases need, which does not affect a bundled copy.
+      // Suppress the AWS SDK's warning that its future releases will need a newer Node version, which is irrelevant for
+      // a bundled copy.
       'process.env.AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED': '"true"',
     },
     legalComments: 'none',

@@ -1,4 +1,7 @@
-/** The packages that the build has copied into `dist/`: their licenses, and the list for the SBOM. */
+/**
+ * Collects the licenses of the packages that the build has copied into `dist/`, and lists those packages for the
+ * software bill of materials (SBOM).
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../bootstrap.mjs';
@@ -19,7 +22,7 @@ export function licensesOf(packages) {
     const text =
       licenseTextIn(directory) ||
       (license === 'MIT' && author && mitLicense(author.name ?? author)) ||
-      // A few packages of the AWS SDK omit the license file of their repository.
+      // A few AWS SDK packages are published without their repository's license file, so use the one from `client-s3`.
       (license === 'Apache-2.0' && name.startsWith('@aws-sdk/') && licenseTextIn(join(directory, '..', 'client-s3')));
     if (!text) throw new Error(`${name} has no license text, so it cannot be bundled`);
     return `${name} ${version}\n\n${text}\n`;

@@ -12,7 +12,7 @@ export async function buildTypes(entries) {
   cpSync(await cached('types', key, (into) => bundleTypes(entries, into)), join(root, 'dist'), { recursive: true });
 }
 
-/** The compiler indents with four spaces, and the sources with two. */
+/** Re-indents the compiler's output from four spaces to the two that the sources use. */
 const twoSpaces = {
   name: 'two-spaces',
   renderChunk: (code) => code.replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2)),

@@ -1,9 +1,8 @@
 /**
- * Confines module resolution to the directory into which the single executable unpacked this script. Node looks for a
- * missing package in the `node_modules` of every parent directory, and any user can create `/tmp/node_modules`. The
- * loaders of native libraries probe for packages that are not installed.
- *
- * Modules from elsewhere, such as a monitoring agent in NODE_OPTIONS, resolve as usual.
+ * Restricts module resolution to the directory into which the single executable unpacked this script. This is a
+ * security measure: the loaders of native libraries probe for packages that are not installed, Node looks for a missing
+ * package in the `node_modules` of every parent directory, and any user can create `/tmp/node_modules`. Modules loaded
+ * from elsewhere, such as a monitoring agent in NODE_OPTIONS, resolve their imports as usual.
  */
 const { registerHooks, syncBuiltinESMExports } = require('node:module');
 const { sep } = require('node:path');

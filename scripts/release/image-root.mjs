@@ -22,8 +22,8 @@ import { root } from '../bootstrap.mjs';
 const CACHE = '/usr/local/lib/samsa';
 
 /**
- * World-writable mount points. A new volume inherits its mount point's mode, and Docker creates missing ones as
- * root-only.
+ * Mount points that are created world-writable. A new volume inherits the permissions of its mount point, and if the
+ * mount point is missing, Docker creates it writable only by root.
  */
 const WRITABLE = [
   ...['/var/lib/samsa', '/var/lib/kafka', '/var/lib/kafka/data', '/bitnami', '/bitnami/kafka', '/bitnami/kafka/data'],

@@ -48,7 +48,8 @@ function* caches() {
     darwin: HOME && join(HOME, 'Library', 'Caches'),
     linux: XDG_CACHE_HOME || (HOME && join(HOME, '.cache')),
   }[process.platform];
-  // Under sudo, the home directory may belong to another user.
+  // Use the user's cache directory only if this user owns it. Under sudo, the home directory may belong to another
+  // user.
   if (ofUser && [ofUser, dirname(ofUser)].every((path) => !fs.existsSync(path) || isOwn(fs.statSync(path)))) {
     yield [resolve(ofUser, 'samsa'), false];
   }
@@ -88,7 +89,8 @@ function complete(target) {
       fs.renameSync(unfinished, file);
     } catch (failure) {
       fs.rmSync(unfinished, { force: true });
-      // Windows cannot replace a library that another process has loaded.
+      // Ignore the failure if another process has already written the file. Windows cannot replace a library that
+      // another process has loaded.
       if (!isThere()) throw failure;
     }
   }

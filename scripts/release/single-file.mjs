@@ -31,7 +31,10 @@ export async function buildSingleFile(target, program, path) {
   }
 }
 
-/** Without a code cache or a snapshot, a blob depends on Node's version but not on the platform. */
+/**
+ * Builds the blob that is injected into the Node binary. Because it contains no code cache or snapshot, it depends only
+ * on the Node version and not on the platform.
+ */
 async function buildBlob({ name, files }, work) {
   const index = { name, files: [...files].map(([path, { length }]) => [path, length]) };
   writeFileSync(join(work, 'index'), JSON.stringify(index));
@@ -48,8 +51,9 @@ async function buildBlob({ name, files }, work) {
 }
 
 /**
- * Strips everything outside the segments of a 64-bit ELF file: 18 MB of debug symbols, located before the injected
- * segment. `strip` supports only the host architecture. The symbols that native libraries need are inside a segment.
+ * Removes everything outside the segments of a 64-bit ELF file, namely 18 MB of debug symbols that precede the injected
+ * segment. The `strip` tool is not used because it supports only the host architecture. The symbols that native
+ * libraries need are inside a segment, so they are kept.
  */
 function withoutSymbols(elf) {
   const number = (at) => Number(elf.readBigUInt64LE(at));
@@ -71,7 +75,10 @@ function withoutSymbols(elf) {
   return Buffer.concat([elf.subarray(0, injectedAt - gap), elf.subarray(injectedAt, end)]);
 }
 
-/** macOS requires a signature, and the injection has removed Node's. An ad hoc signature is enough. */
+/**
+ * Signs the executable again. macOS requires a signature, and injecting the program removed Node's original one. An ad
+ * hoc signature is sufficient.
+ */
 function sign(path) {
   if (process.platform === 'darwin') execFileSync('codesign', ['--force', '--sign', '-', path]);
   else if (spawnSync('rcodesign', ['sign', path]).status !== 0) {

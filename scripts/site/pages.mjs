@@ -20,7 +20,10 @@ const LANGUAGES = {
   tpl: 'text',
   Dockerfile: 'docker',
 };
-/** The files of a larger folder are only listed, so that the site does not grow into a copy of the repository. */
+/**
+ * If a linked folder has more files than this, they are listed but get no pages of their own, so that the site does not
+ * grow into a copy of the repository.
+ */
 const MAX_LINKED_FILES = 20;
 /** Pages that the site generates in place of these paths. */
 const GENERATED = new Map([

@@ -9,7 +9,10 @@ import { count, type Finding } from './health/finding.ts';
 import { planned, sampleLayout } from './layout.ts';
 import { awaitReassignments, DroppedReassignmentsError, executeReassignments, type Transfer } from './reassignments.ts';
 
-/** The operation fails once this many consecutive plans have each had a move dropped. */
+/**
+ * The maximum number of planning rounds. The operation fails if this many plans in a row each contained a move that was
+ * skipped or cancelled.
+ */
 const MAX_PLANS = 3;
 
 export interface Preview {
@@ -35,7 +38,10 @@ export type RunEvent =
 export interface RunOptions {
   /** The replication throttle: each broker's maximum send rate and maximum receive rate for reassignments. */
   readonly bytesPerSecond: number;
-  /** Cancels ongoing reassignments. The operation then rejects with the signal's reason; call it again to resume. */
+  /**
+   * Aborting this signal cancels the ongoing reassignments. The operation then rejects with the signal's reason, and
+   * can be resumed by calling it again.
+   */
   readonly signal: AbortSignal;
   readonly onEvent: (event: RunEvent) => void;
 }

@@ -1,4 +1,7 @@
-/** Brokers excluded from balancing. `samsa cluster remove` adds its broker to this list so that it is not refilled. */
+/**
+ * Manages the list of brokers that are excluded from balancing. `samsa cluster remove` adds the broker being removed to
+ * this list, so that the balancer does not move replicas back onto it.
+ */
 
 import { REPORT_KEYS } from '../../protocol/broker-reports.ts';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';

@@ -10,9 +10,12 @@ import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers, sizesIn } from './health/cluster-health.ts';
 import { listReassignments } from './replicas.ts';
 
-/** Reassignments leave 10% of each disk free, up to this many bytes. */
+/** Reassignments keep 10% of each disk free as a reserve. This constant caps the size of that reserve. */
 const MAX_RESERVED_BYTES = 10 * 2 ** 30;
-/** How long planning may block the event loop, plus at most one step. */
+/**
+ * How long the balancer may run before it yields to the event loop. It can overrun this time by at most one planning
+ * step.
+ */
 const SLICE_MS = 2;
 
 /**

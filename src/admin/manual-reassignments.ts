@@ -78,7 +78,8 @@ export async function runManualReassignments(
   const hasWaited = await awaitEarlierReassignments(cluster, options, (each) => names.has(partitionName(each)));
   const { moves, logDirs } = await planManualReassignments(cluster, assignments);
   await requestLogDirs(cluster, logDirs, 'may be missing');
-  // A killed command may have left the throttles of earlier reassignments behind.
+  // If we waited for earlier reassignments, run this even when there is nothing to move. The command that started them
+  // may have been killed and left its throttles behind.
   if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
   await requestLogDirs(cluster, logDirs, 'exist');
 }
@@ -107,8 +108,9 @@ export async function describeReassignments(cluster: Cluster) {
 }
 
 /**
- * Reverts the selected partitions to their original replicas and removes unneeded throttles. Returns the cancelled
- * reassignments in `moves`, and those left running in `spared`.
+ * Cancels the reassignments of the selected partitions, which reverts them to their original replicas, and removes the
+ * throttles that are no longer needed. Returns the cancelled reassignments in `moves`, and those that were left running
+ * in `spared`.
  */
 export async function cancelManualReassignments(cluster: Cluster, choice: PartitionChoice, dryRun: boolean) {
   const names = new Set((await matchPartitions(cluster, choice)).map(partitionName));
@@ -169,8 +171,9 @@ async function planLogDirReassignments(
 }
 
 /**
- * Requests the target log directories. Call it before and after the reassignment: Apache Kafka remembers the first
- * request and creates the new replica in that directory.
+ * Asks the brokers to place the replicas in their target log directories. Call this both before and after the
+ * reassignment. Apache Kafka remembers the first request, and creates the new replica directly in the requested
+ * directory.
  */
 async function requestLogDirs(
   cluster: Cluster,

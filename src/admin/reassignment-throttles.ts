@@ -12,8 +12,8 @@ export const RATES = ['leader.replication.throttled.rate', 'follower.replication
 const SOURCES = 'leader.replication.throttled.replicas';
 const TARGETS = 'follower.replication.throttled.replicas';
 /**
- * Operators use this value to throttle all replicas of a topic. It already covers reassignments, so it is left in
- * place.
+ * Operators set a throttled replica list to this value to throttle all replicas of a topic. That already includes the
+ * replicas being reassigned, so the value is left unchanged.
  */
 const ALL = '*';
 
@@ -49,9 +49,10 @@ export async function throttleReassignments(
 }
 
 /**
- * Removes throttles that no reassignment needs, including leftovers from a killed command: the throttled replicas of
- * partitions that are not being reassigned and, if no reassignment is ongoing, the rates on all live brokers.
- * @param own remove only what `throttleReassignments` set for these moves
+ * Removes the throttles that no reassignment needs, including any left behind by a command that was killed. It takes
+ * the partitions that are not being reassigned off the throttled replica lists. If no reassignment is in progress, it
+ * also removes the throttle rates from all live brokers.
+ * @param own if set, removes only what `throttleReassignments` set for these moves
  */
 export async function removeReassignmentThrottles(
   cluster: Cluster,
@@ -87,7 +88,10 @@ function isCopy({ from, to }: Copy): boolean {
   return to.some((id) => !from.includes(id));
 }
 
-/** @param isWanted receives the broker's current per-broker rate, or undefined if none is set */
+/**
+ * @param isWanted decides whether to change a broker's rate. It receives the rate that is currently set on that broker,
+ * or undefined if none is set
+ */
 async function changeRates(
   cluster: Cluster,
   configOperation: number,

@@ -15,8 +15,8 @@ import { tierReports } from './tiers.ts';
 /** Maximum number of concurrent reassignments. Bounds the extra disk usage and the work lost on cancellation. */
 const BATCH_SIZE = 50;
 /**
- * Each small move counts as this many bytes against the throttle, because even reassigning an empty partition creates
- * files, writes metadata records and triggers client requests.
+ * For throttling purposes, each small move is counted as this many bytes. Even the reassignment of an empty partition
+ * creates files, writes metadata records and triggers client requests.
  */
 const BYTES_PER_SMALL_MOVE = 1e6;
 const POLL_MS = 250;
@@ -39,7 +39,7 @@ export interface ReassignmentOptions {
   /** Whether a move may change a partition's replication factor. */
   readonly mayResize?: boolean;
   readonly signal: AbortSignal;
-  /** Called with all completed moves whenever more of them complete. */
+  /** Called whenever more moves complete, with the list of all moves completed so far. */
   readonly onProgress: (done: readonly Transfer[]) => void;
   /** Called every few seconds with the bytes copied so far by ongoing reassignments. */
   readonly onCopying?: (copiedBytes: number) => void;
@@ -51,7 +51,10 @@ interface Dropped {
   readonly why: string;
 }
 
-/** Some moves were dropped; the rest completed. Replanning may find alternatives for the dropped moves. */
+/**
+ * Thrown if some moves were skipped or cancelled while the rest completed. Planning again may find alternatives for the
+ * moves that did not complete.
+ */
 export class DroppedReassignmentsError extends KafkaError {
   constructor([first, ...others]: readonly Dropped[]) {
     const more = others.length === 0 ? '' : ` (and ${others.length} more)`;
@@ -62,10 +65,11 @@ export class DroppedReassignmentsError extends KafkaError {
 type PartitionNow = TopicMetadata['partitions'][number];
 
 /**
- * Resolves when the partitions have their new replicas and leaders. Resumes reassignments that are already in progress.
- * Drops a move if its partition has changed since planning, or if a broker is down, full or cut off from remote
- * storage, and then rejects with a `DroppedReassignmentsError` once the other moves complete. On abort or any other
- * failure, cancels its reassignments and rejects. Always removes the throttles.
+ * Executes the moves, and resolves when the partitions have their new replicas and leaders. Reassignments that are
+ * already in progress are resumed. A move is dropped if its partition has changed since planning, or if a broker
+ * involved is down, has a full disk or cannot reach remote storage. In that case, the function rejects with a
+ * `DroppedReassignmentsError` once the other moves have completed. If it is aborted or fails for any other reason, it
+ * cancels its reassignments and rejects. It always removes the throttles.
  */
 export async function executeReassignments(
   cluster: Cluster,
@@ -116,7 +120,8 @@ function smallMovesPerSecond(bytesPerSecond: number): number {
 }
 
 /**
- * Splits the moves into batches, each with at most one second's worth of small moves. The throttle paces larger moves.
+ * Splits the moves into batches, so that each batch has no more small moves than the throttle rate allows in one
+ * second. Larger moves are slowed down by the replication throttle itself.
  */
 function* batchesOf(moves: readonly Transfer[], bytesPerSecond: number): Generator<Transfer[]> {
   let batch: Transfer[] = [];
@@ -220,7 +225,7 @@ async function awaitBatch(
   const { clock } = cluster.ports;
   const dropped: Dropped[] = [];
   const left = new Set(batch);
-  /** When each move was last seen unblocked. */
+  /** For each move, the last time at which it was found not to be blocked. */
   const lastUnblockedMs = new Map(batch.map((move) => [move, clock.monotonic()]));
   for (let inspectedMs = clock.monotonic(); ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
@@ -298,8 +303,8 @@ async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signa
 }
 
 /**
- * Elects the preferred replicas that are in sync. The controller elects the rest later
- * (`auto.leader.rebalance.enable`).
+ * Makes each partition's preferred replica the leader if it is in sync. For the other partitions, the controller does
+ * this later (`auto.leader.rebalance.enable`).
  */
 function electNewLeaders(cluster: Cluster, moves: readonly Transfer[]): Promise<void> {
   return cluster.retrying(async () => {

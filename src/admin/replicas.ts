@@ -9,7 +9,9 @@ import { partitionName, type TopicPartition } from '../../protocol/topic-partiti
 import type { Cluster, ClusterMetadata } from '../client/cluster.ts';
 import { throwIfFailed } from '../client/errors.ts';
 
-/** A live broker. With `isClosed` it receives no new replicas, because it is cordoned or being removed. */
+/**
+ * A live broker. If `isClosed` is set, the broker receives no new replicas, because it is cordoned or being removed.
+ */
 type Broker = Pick<ClusterMetadata['brokers'][number], 'nodeId' | 'rack'> & { readonly isClosed?: boolean };
 
 /**
@@ -29,7 +31,7 @@ export async function alterReassignments(
       .map(({ partition, replicas }) => ({ partitionIndex: partition, replicas })),
   }));
   const link = await cluster.any();
-  // Version 0 cannot forbid replication factor changes.
+  // Version 0 of the request has no field for forbidding replication factor changes.
   const allowReplicationFactorChange = mayResize || link.versionOf(alterPartitionReassignmentsRequest) === 0;
   const body = { timeoutMs: cluster.config.requestTimeoutMs, allowReplicationFactorChange, topics };
   const response = await link.send(ALTER_PARTITION_REASSIGNMENTS, body);
@@ -38,7 +40,7 @@ export async function alterReassignments(
   for (const { name, partitions } of response.responses) {
     for (const result of partitions) {
       if (harmless.includes(result.errorCode)) continue;
-      throwIfFailed(result, `the move of ${partitionName({ topic: name, partition: result.partitionIndex })}`);
+      throwIfFailed(result, `the reassignment of ${partitionName({ topic: name, partition: result.partitionIndex })}`);
     }
   }
 }

@@ -50,8 +50,8 @@ export function listThrottles(cluster: Cluster): Promise<Throttles> {
 }
 
 /**
- * Sets the throttle rate on all live brokers. It applies to ongoing reassignments, and to all replicas of topics that
- * match a pattern. Returns what was throttled.
+ * Sets the throttle rate on all live brokers. The rate applies to ongoing reassignments, and to all replicas of the
+ * topics that match a pattern in `request.topics`. Returns what was throttled.
  */
 export async function setThrottle(
   cluster: Cluster,

@@ -1,4 +1,7 @@
-/** Local and remote storage usage and upload failures of tiered topics. Apache Kafka reports only the offsets. */
+/**
+ * Reports local and remote storage usage and upload failures for tiered topics. With Apache Kafka brokers, only the
+ * offsets are available.
+ */
 
 import type { TierFailure } from '../../protocol/broker-reports.ts';
 import { EARLIEST_LOCAL_TIMESTAMP, LATEST_TIERED_TIMESTAMP } from '../../protocol/constants.ts';
@@ -10,7 +13,9 @@ import { fromBrokers, readReport } from '../client/reports.ts';
 import { count, type Finding } from './health/finding.ts';
 
 const TIMEOUT_MS = 2000;
-/** A remote storage failure is reported as a warning at first, and as a problem after this long. */
+/**
+ * A remote storage failure is first reported as a warning. Once it has lasted this long, it is reported as a problem.
+ */
 const PROBLEM_AFTER_MS = 60_000;
 
 /** A topic's local and remote storage usage. Unknown values are null. */
@@ -57,7 +62,7 @@ export async function topicTiers(
   };
 }
 
-/** One finding per broker whose remote storage is failing. */
+/** Returns one finding for each broker that is failing to access remote storage. */
 export async function tierFindings(cluster: Cluster, brokers: Iterable<number>): Promise<Finding[]> {
   const reports = await tierReports(cluster, brokers);
   return reports.flatMap(({ id, report }) => (report?.failure ? [findingOf(id, report.failure)] : []));
@@ -66,7 +71,7 @@ export async function tierFindings(cluster: Cluster, brokers: Iterable<number>):
 function findingOf(broker: number, { partitions, topics, sinceMs, waitingBytes, reason }: TierFailure): Finding {
   const effect =
     waitingBytes === 0
-      ? `${count(partitions, 'partition')} cannot use it`
+      ? `${count(partitions, 'partition')} cannot use remote storage`
       : `${Math.ceil(waitingBytes / 1e6)} MB of ${count(partitions, 'partition')} are waiting for upload and remain on local disk`;
   return {
     status: sinceMs < PROBLEM_AFTER_MS ? 'warning' : 'problem',

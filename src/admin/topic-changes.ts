@@ -22,11 +22,14 @@ import { matchTopics, type NamedTopic } from './topic-patterns.ts';
 const METADATA_LAG_MS = 10_000;
 
 export interface TopicChangeRequest {
-  /** Names or patterns. */
+  /** Topic names or glob patterns. */
   readonly topics: readonly string[];
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
-  /** Null resets a config. An explicit `min.insync.replicas` overrides the automatically derived value. */
+  /**
+   * The topic configs to set; a null value resets the config to its default. An explicit `min.insync.replicas`
+   * overrides the value derived from the replication factor.
+   */
   readonly configs: Readonly<Record<string, string | null>>;
 }
 
@@ -119,7 +122,7 @@ export async function changeTopics(
   let lacking: string[];
   try {
     for (const [topic, { during }] of lowered) await lowerMinIsr(cluster, topic, during).catch(unlessDeleted);
-    // A killed command may have left the throttles of earlier reassignments behind.
+    // If a previous command was killed, the throttles of its reassignments may still be in place.
     if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
     lacking = await topicsLackingReplicas(cluster, minIsrs);
     for (const { topic, partitions, configs } of topics) {
@@ -147,8 +150,8 @@ export async function changeTopics(
 }
 
 /**
- * The min ISR for a new replication factor: at least 2 for three or more replicas and, when shrinking, low enough to
- * tolerate one replica being down.
+ * Returns the `min.insync.replicas` value for a new replication factor. It is at least 2 for three or more replicas.
+ * When the factor is being reduced, it is low enough to tolerate one replica being down.
  */
 export function followingMinIsr(present: number, factor: number, isShrinking: boolean): number {
   return Math.max(factor >= 3 ? 2 : 1, isShrinking ? Math.min(present, factor - 1) : present);
@@ -244,7 +247,8 @@ async function lowerMinIsr(cluster: Cluster, topic: string, value: number): Prom
 }
 
 /**
- * The topics whose new `min.insync.replicas` would exceed their ISR size. Waits briefly for newly assigned replicas.
+ * Returns the topics whose new `min.insync.replicas` would exceed their ISR size, after waiting briefly for newly
+ * assigned replicas to catch up.
  */
 async function topicsLackingReplicas(cluster: Cluster, minIsrs: TopicPlan['minIsrs']): Promise<string[]> {
   const rising = [...minIsrs].flatMap(([topic, { during, after }]) => (after > during ? [topic] : []));

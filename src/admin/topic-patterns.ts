@@ -7,11 +7,11 @@ import { throwIfTopicFailed, unknownTopic } from '../client/errors.ts';
 export type NamedTopic = TopicMetadata & { readonly name: string };
 export type ChosenPartition = TopicPartition & TopicMetadata['partitions'][number];
 
-/** Each glob is matched against every topic, so their number is limited. */
+/** The maximum number of glob patterns. The limit exists because each pattern is matched against every topic. */
 const MAX_GLOBS = 100;
 
 export interface PartitionChoice {
-  /** Names or patterns. Empty selects all topics, including internal topics. */
+  /** Topic names or glob patterns. An empty list selects all topics, including internal topics. */
   readonly topics: readonly string[];
   /** Selects only this partition of each topic. */
   readonly partition?: number | undefined;

@@ -1,10 +1,12 @@
-/** What `samsa start` prints on a terminal, in place of informational log lines. */
+/** The startup banner that `samsa start` prints instead of INFO log lines when it runs in a terminal. */
 import { resolve } from 'node:path';
 import { styleText } from 'node:util';
 import packageJson from '../../package.json' with { type: 'json' };
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 
-/** A default, so `--set samsa.log.level=info` brings the log lines back. */
+/**
+ * The log level used in a terminal. It is only a default, so `--set samsa.log.level=info` restores the INFO log lines.
+ */
 export const TERMINAL_LOG_LEVEL = 'samsa.log.level=warn';
 
 export interface Terminal {
@@ -52,7 +54,7 @@ function rowsOf({ config, addresses, httpUrl, joinAddress, env }: Started): [lab
       ['Data', data],
     ];
   }
-  // Started through npm, `samsa` is probably not on the user's PATH.
+  // If the command was started through npm, `samsa` is probably not on the user's PATH, so suggest `npx samsa` instead.
   const samsa = env.npm_command === undefined ? 'samsa' : 'npx samsa';
   const isDefault = addresses[0] === (env.SAMSA_BOOTSTRAP_SERVER ?? 'localhost:9092');
   const hasConsole = httpUrl === undefined || config.httpConsole !== 'off';

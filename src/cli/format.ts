@@ -79,7 +79,9 @@ async function formatNode(options: StorageOptions, given: FormatArguments): Prom
   const bootstrap = bootstrapOf(config, given);
   const quorum = await initialQuorum(config, given);
   if (bootstrap.clusterId === undefined && (quorum.kind === 'join' || quorum.kind === 'controllers')) {
-    throw new ConfigError('--cluster-id is missing. All nodes of a cluster need the same one.');
+    throw new ConfigError(
+      '--cluster-id is missing. All nodes of a cluster must be formatted with the same cluster ID.',
+    );
   }
   return withLockedDirectories(config, () =>
     formatDirectories({
@@ -106,7 +108,7 @@ function formatCluster(options: StorageOptions, given: FormatArguments, brokers:
   if (storedNodes(ports.fs, config).length === 0) {
     return formatNodes(config, nodes, ports, undefined, bootstrapOf(config, given));
   }
-  // `samsa start` formats any nodes that are added to the cluster later.
+  // There is nothing left to format: if nodes are added to the cluster later, `samsa start` formats them.
   if (given.ignoreFormatted) return Promise.resolve(['The cluster is already formatted.']);
   throw new DirectoryError(
     `Log directory ${config.logDirs[0]} is already formatted. Add users to an existing cluster with samsa user add.`,
@@ -133,15 +135,15 @@ function systemPorts() {
 }
 
 /**
- * Runs `work` with the directories locked against brokers and other `format` commands. Creates missing directories, and
- * removes them if `work` fails.
+ * Locks the directories so that no broker or other `format` command can use them, then runs `work`. Missing directories
+ * are created, and are removed again if `work` fails.
  */
 async function withLockedDirectories<T>(config: StorageConfig, work: () => Promise<T>): Promise<T> {
   const fs = new NodeFileSystem();
   const paths = [...new Set([config.metadataLogDir, ...config.logDirs])];
   refuseForeignContent(fs, paths);
   const isThere = await Promise.all(paths.map((path) => fs.exists(path)));
-  // Lock existing directories first, so that nothing is created if one is in use.
+  // Lock the existing directories first, so that no new directory is created if one of them turns out to be in use.
   const there = await lockDirectories(
     paths.filter((_, at) => isThere[at]),
     fs,

@@ -1,4 +1,7 @@
-/** The flags that locate a node, shared by the commands that run one or work on its directories. */
+/**
+ * The flags that set a node's ports and data directory. They are shared by the commands that run a node or work on its
+ * directories.
+ */
 import { InvalidArgumentError } from 'commander';
 
 export const PORT = ['-p, --port <port>', 'the port for Kafka clients (default: 9092)', portNumber] as const;

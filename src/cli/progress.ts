@@ -5,7 +5,10 @@ import type { Clock } from '../common/platform/clock.ts';
 export interface Progress {
   /** What is being done, such as `copying`. A new label starts a new bar. */
   readonly label: string;
-  /** The work done and the total work, in any unit. Work done before the first update is excluded from the rate. */
+  /**
+   * The amount of work done so far and the total amount, in any unit. Work done before the first update does not count
+   * towards the displayed rate.
+   */
   readonly done: number;
   readonly total: number;
   /** The bytes transferred so far. Without it, the rate is shown in records per second. */
@@ -16,7 +19,9 @@ type ProgressStream = { readonly isTTY?: boolean | undefined; write(text: string
 
 const WIDTH = 20;
 const TERMINAL_INTERVAL_MS = 200;
-/** In a pipe or a log file, each update is printed on a separate line. */
+/**
+ * The interval between updates when the output is a pipe or a log file, where each update is printed on its own line.
+ */
 const LOG_INTERVAL_MS = 10_000;
 
 export class ProgressBar {
@@ -31,7 +36,7 @@ export class ProgressBar {
     this.#clock = clock;
   }
 
-  /** May be called at any rate. */
+  /** Reports progress. It may be called as often as needed, because redraws are throttled. */
   readonly update = (progress: Progress): void => {
     const timeMs = this.#clock.monotonic();
     if (this.#first?.label !== progress.label) {

@@ -14,7 +14,7 @@ const ADDRESS_ERRORS: Readonly<Record<string, string>> = {
   ENOTFOUND: 'the host name of a listener cannot be resolved',
 };
 
-/** The flag that changes the port of each listener config. */
+/** Maps each listener setting to the command-line flag that changes its port. */
 const PORT_FLAGS: Readonly<Record<string, string>> = { listeners: '--port', 'http.listeners': '--http-port' };
 
 export function sentence(failure: unknown): Sentence {

@@ -83,7 +83,8 @@ export async function start(options: StartOptions): Promise<number> {
     return ExitCode.USAGE;
   }
   const { config, warnings } = loaded;
-  // Filtering is left to the per-logger levels, which can change at runtime.
+  // Create the base logger at the most verbose level. Messages are filtered by the per-logger levels, which can change
+  // at runtime.
   const base = await createLogger({
     level: 'debug',
     pretty: stdout.isTTY === true,
@@ -175,7 +176,7 @@ async function runNode(
   const broker = config.roles.broker
     ? await (await import('../broker/node/broker.ts')).Broker.start({ ...options, tracing })
     : await (await import('../broker/node/controller-node.ts')).ControllerNode.start(options);
-  // Only brokers apply the declared state; a controller-only node does not.
+  // Only brokers apply the init file; a controller-only node ignores it.
   if (init !== undefined && 'localClient' in broker) {
     // Without a controller listener, no other broker can join.
     const expectsBrokers = config.settings.originals.has('controller.listener.names');

@@ -1,4 +1,4 @@
-/** The signals that trigger a graceful shutdown in a JVM. */
+/** The signals that trigger a graceful shutdown. A JVM handles the same ones. */
 const SIGNAL_NUMBERS = { SIGHUP: 1, SIGINT: 2, SIGTERM: 15 } as const;
 const SIGNALS = ['SIGHUP', 'SIGINT', 'SIGTERM'] as const;
 
@@ -42,7 +42,10 @@ export class StopSignals {
     };
   }
 
-  /** Records a shutdown that no signal triggered. The next SIGINT or SIGTERM then forces an immediate exit. */
+  /**
+   * Records that a shutdown has begun for a reason other than a signal. The next SIGINT or SIGTERM then forces an
+   * immediate exit.
+   */
   stopping(): void {
     this.#isStopping = true;
     this.#isRequested = true;

@@ -27,8 +27,8 @@ export interface WireOptions {
 type WireError = { readonly name: string | null; readonly version: number | null; readonly error: string };
 
 /**
- * Twice the size of the largest request that Kafka accepts by default, in hex, plus headroom for the other JSON
- * properties.
+ * The maximum length of an input line. It leaves room for the hex encoding of a request twice as large as Kafka's
+ * default limit, plus the other JSON properties.
  */
 const MAX_LINE_BYTES = 420 * 1024 * 1024;
 const NEWLINE = 0x0a;
@@ -164,8 +164,9 @@ function wireBody(name: string | undefined, version: number | undefined, bytes: 
 }
 
 /**
- * Converts a whole request or response to `{header, body}` JSON, preserving its optional size prefix. If the first
- * bytes could be a size prefix, that interpretation is tried first. Responses require a name and version.
+ * Converts a whole request or response to JSON of the form `{header, body}`, keeping its size prefix if it has one. If
+ * the first bytes could be a size prefix, they are tried as one first. To convert a response, `name` and `version` are
+ * required.
  */
 function wireFrame(name: string | undefined, version: number | undefined, bytes: Buffer): WireMessage {
   const hasSize = bytes.length >= SIZE_BYTES && bytes.readInt32BE() === bytes.length - SIZE_BYTES;

@@ -21,7 +21,7 @@ export function connectAdvice(failure: unknown, { host, port }: Address): string
     case 'ECONNREFUSED':
       return isLocal(host)
         ? `Nothing is listening on local port ${port}: start the broker, or correct the port. In a container, publish the port.`
-        : `Nothing is listening on port ${port} of ${host}, or only on loopback: set listeners=PLAINTEXT://0.0.0.0:${port} there.`;
+        : `Nothing is listening on port ${port} of ${host}, or the broker listens only on loopback: set listeners=PLAINTEXT://0.0.0.0:${port} on the broker.`;
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
       return `This machine cannot resolve the name ${host}.`;
@@ -46,7 +46,7 @@ const CERTIFICATE_ADVICE: Readonly<Record<string, string>> = {
     'An intermediate certificate is missing: put the whole chain into the keystore of the broker.',
   UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
     "This machine does not trust the CA: set ssl.truststore.location to the CA's certificate.",
-  CERT_HAS_EXPIRED: 'The certificate has expired: renew it, and replace ssl.keystore.* of the broker.',
+  CERT_HAS_EXPIRED: "The certificate has expired: renew it, and update the broker's ssl.keystore.* settings.",
   CERT_NOT_YET_VALID: 'The certificate is not valid yet: check the clocks of both machines.',
 };
 
@@ -79,5 +79,5 @@ export function identifyProtocol(failure: unknown): string {
   }
   if (received !== undefined)
     return `A different program responded (the response started with ${received.toString('hex')}).`;
-  return 'The connection was accepted, then closed: a proxy without a broker behind it, a listener with TLS or SASL, or the HTTP port of Samsa.';
+  return 'The connection was accepted, then closed. The address may be a proxy without a broker behind it, a listener with TLS or SASL, or the HTTP port of Samsa.';
 }

@@ -23,13 +23,16 @@ const NEWEST_API_VERSIONS = 5;
  */
 const RENEW_FACTOR = 0.85;
 const MIN_RENEWAL_MS = 1_000;
-/** The client's response size limit. The broker limits requests with `socket.request.max.bytes`. */
+/**
+ * The largest response that the client accepts. The broker's corresponding limit for requests is
+ * `socket.request.max.bytes`.
+ */
 const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 
 export interface ClientPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** Default: the operating system's network. */
+  /** The network used to open connections. Defaults to the operating system's network. */
   readonly network?: Network;
   /** Called with the last error when `Cluster.retrying` keeps failing, so that the user can be notified. */
   readonly onTrouble?: (failure: unknown) => void;
@@ -37,9 +40,12 @@ export interface ClientPorts {
   readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
   /** Decompresses fetched batches on another thread. Default: the current thread. */
   readonly excerpt?: Excerpt;
-  /** Lets reads yield to the event loop periodically. Default: they never yield. */
+  /** Lets reads yield to the event loop periodically. Without a scheduler, they never yield. */
   readonly scheduler?: Scheduler;
-  /** Throttle state shared by clients that are subject to the same quotas. Default: one per connection. */
+  /**
+   * The throttle state to share between clients that are subject to the same quotas. By default, each connection keeps
+   * its own.
+   */
   readonly throttles?: Throttles;
   /** Provides receive buffers for high-throughput connections. */
   readonly memory?: ReceivingMemory;
@@ -54,8 +60,9 @@ export interface ExcerptLimits {
 }
 
 /**
- * Returns an uncompressed batch of the records starting at `fromOffset`: as many as the limits allow, but at least one.
- * The next read must start at the returned batch's end offset.
+ * Extracts records from a batch, starting at `fromOffset`, and returns them as an uncompressed batch. It includes as
+ * many records as the limits allow, but always at least one. The next read must start at the end offset of the returned
+ * batch.
  */
 export type Excerpt = (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
 
@@ -71,16 +78,22 @@ export type ConnectionConfig = Pick<
 export interface SendOptions {
   /** The highest version that the caller supports. Default: the schema's highest version. */
   readonly maxVersion?: number;
-  /** The request timeout, for requests that the broker may hold longer than `request.timeout.ms`. */
+  /**
+   * The request timeout. Set it for requests that the broker may legitimately take longer than `request.timeout.ms` to
+   * respond to.
+   */
   readonly timeoutMs?: number;
   /** Aborts the wait for the response. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Whether the request creates per-connection state on the broker. An in-process link must then notify the broker when
-   * it closes.
+   * Whether the request creates per-connection state on the broker. If it does, an in-process connection must notify
+   * the broker when the connection closes.
    */
   readonly opensSession?: boolean;
-  /** Called when the socket closes, even long after the response. Never called for an in-process link. */
+  /**
+   * Called when the socket closes, even if that happens long after the response has arrived. It is never called for an
+   * in-process connection.
+   */
   readonly onClose?: ((failure: ConnectionError) => void) | undefined;
 }
 
@@ -196,7 +209,8 @@ export class BrokerConnection {
       await this.#authenticate(this.#config.sasl!);
       for (const { send } of held) send();
     } catch (cause) {
-      // Report a connection error: if the credentials are invalid, the caller finds out when it reconnects.
+      // Report this as a connection error, so that the caller reconnects. If the credentials are invalid, the caller
+      // finds out at that point.
       const failure = new ConnectionError(`re-authentication with ${this.address.host}:${this.address.port} failed`, {
         cause,
       });
@@ -250,7 +264,8 @@ export class BrokerConnection {
     const { requestTimeoutMs } = this.#config;
     const body = { clientSoftwareName: 'samsa', clientSoftwareVersion: '1', ...this.address.expected };
     const frame = await this.#exchange(apiVersionsRequest, NEWEST_API_VERSIONS, body, requestTimeoutMs);
-    // A broker that does not support this version responds with v0 and lists its supported versions (KIP-511).
+    // If the broker does not support this version of ApiVersions, it responds in the version 0 format and lists the
+    // versions that it does support (KIP-511).
     const isRefused = frame.length >= 6 && frame.readInt16BE(4) === ErrorCode.UNSUPPORTED_VERSION;
     const response = isRefused
       ? await this.#send(API_VERSIONS, apiVersionsIn(frame), body, requestTimeoutMs)
@@ -324,7 +339,10 @@ export class BrokerConnection {
   }
 }
 
-/** Calls the token function with a timeout, since all requests wait for it. Failures are retriable. */
+/**
+ * Calls the user's token function. A timeout applies, because every request on the connection waits for the token.
+ * Failures are reported as retriable errors.
+ */
 async function freshToken(source: () => string | Promise<string>, timeoutMs: number, clock: Clock): Promise<string> {
   const late = new AbortController();
   const timer = clock.after(timeoutMs, () =>

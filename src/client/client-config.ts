@@ -7,8 +7,8 @@ export interface Address {
   readonly host: string;
   readonly port: number;
   /**
-   * The expected broker identity, from cluster metadata. A different broker at this address responds with
-   * REBOOTSTRAP_REQUIRED (KIP-1242).
+   * The broker that is expected at this address, according to the cluster metadata. If a different broker is listening
+   * there, it responds with REBOOTSTRAP_REQUIRED (KIP-1242).
    */
   readonly expected?: { readonly clusterId: string; readonly nodeId: number };
 }
@@ -39,7 +39,7 @@ export interface ClientConfig {
   readonly apiTimeoutMs: number;
   /** `retry.backoff.max.ms`: the maximum backoff between attempts. */
   readonly retryBackoffMaxMs: number;
-  /** `socket.connection.setup.timeout.ms`. */
+  /** `socket.connection.setup.timeout.ms`: how long to wait for a connection to be established. */
   readonly connectTimeoutMs: number;
   /** `group.protocol`. If undefined, members pick a protocol that both the broker and the group accept. */
   readonly groupProtocol: 'classic' | 'consumer' | undefined;
@@ -193,13 +193,13 @@ function mskCredentials(properties: ReadonlyMap<string, string>, jaas: ReadonlyM
   const region = properties.get('aws.region') ?? MSK_REGION.exec(properties.get('bootstrap.servers') ?? '')?.[1];
   if (region === undefined) {
     throw new ClientConfigError(
-      'the broker address does not name an AWS region for IAM authentication: set aws.region',
+      'cannot determine the AWS region for IAM authentication from the broker address: set aws.region',
     );
   }
   return { mechanism: 'OAUTHBEARER', token: async () => (await import('./msk-token.ts')).mskToken(region, jaas) };
 }
 
-/** The options of the single JAAS entry. */
+/** Parses a JAAS configuration, which must contain a single entry, and returns that entry's options. */
 function jaasOptions(text: string): ReadonlyMap<string, string> {
   if (text.trim() === '') return new Map();
   try {

@@ -19,7 +19,9 @@ import { Throttles } from './throttles.ts';
 const FIND_COORDINATOR_VERSION = 3;
 
 const FIRST_BACKOFF_MS = 50;
-/** `onTrouble` is called once retries have failed for this long. Leader elections usually finish sooner. */
+/**
+ * How long retries must keep failing before `onTrouble` is called. A leader election usually takes less time than this.
+ */
 export const TROUBLE_AFTER_MS = 3_000;
 
 /**
@@ -63,7 +65,10 @@ export type CoordinatorKind = 'group' | 'transaction';
 /** Connects to the broker at an address. */
 export type OpenBroker = (address: Address, config: ClientConfig, ports: ClientPorts) => Promise<BrokerLink>;
 
-/** A client's view of a Kafka cluster: connections to its brokers, and the leaders and coordinators. */
+/**
+ * A client's view of a Kafka cluster. It holds the connections to the brokers and looks up partition leaders and
+ * coordinators.
+ */
 export class Cluster {
   readonly config: ClientConfig;
   readonly ports: ClientPorts;
@@ -102,12 +107,12 @@ export class Cluster {
   }
 
   /**
-   * A connection to any broker. Tries the last one that responded, then the bootstrap servers in order, then other
-   * known brokers. Rejects if none responds.
+   * Returns a connection to any broker. It tries the broker that responded most recently, then the bootstrap servers in
+   * order, then the other known brokers. Rejects if no broker responds.
    */
   async any(): Promise<BrokerLink> {
     const failures: unknown[] = [];
-    // Try the last responsive broker first: each unresponsive one costs a full timeout.
+    // Start with the broker that responded most recently, because trying an unresponsive broker takes a full timeout.
     const known = [...this.config.bootstrapServers, ...this.#brokers.values()];
     for (const address of new Set([this.#responded ?? [], known].flat())) {
       try {
@@ -190,8 +195,8 @@ export class Cluster {
   }
 
   /**
-   * The leader of each partition: −1 if it has none, undefined if the partition does not exist. Requests metadata once,
-   * unless all leaders are known.
+   * Returns the leader of each partition: −1 if it has none, or undefined if the partition does not exist. Sends a
+   * single Metadata request, or none if all the leaders are already cached.
    */
   async leadersOf(partitions: readonly TopicPartition[]): Promise<(number | undefined)[]> {
     const leaderOf = ({ topic, partition }: TopicPartition) => this.#leaders.get(topic)?.[partition];
@@ -308,7 +313,10 @@ export function isTransientFailure(failure: unknown): boolean {
   return failure instanceof KafkaError && isRetriable(failure.error) && !(failure instanceof CorruptBatchError);
 }
 
-/** Whether a different broker now listens at this address. A metadata refresh may return the new address. */
+/**
+ * Whether the error means that a different broker now listens at the address. Refreshing the metadata may reveal the
+ * expected broker's new address.
+ */
 function isWrongBroker(failure: unknown): boolean {
   return failure instanceof KafkaError && failure.error === 'REBOOTSTRAP_REQUIRED';
 }

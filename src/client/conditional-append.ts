@@ -12,11 +12,12 @@ const TIMEOUT_MS = 10_000;
 const FIRST_PRODUCER_ID = 2 ** 52;
 
 /**
- * Appends at most one batch for all writers that saw the log end at `offset` (ADR 0055). The producer ID is derived from
- * that offset, so they use the same ID and sequence, and the leader writes only the first batch, just as it deduplicates
- * an idempotent producer's retries.
+ * Appends a batch in such a way that, of all the writers that saw the log end at `offset`, at most one succeeds (ADR
+ * 0055). The producer ID is derived from that offset, so these writers all use the same producer ID and sequence
+ * number. The leader then writes only the first batch, just as it deduplicates an idempotent producer's retries.
+ *
  * Resolves with the base offset of the batch that was written, which may be another writer's, or with undefined if
- * another writer's batch has a different record count. Retry with the same arguments after a retriable error.
+ * another writer's batch has a different record count. After a retriable error, call it again with the same arguments.
  */
 export async function appendOnce(
   cluster: Cluster,

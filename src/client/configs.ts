@@ -10,7 +10,7 @@ import { throwIfFailed } from './errors.ts';
 
 export interface ConfigResource {
   readonly type: number;
-  /** Empty for the cluster-wide broker default. */
+  /** The resource name. For a broker resource, an empty name refers to the cluster-wide default. */
   readonly name: string;
 }
 
@@ -23,7 +23,8 @@ export interface ConfigChange {
 export type DescribedConfig = Decoded<typeof describeConfigsResponse>['results'][number]['configs'][number];
 
 /**
- * The configs of a resource, with synonyms; null `keys` means all keys. With `nodeId`, queries that specific broker.
+ * Describes a resource's configs, including their synonyms. If `keys` is null, all keys are returned. If `nodeId` is
+ * given, the request is sent to that broker.
  */
 export async function describeConfigs(
   cluster: Cluster,
@@ -85,7 +86,10 @@ export async function alterConfigs(
   for (const response of result.responses) throwIfFailed(response, `IncrementalAlterConfigs for ${resourceName}`);
 }
 
-/** Routes requests about a broker or its loggers to that broker. Any broker can serve the rest. */
+/**
+ * Returns the connection to use for a config resource. A request about a specific broker or its loggers must go to that
+ * broker; any broker can handle other requests.
+ */
 function linkFor(cluster: Cluster, { type, name }: ConfigResource): Promise<BrokerLink> {
   const isOfOneBroker =
     (type === ConfigResourceType.BROKER || type === ConfigResourceType.BROKER_LOGGER) && name !== '';

@@ -10,7 +10,10 @@ interface Pooled {
   readonly close: () => void;
 }
 
-/** Connections by name. Each is opened on demand and reopened after it closes. */
+/**
+ * A pool of named connections. Each connection is opened on first use, and is opened again if it is needed after it has
+ * closed.
+ */
 export class ConnectionPool {
   /** Concurrent callers share a pending connection attempt. */
   readonly #connections = new Map<string, Pooled>();
@@ -22,7 +25,8 @@ export class ConnectionPool {
     if (existing !== undefined) {
       const connection = await existing.opened;
       if (!connection.isClosed) return connection;
-      // Fails any requests that are still throttled, and cancels their timers.
+      // Closing the old connection fails any requests that are still waiting for a throttle to expire, and cancels
+      // their timers.
       connection.close();
       // Another caller may already be reconnecting.
       if (this.#connections.get(name) !== existing) return this.get(name, open);

@@ -12,11 +12,17 @@ const BATCH_BYTES = 512 * 1024;
 /** The result of producing a message. It was written if `error` is null. */
 export interface ProduceOutcome {
   readonly partition: number;
-  /** −1 if there is an error or the message is scheduled. For a cancellation, the number of cancelled messages. */
+  /**
+   * The message's offset, or −1 if there was an error or the message was scheduled for later delivery. For a
+   * cancellation, this field holds the number of cancelled messages instead.
+   */
   readonly offset: number;
-  /** In milliseconds. With LogAppendTime, this is the broker's append time. */
+  /**
+   * The message's timestamp in milliseconds. If the topic uses LogAppendTime, this is the time at which the broker
+   * appended the message.
+   */
   readonly timestamp: number;
-  /** Set only for a scheduled message. */
+  /** The message ID. Only messages that are scheduled for later delivery have one. */
   readonly id?: string;
   readonly error: KafkaError | null;
 }
@@ -62,7 +68,7 @@ const ERRORS_OF_ONE_RECORD = ['MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE', 'INV
 
 const UNWRITTEN = { baseOffset: -1, logAppendTimeMs: -1 };
 
-/** The records for one partition, as indexes into the full record list. */
+/** A batch of records for one partition. The records are identified by their indexes in the full record list. */
 interface Batch {
   readonly partition: number;
   readonly places: readonly number[];
@@ -71,9 +77,10 @@ interface Batch {
 }
 
 /**
- * Delivers records in order, with one in-flight batch per partition, and returns a result for each record. Like the
- * Java client, splits a batch in half if it is too large for the topic (KIP-126). If a failed batch may have been
- * written, the partition's later batches fail too, so that they can be retried in order.
+ * Delivers records in order, with at most one batch in flight per partition, and returns a result for each record. Like
+ * the Java client, it splits a batch in half if the batch is too large for the topic (KIP-126). If a batch fails but
+ * may nevertheless have been written, the partition's later batches are failed too, so that they can all be retried in
+ * order.
  */
 export class Delivery {
   readonly topic: string;
@@ -103,12 +110,15 @@ export class Delivery {
     return this.#placed.length;
   }
 
-  /** Whether any batch has an unknown outcome. An idempotent producer may resend it. */
+  /**
+   * Whether there is any batch that may or may not have been written. An idempotent producer can safely resend such a
+   * batch.
+   */
   get isUnsettled(): boolean {
     return this.#waiting.size > 0;
   }
 
-  /** The error of a batch with an unknown outcome; null if there is none. */
+  /** The error of a batch that may or may not have been written, or null if there is no such batch. */
   get doubt(): KafkaError | null {
     const [batches] = this.#waiting.values();
     return batches === undefined ? null : this.#outcomes[batches[0]!.places[0]!]!.error;
@@ -178,7 +188,10 @@ function kindOf({ headers = [], key, value }: NewRecord): RecordKind {
   return key === null && value === null && hasOnlyCancelHeader ? 'cancellation' : 'ordinary';
 }
 
-/** A batch has records of only one kind, and a cancellation is alone in its batch. */
+/**
+ * Groups the records into batches for each partition. Records of different kinds (see `RecordKind`) never share a
+ * batch, and each cancellation gets a batch of its own.
+ */
 function batchesByPartition(placed: readonly PlacedRecord[]): Map<number, Batch[]> {
   const byPartition = new Map<number, { kind: RecordKind; bytes: number; places: number[] }[]>();
   placed.forEach(({ partition, record, refusal }, place) => {

@@ -1,7 +1,7 @@
 import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 
-/** Explanations for user errors that brokers return without a message. */
+/** Explanations for errors that are caused by the user but that brokers return without a message. */
 const MEANINGS: Readonly<Record<string, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 'there is no such topic or partition',
   OFFSET_OUT_OF_RANGE: 'the partition has no such offset; start from earliest or latest',
@@ -10,7 +10,10 @@ const MEANINGS: Readonly<Record<string, string>> = {
   CLUSTER_AUTHORIZATION_FAILED: 'this user is not authorized to access the cluster; `samsa acl` shows and adds ACLs',
 };
 
-/** The error in a response, or null. `what` names the operation if the broker sent no message. */
+/**
+ * Returns the error contained in a response, or null if there is none. If the broker sent no error message, `what` is
+ * used to name the failed operation.
+ */
 export function errorOf(
   response: { readonly errorCode: number; readonly errorMessage?: string | null },
   what = 'the request',

@@ -14,18 +14,19 @@ import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
 /**
- * Fetch versions above 10 can also be served by followers (KIP-392), so a lagging former leader could report valid
- * offsets as out of range.
+ * Use Fetch version 10, because followers may also serve later versions (KIP-392). With those, a former leader that is
+ * lagging could report valid offsets as out of range.
  */
 export const FETCH_VERSION = 10;
 /** Smaller than the Java consumer's 50 MiB, because all fetched records are deserialized at once. */
 const DEFAULT_MAX_BYTES = 1024 * 1024;
 /**
- * The per-read memory budget as a multiple of `maxBytes`, large enough that only compressed or tiny records exhaust it.
+ * The memory budget for one read, as a multiple of `maxBytes`. It is large enough that only compressed or very small
+ * records can exhaust it.
  */
 const BUDGET_FACTOR = 4;
 const MIN_BUDGET_BYTES = 1024 * 1024;
-/** The maximum time to long-poll one leader when reading from several. */
+/** The maximum time that a fetch may wait on any one leader when the partitions being read have several leaders. */
 const SHARED_WAIT_MS = 500;
 /** Added to a fetch's max wait time to get its request timeout. */
 const GRACE_MS = 5000;
@@ -48,7 +49,10 @@ export interface FetchOptions {
   readonly minBytes?: number;
   readonly isolation?: Isolation;
   readonly signal?: AbortSignal | undefined;
-  /** Decides whether to return the messages in these uncompressed batches. Skipped messages are only counted. */
+  /**
+   * A filter that decides whether the messages in the given uncompressed batches are returned. Messages that it rejects
+   * are counted but not returned.
+   */
   readonly wants?: ((batches: Buffer) => Promise<boolean>) | undefined;
 }
 
@@ -73,7 +77,10 @@ export class Fetcher {
   readonly #cluster: Cluster;
   /** In-flight long-poll fetches, keyed by leader and positions. */
   readonly #waiting = new Map<string, Promise<FetchedPartition[]>>();
-  /** Per leader, the first partition that the last read skipped for lack of budget. The next read starts there. */
+  /**
+   * For each leader, the first partition that the previous read skipped because its memory budget ran out. The next
+   * read starts with that partition.
+   */
   readonly #passedOver = new Map<number, string>();
 
   constructor(cluster: Cluster) {
@@ -238,7 +245,10 @@ async function withMessages(
   };
 }
 
-/** The batches before the first corrupt one, at which the next read fails. Throws if there are none. */
+/**
+ * Returns the batches that come before the first corrupt one, so that the error is deferred to the next read. Throws if
+ * the very first batch is corrupt.
+ */
 function intactPrefix(bytes: Buffer, position: Position, onCorruption: (offset: number) => void): Buffer {
   let end = 0;
   try {

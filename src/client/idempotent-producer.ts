@@ -23,9 +23,9 @@ interface ProducerStamp extends ProducerIdentity {
 }
 
 /**
- * The producer ID and sequence numbers that the broker uses to deduplicate batches. Supports one delivery at a time: a
- * partition's sequence advances only on acknowledgement, so a batch with an unknown outcome is retried with the same
- * sequence.
+ * Holds the producer ID and sequence numbers that the broker uses to deduplicate batches. It supports only one delivery
+ * at a time. A partition's sequence number advances only when a batch is acknowledged, so a batch whose outcome is
+ * unknown is retried with the same sequence number.
  */
 export class IdempotentProducer {
   /** Null for a non-transactional producer. */
@@ -85,7 +85,10 @@ export class IdempotentProducer {
   }
 }
 
-/** Scheduler requests have their own sequence numbers, because they never reach the partition's log. */
+/**
+ * Returns the key under which a partition's sequence number is tracked. Requests to the scheduler of delayed messages
+ * are numbered separately, because they are never written to the partition's log.
+ */
 function sequenceKey(topic: string, partition: number, isForScheduler: boolean): string {
   return partitionName({ topic, partition }) + (isForScheduler ? ' scheduler' : '');
 }

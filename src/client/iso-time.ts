@@ -2,7 +2,7 @@
 
 const INSTANT = /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d)(?:(:\d\d)(?:\.(\d{1,9}))?)?(Z|[+-]\d\d:?\d\d)$/;
 
-/** Days since the epoch. Undefined unless the text is a valid `YYYY-MM-DD` date. */
+/** Parses a `YYYY-MM-DD` date into days since the Unix epoch. Returns undefined if the text is not a valid date. */
 export function parseDate(text: string): number | undefined {
   const ms = Date.parse(text);
   return !Number.isNaN(ms) && new Date(ms).toISOString() === `${text}T00:00:00.000Z` && text.length === 10

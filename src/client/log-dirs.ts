@@ -19,7 +19,7 @@ export async function describeLogDirs(
   return response.results;
 }
 
-/** Samsa's default disk reserve for recovery: this many bytes, capped at 5% of the disk. */
+/** The amount of disk space that Samsa reserves for recovery by default. The reserve is capped at 5% of the disk. */
 const RESERVE_BYTES = 32 * 1024 * 1024;
 /** A broker with a full disk accepts writes again once free space reaches this multiple of the reserve. */
 const ENOUGH_RESERVES = 1.5;
@@ -47,7 +47,7 @@ export async function leadersBytes(
       }
     }
   };
-  // Ignore broker errors, but rethrow anything else.
+  // Ignore failed requests to brokers. `requestError` rethrows any other kind of error.
   await Promise.all(
     [...byLeader].map(([leader, led]) => ask(leader, led).catch((failure) => void requestError(failure))),
   );

@@ -24,7 +24,7 @@ export type MessageHeaders = HeadersOf<MessageBytes | null | undefined>;
  * @example const message: Message = { key: 'ada', value: 'tea', headers: { source: 'shop' } };
  */
 export interface Message {
-  /** Determines the partition unless `partition` is set. */
+  /** The message key. Unless `partition` is set, the key determines the partition. */
   readonly key?: MessageBytes | null | undefined;
   /** A null value is a tombstone: compaction deletes the key. */
   readonly value?: MessageBytes | null | undefined;
@@ -47,7 +47,8 @@ export interface ConsumedMessage {
   readonly timestamp: number;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
-  // Not `RecordHeader`, which would add all record types to the published declarations.
+  // The type is written out instead of using `RecordHeader`, which would pull all the record types into the published
+  // type declarations.
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
 }
 
@@ -80,7 +81,7 @@ function scheduleHeaders({ delayMs, at }: Message): (readonly [key: string, valu
   if (delayMs === undefined && at === undefined) return [];
   if (delayMs !== undefined && at !== undefined) throw new TypeError('set either delayMs or at, not both');
   if (at === undefined) return [[DELAY_HEADER, String(checkedDelayMs(delayMs))]];
-  // A `Date` from another realm, such as Jest's sandbox, fails `instanceof`.
+  // Do not use `instanceof Date`, which is false for a `Date` from another realm, such as Jest's sandbox.
   const atMs = typeof at === 'number' || (typeof at === 'object' && at !== null) ? Number(at) : Number.NaN;
   if (atMs >= 0 && atMs <= MAX_SCHEDULE_MS) return [[DELIVER_AT_HEADER, String(Math.ceil(atMs))]];
   throw new TypeError(`at must be a Date or a number of milliseconds since 1970, not ${at}`);
@@ -168,11 +169,17 @@ export interface FetchedRecords {
 
 export interface ReadRecords {
   readonly records: Record[];
-  /** The next offset to read: past the last returned record and any control markers and aborted records. */
+  /**
+   * The next offset to read. It comes after the last returned record and after any control markers and aborted records
+   * that were skipped.
+   */
   readonly nextOffset: number;
 }
 
-/** Returns the records visible to a consumer, yielding after each batch. Throws a `KafkaError` for invalid bytes. */
+/**
+ * Returns the records that are visible to a consumer. The generator yields after each batch, so that the caller can
+ * pause. Throws a `KafkaError` if the bytes are invalid.
+ */
 export function* readRecords({
   bytes,
   fetchOffset,

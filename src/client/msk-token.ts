@@ -1,7 +1,10 @@
 /** Signs IAM tokens for Amazon MSK with AWS's own library. Loaded lazily on first use. */
 import { generateAuthToken, generateAuthTokenFromProfile, generateAuthTokenFromRole } from 'aws-msk-iam-sasl-signer-js';
 
-/** @param options the JAAS options of `aws-msk-iam-auth`. Without any, AWS's default credential chain is used */
+/**
+ * Creates a signed IAM token for Amazon MSK.
+ * @param options the JAAS options of `aws-msk-iam-auth`; if there are none, the default AWS credential chain is used
+ */
 export async function mskToken(region: string, options: ReadonlyMap<string, string>): Promise<string> {
   const [awsRoleArn, awsProfileName] = [options.get('awsRoleArn'), options.get('awsProfileName')];
   if (awsRoleArn !== undefined) {

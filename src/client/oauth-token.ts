@@ -27,9 +27,9 @@ const CLIENT_ASSERTION = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer
 const latest = new WeakMap<TokenSource, { readonly token: Promise<string>; freshUntilMs: number }>();
 
 /**
- * Returns a token that is not yet due for refresh, shared by all connections with the same source. Rejects with
- * SASL_AUTHENTICATION_FAILED if the identity provider rejects the client, or with a `ConnectionError` if it does not
- * respond.
+ * Returns a token that is not yet due to be refreshed. All connections with the same token source share one token.
+ * Rejects with SASL_AUTHENTICATION_FAILED if the identity provider rejects the client, or with a `ConnectionError` if
+ * the provider does not respond.
  */
 export function tokenOf(source: TokenSource, ports: Ports): Promise<string> {
   const nowMs = ports.clock.now();
@@ -46,7 +46,10 @@ export function tokenOf(source: TokenSource, ports: Ports): Promise<string> {
   return entry.token;
 }
 
-/** Tokens that are not JWTs have no known expiry and are used only once. */
+/**
+ * Returns a token's expiry time in milliseconds. A token that is not a JWT has no known expiry, so it is treated as
+ * expired and used only once.
+ */
 function expiryOf(token: string): number {
   try {
     return (decodeJwt(token).exp ?? 0) * 1000;
@@ -92,7 +95,10 @@ async function newToken(source: TokenSource, ports: Ports): Promise<string> {
   return token;
 }
 
-/** Ignores a syntax error, whose message would quote the response. */
+/**
+ * Extracts the token from the token endpoint's response. A JSON syntax error is ignored, because its message would
+ * quote the response, which may contain secrets.
+ */
 function tokenIn(text: string): unknown {
   try {
     const response = JSON.parse(text);
@@ -139,7 +145,7 @@ function unsignedToken(source: TokenSource, { clock }: Ports): string {
     const [, type, claim = ''] = /^unsecuredLogin(String|Number|List)Claim_(.+)$/.exec(option) ?? [];
     if (type === 'String') claims[claim] = value;
     if (type === 'Number') claims[claim] = Number(value);
-    // The first character is the separator.
+    // In a list claim, the first character of the value is the separator between its items.
     if (type === 'List') claims[claim] = value.split(value.charAt(0)).slice(1);
   }
   const iat = Math.floor(clock.now() / 1000);

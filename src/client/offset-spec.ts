@@ -1,4 +1,4 @@
-/** User-specified positions in a partition. */
+/** Parses and resolves the partition positions that users specify, such as `earliest`, an offset or a time. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
@@ -36,8 +36,9 @@ export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec | undef
 }
 
 /**
- * Parses an ISO date, or a relative time such as `5m` for five minutes ago (`s`, `m`, `h`, `d`), into milliseconds
- * since the epoch. Never negative, because negative timestamps are sentinels in requests.
+ * Parses an ISO date, or a relative time such as `5m` for five minutes ago (with the unit `s`, `m`, `h` or `d`), into
+ * milliseconds since the epoch. The result is never negative, because negative timestamps have special meanings in
+ * Kafka requests.
  */
 export function parseTime(text: string, nowMs: number): number | undefined {
   const ago = /^(\d{1,9})([smhd])$/.exec(text);

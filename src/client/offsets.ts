@@ -36,8 +36,8 @@ export async function listOffsets(
 }
 
 /**
- * Like `listOffsets`, without retries. If lookups fail, `failure` is one of their errors, preferably a non-retriable
- * one.
+ * Like `listOffsets`, but without retries. If any lookups fail, `failure` is set to one of their errors; a
+ * non-retriable error takes precedence.
  */
 export async function listOffsetsOnce(
   cluster: Cluster,
@@ -80,7 +80,9 @@ export function worstOf(failures: readonly unknown[]): unknown {
   return failures.find((each) => !isTransientFailure(each)) ?? failures[0];
 }
 
-/** The partitions that exist. With `isLed`, only partitions that have a leader. */
+/**
+ * Returns those of the given partitions that exist. If `isLed` is true, partitions without a leader are omitted too.
+ */
 export async function existing<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],

@@ -1,7 +1,7 @@
 /**
- * Client-side throttling (KIP-219): a client that exceeds its quota delays its next request to the same API. Brokers
- * mute the connection anyway, but a request queued there may time out, and in-process clients have no connection to
- * mute.
+ * Implements client-side throttling (KIP-219): a client that exceeds its quota delays its next request to the same API.
+ * Brokers also enforce the delay by muting the connection, but a request that waits on a muted connection may time out,
+ * and an in-process client has no connection that could be muted.
  */
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Decoded, Encodable, Message } from '../../protocol/schema/table.ts';
@@ -21,7 +21,7 @@ export class PacedLink implements BrokerLink {
   readonly #throttles: Throttles;
   readonly #clock: Clock;
   readonly #longestWaitMs: number;
-  /** Keyed by API name. */
+  /** The requests that are waiting for a throttle to expire, keyed by API name. */
   readonly #waiting = new Map<string, Waiting>();
 
   /** @param longestWaitMs the maximum throttle delay; a request that would wait longer is rejected */
@@ -40,7 +40,10 @@ export class PacedLink implements BrokerLink {
     return this.#link.versionOf(request, maxVersion);
   }
 
-  /** Preserves request order per API. Rejects with THROTTLING_QUOTA_EXCEEDED if the throttle time is too long. */
+  /**
+   * Sends a request once its API is no longer throttled. Requests to the same API are sent in order. Rejects with
+   * THROTTLING_QUOTA_EXCEEDED if the request would have to wait longer than `longestWaitMs`.
+   */
   send<Req extends Message, Res extends Message>(
     api: Api<Req, Res>,
     body: Encodable<Req>,
@@ -84,7 +87,7 @@ export class PacedLink implements BrokerLink {
         const { throttleTimeMs } = Object(value);
         if (throttleTimeMs > 0) this.#throttles.add(api[0].name, throttleTimeMs);
       },
-      // The caller handles the rejection.
+      // Ignore a rejection here, because the caller handles it.
       () => {},
     );
     return response;

@@ -39,10 +39,10 @@ export class PartitionReader {
   readonly #offsetReset: 'earliest' | 'latest' | 'none';
   readonly #maxBytes: number;
   readonly #retryTimeoutMs: number;
-  /** When the current run of read failures started, and whether it has been reported. */
+  /** When the current series of consecutive read failures began, and whether it has been reported. */
   #trouble: { readonly sinceMs: number; isReported: boolean } | undefined;
   readonly #positions = new Map<string, MovingPosition>();
-  /** An error from a poll that also returned messages. It is deferred to the next poll. */
+  /** An error that occurred during a poll that also returned messages. The next poll throws it. */
   #failure: unknown;
 
   constructor(cluster: Cluster, options: PartitionReaderOptions = {}) {
@@ -100,9 +100,9 @@ export class PartitionReader {
   }
 
   /**
-   * Fetches from all leaders concurrently. Resolves within about 500 ms, possibly with no messages. Rejects on fatal
-   * errors, and on transient errors that persist too long. An error that accompanies messages is deferred to the next
-   * poll.
+   * Fetches from all leaders concurrently. Resolves within about 500 ms, possibly with no messages. Rejects on a fatal
+   * error, or on a transient error that lasts longer than `retryTimeoutMs`. If a poll gets both messages and an error,
+   * it returns the messages and the next poll throws the error.
    */
   async poll(): Promise<ReadBatch[]> {
     const earlier = this.#failure;

@@ -11,7 +11,10 @@ export function partitionForKey(key: Uint8Array, numPartitions: number): number 
   return (murmur2(key) & 0x7fffffff) % numPartitions;
 }
 
-/** Partitions keyless messages: sticks to one partition for `STICKY_BYTES`, then picks another at random. */
+/**
+ * Chooses partitions for messages without a key. It keeps using one partition until `STICKY_BYTES` have been sent to
+ * it, then picks another at random.
+ */
 export class StickyPartitions {
   readonly #random: Random;
   readonly #byTopic = new Map<string, { partition: number; bytes: number }>();

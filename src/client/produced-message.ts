@@ -13,11 +13,11 @@ const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'de
  */
 export interface ProducedMessage {
   readonly partition: number;
-  /** −1 for a delayed message, which gets its offset when it is due. */
+  /** The message's offset, or −1 for a delayed message, which is not assigned an offset until it is delivered. */
   readonly offset: number;
   /** Milliseconds since the epoch. */
   readonly timestamp: number;
-  /** Identifies a delayed message, for `cancel`. Other messages have none. */
+  /** The ID of a delayed message, which can be passed to `cancel`. Messages that are not delayed have no ID. */
   readonly id?: string;
 }
 

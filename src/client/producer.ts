@@ -28,7 +28,7 @@ export interface ProduceOptions {
   /** The acknowledgements required. Default: −1, which means all in-sync replicas. */
   readonly acks?: 1 | -1;
   readonly timeoutMs?: number;
-  /** Default: none. */
+  /** The compression codec. Default: no compression. */
   readonly compression?: CompressionType;
   /** Whether to create a missing topic if `auto.create.topics.enable` allows it. Default: true. */
   readonly allowAutoTopicCreation?: boolean;
@@ -78,7 +78,8 @@ export class Producer {
       await this.#cluster.retrying(async () => {
         outcomes = await this.deliver(delivery, this.#options, identity);
         const { doubt } = delivery;
-        // The topic may have been deleted since its partitions were counted. Looking it up creates it again.
+        // The topic may have been deleted since its partition count was cached. Requesting its metadata auto-creates it
+        // again.
         if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic))
           await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
         if (doubt !== null) throw doubt.cause instanceof ConnectionError ? doubt.cause : doubt;
@@ -90,8 +91,8 @@ export class Producer {
   }
 
   /**
-   * Assigns a partition to each message that lacks one, as the Java client does by default. Rejects on topic-level
-   * errors.
+   * Prepares messages for delivery. Messages without an explicit partition are partitioned as by the Java client's
+   * default partitioner. Rejects on topic-level errors.
    */
   async prepare(
     topic: string,
@@ -181,10 +182,13 @@ export class Producer {
   }
 }
 
-/** A broker without a scheduler rejects the base offset of a scheduler request, usually without an error message. */
+/**
+ * Adds an explanation to the error from a broker that does not support delayed messages. Such a broker rejects the
+ * special base offset that marks a scheduler request, usually without an error message.
+ */
 function schedulerResponse(response: BatchResponse, leader: number): BatchResponse {
   const { errorCode, errorMessage } = response;
   if (errorCode !== ErrorCode.INVALID_RECORD || (errorMessage && !/base ?offset/i.test(errorMessage))) return response;
-  const why = `delayed messages (delayMs, at and cancel) need Samsa, but broker ${leader} does not support them`;
+  const why = `delayed messages (delayMs, at and cancel) are a Samsa feature that broker ${leader} does not support`;
   return { ...response, errorCode: ErrorCode.UNSUPPORTED_VERSION, errorMessage: why };
 }

@@ -8,7 +8,7 @@ import { throwIfFailed } from './errors.ts';
 import type { Message } from './messages.ts';
 import { listOffsets } from './offsets.ts';
 
-/** The parts of a `scheduleId`. Throws a `TypeError` for anything else. */
+/** Parses a delayed message's ID (see `scheduleId`) into its parts. Throws a `TypeError` if the ID is invalid. */
 function parseScheduleId(id: unknown): { topic: string; partition: number; number: string } {
   const [, topic, partition, number] =
     (typeof id === 'string' && /^([\w.-]{1,249}):(\d{1,9}):(\d{1,15})$/.exec(id)) || [];
@@ -17,8 +17,9 @@ function parseScheduleId(id: unknown): { topic: string; partition: number; numbe
 }
 
 /**
- * Resolves with true if the message will never be delivered, and with false if it is already delivered or cancelled.
- * @param send produces idempotently, so that a retry reports the original outcome
+ * Cancels a delayed message. Resolves with true if the message will never be delivered, or with false if it was already
+ * delivered or cancelled.
+ * @param send sends the cancellation; it must be idempotent, so that a retry reports the original outcome
  */
 export async function cancelScheduled(
   cluster: Pick<Cluster, 'metadata' | 'retrying'>,
@@ -26,7 +27,7 @@ export async function cancelScheduled(
   send: (topic: string, messages: readonly Message[]) => Promise<readonly ProduceOutcome[]>,
 ): Promise<boolean> {
   const { topic, partition, number } = parseScheduleId(id);
-  // Producing would create a missing topic.
+  // Check that the topic exists first, because sending the cancellation would auto-create it.
   const found = (await cluster.retrying(() => cluster.metadata([topic]))).topics[0]!;
   if (found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) throwIfFailed(found, `topic ${topic}`);
   if (partition >= found.partitions.length) return false;
@@ -51,8 +52,8 @@ async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[])
 }
 
 /**
- * The number of messages that are scheduled for these topics. Topics that are missing or hidden by ACLs, and partitions
- * that Apache Kafka leads, count as 0.
+ * Returns the number of messages that are scheduled for these topics. It does not count topics that are missing or
+ * hidden by ACLs, or partitions whose leader is an Apache Kafka broker.
  */
 export async function scheduledCount(cluster: Cluster, topics: readonly string[]): Promise<number> {
   const metadata = await cluster.retrying(() => cluster.metadata(topics));

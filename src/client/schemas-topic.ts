@@ -1,4 +1,7 @@
-/** Writes to the schema registry's topic, which is one compacted partition. Used by the registry and by mirrors. */
+/**
+ * Writes to the schema registry's topic, a compacted topic with a single partition. Used by the registry and by
+ * mirrors.
+ */
 import { ErrorCode } from '../../protocol/errors.ts';
 import type { TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from './cluster.ts';
@@ -55,7 +58,10 @@ export async function appendAt(
   return true;
 }
 
-/** Fetches records from an offset without waiting. They may end mid-batch. Rejects with the partition's error. */
+/**
+ * Fetches records from an offset without waiting for new ones. The result may end in the middle of a batch. Rejects if
+ * the partition returns an error.
+ */
 export async function readFrom(cluster: Cluster, place: TopicPartition, offset: number): Promise<FetchedPartition> {
   const [fetched] = await new Fetcher(cluster).fetch({ partitions: [{ ...place, offset }], maxBytes: FETCH_BYTES });
   if (fetched!.error !== null) throw fetched!.error;

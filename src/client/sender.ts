@@ -3,7 +3,7 @@ import type { ProduceOutcome } from './delivery.ts';
 import { type Message, toRecord } from './messages.ts';
 import { type ProduceOptions, Producer } from './producer.ts';
 
-/** The maximum time before a sender discovers new partitions. */
+/** The maximum age of cached metadata, which limits how long a sender takes to discover new partitions. */
 const METADATA_MAX_AGE_MS = 1000;
 
 interface Send {

@@ -12,7 +12,10 @@ export class Throttles {
     this.#prefix = prefix;
   }
 
-  /** A view scoped to a subset of requests, such as one user or one broker. */
+  /**
+   * Returns a view of these throttles that covers only a subset of requests, such as those of one user or to one
+   * broker.
+   */
   of(name: string): Throttles {
     return new Throttles(this.#clock, this.#untilMs, `${this.#prefix}${name.length} ${name} `);
   }

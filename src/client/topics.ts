@@ -66,7 +66,7 @@ export async function deleteTopics(
   return (await send(DELETE_TOPICS, DELETE_TOPICS_VERSION, body)).responses;
 }
 
-/** Creates a topic if it is missing. Resolves when the brokers report it. */
+/** Creates a topic if it does not exist. Resolves once the topic appears in the brokers' metadata. */
 export function ensureTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
   const what = `topic ${topic.name}`;
   const find = async () => (await cluster.metadata([topic.name])).topics[0]!;

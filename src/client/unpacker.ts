@@ -11,11 +11,17 @@ import type { Slices } from '../common/async/scheduler.ts';
 import { runToEnd } from '../common/platform/workers/executor.ts';
 import type { ClientPorts, Excerpt, ExcerptLimits } from './broker-connection.ts';
 
-/** The bytes charged to the memory budget for each record or header object, which may take only two bytes on disk. */
+/**
+ * The number of bytes charged to the memory budget for each record or header object. These objects need far more memory
+ * than their encoded form, which can be as small as two bytes.
+ */
 const OBJECT_BYTES = 64;
-/** Uncompressed batches up to this size are safe to read whole, without taking an excerpt. */
+/** An uncompressed batch up to this size is read in full, without first extracting the requested records from it. */
 const HARMLESS_BYTES = 16 * 1024;
-/** A read stops after this many oversized records, since each may have required decompressing a gigabyte. */
+/**
+ * A read stops after this many oversized records, because finding each one may have required decompressing a gigabyte
+ * of data.
+ */
 const MAX_TOO_LARGE = 4;
 
 export class Unpacker {
@@ -57,9 +63,10 @@ export class Unpacker {
   }
 
   /**
-   * Returns an uncompressed copy of the requested records, up to the record or byte limit. Returns at least one record
-   * unless the budget is exhausted. Copying keeps a few records from pinning large batches in memory.
-   * @param isAborted called for each batch in order; oversized aborted records cause no error
+   * Returns an uncompressed copy of the requested records, up to the record or byte limit. It returns at least one
+   * record unless the memory budget is exhausted. The records are copied so that a few of them cannot keep a large
+   * batch in memory.
+   * @param isAborted called for each batch in order; an oversized record in an aborted batch does not cause an error
    */
   async uncompressed(bytes: Buffer, wanted: ExcerptLimits, isAborted?: (batch: BatchView) => boolean): Promise<Buffer> {
     if (this.#excerpt === undefined) return bytes;
@@ -97,7 +104,9 @@ function withoutRecords(batch: BatchView): BatchView {
   return new BatchView(empty);
 }
 
-/** Returns an excerpt's MESSAGE_TOO_LARGE error, and rethrows any other error. */
+/**
+ * A `catch` handler for `Excerpt` calls. It returns a MESSAGE_TOO_LARGE error as a value and rethrows any other error.
+ */
 export function tooLarge(failure: unknown): KafkaError {
   if (failure instanceof KafkaError && failure.error === 'MESSAGE_TOO_LARGE') return failure;
   throw failure;

@@ -10,7 +10,10 @@ import type { Fault } from './fault.ts';
 export interface InjectedFault {
   /** The number of requests affected so far. */
   readonly fired: number;
-  /** Resolves once the fault has affected `times` requests (default: 1). Rejects if the fault ends first. */
+  /**
+   * Resolves once the fault has affected `times` requests (default: 1). Rejects if the fault is removed or exhausted
+   * before that.
+   */
   whenFired(times?: number): Promise<void>;
   /** Removes the fault. Requests held by a barrier or delay resume; black-holed connections are closed. Idempotent. */
   remove(): void;
@@ -51,7 +54,10 @@ export class ActiveFault implements InjectedFault {
     this.onEnd(onEnd);
   }
 
-  /** Calls `callback` once: when the fault ends, or when the returned function is called. */
+  /**
+   * Registers `callback` to be called exactly once, either when the fault ends or when the returned function is called,
+   * whichever comes first.
+   */
   onEnd(callback: () => void): () => void {
     this.#onEnd.add(callback);
     return () => {

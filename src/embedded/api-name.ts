@@ -1,4 +1,7 @@
-/** The APIs that a broker serves. `test/embedded/typed-options.test.ts` compares them with its handlers. */
+/**
+ * The names of the APIs that a broker serves. `test/embedded/typed-options.test.ts` checks that this list matches the
+ * broker's request handlers.
+ */
 export type ApiName =
   | 'Produce'
   | 'Fetch'

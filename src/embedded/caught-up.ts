@@ -15,7 +15,8 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
   try {
     const group = await findGroup(cluster, groupId);
     if (!SETTLED.includes(group.state)) throw new Error(`group ${groupId} has no assignment yet: it is ${group.state}`);
-    // The stored start offset of a share group can lag behind its completed records.
+    // For a share group, check its message counts instead of its offsets, because its stored start offset can lag
+    // behind the records that it has completed.
     if (group.type === 'share') return void (await checkDrained(cluster, groupId));
     const lags = (await lagsOf(cluster, group)).filter(({ offset, member }) => offset !== null || member !== undefined);
     if (lags.length === 0) throw new Error(`group ${groupId} has no partitions and has committed nothing`);

@@ -1,6 +1,6 @@
 /**
- * Binds an HTTP or schema registry port, but defers loading the HTTP server until the first connection, since that takes
- * longer than broker startup.
+ * Binds an HTTP or schema registry port, but does not load the HTTP server until the first connection arrives, because
+ * loading it takes longer than starting the broker.
  */
 import type { HttpEndpoint } from '../common/config/http-listeners.ts';
 import type { Logger } from '../common/platform/logging/logger.ts';
@@ -10,7 +10,10 @@ import type { HttpServer } from '../services/http/server/http-server.ts';
 /** The subset of the HTTP server API that embedded brokers use. */
 export type ServedHttp = Pick<HttpServer, 'listeners' | 'schemaRegistryListeners' | 'reset' | 'stop' | 'abandon'>;
 
-/** @param start starts a server whose only listener is on a free port of the same host */
+/**
+ * Binds the endpoint's port and starts the HTTP server on the first connection.
+ * @param start starts a server whose only listener is on a free port of the same host
+ */
 export async function deferHttp(
   endpoint: HttpEndpoint,
   isRegistry: boolean,

@@ -7,9 +7,9 @@ import type { Intercepted } from '../broker/node/requests/dispatcher.ts';
 import { topicsOf } from './request-topics.ts';
 
 /**
- * Remembers the topics that existed before a reset, so that a producer that outlives the reset recreates them with its
- * first record. Otherwise it would get UNKNOWN_TOPIC_OR_PARTITION, refresh its metadata and retry, which takes 300 ms
- * in kafkajs.
+ * Remembers the topics that existed before a reset, so that they can be recreated as soon as a producer that outlived
+ * the reset writes to them. Otherwise the producer would get UNKNOWN_TOPIC_OR_PARTITION and have to refresh its
+ * metadata and retry, which takes 300 ms in kafkajs.
  */
 export class EarlierTopics {
   readonly #names = new Set<string>();

@@ -28,7 +28,7 @@ export interface TestClock {
 
 export interface EmbeddedParts {
   readonly launched: LaunchedBroker;
-  /** Starts a new, empty broker with the same addresses; null if the data is on disk. */
+  /** Starts a new, empty broker with the same addresses. This field is null if the broker keeps its data on disk. */
   readonly relaunch: ((addresses: Settings) => Promise<LaunchedBroker>) | null;
   /** Topics to create at startup and after each reset. */
   readonly topics: readonly NewTopic[];
@@ -136,7 +136,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     return this.#lifetime.isOpen && this.#launched.failure() === undefined;
   }
 
-  /** A list with only this broker, so that test helpers can treat it like a cluster. */
+  /** A list that contains only this broker, so that test helpers can treat a single broker like a cluster. */
   get brokers(): readonly ClusterBroker[] {
     return [this];
   }
@@ -176,8 +176,8 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * Resolves with the error if the broker's metadata disk fails. All calls then fail until a reset, which also replaces
-   * this promise.
+   * A promise that resolves with the error if the broker's metadata disk fails. After that, every call fails until the
+   * broker is reset. A reset also replaces this promise with a new one.
    */
   get failed(): Promise<BrokerFailedError> {
     return this.#launched.failed;
@@ -206,7 +206,7 @@ export class EmbeddedBroker extends EmbeddedClient implements AsyncDisposable {
     if (failure !== undefined) {
       if (this.#relaunch === null) throw failure;
       const addresses = addressesOf(this.#launched);
-      // The disk failed, so the broker cannot stop cleanly. Its data is not needed.
+      // Ignore errors, because a broker whose disk has failed cannot stop cleanly, and its data is no longer needed.
       await this.#launched.stop().catch(() => {});
       this.#launched = await this.#relaunch(addresses);
       return;

@@ -22,8 +22,8 @@ import { EmbeddedTransaction, type Transaction } from './transaction.ts';
 
 const DEFAULT_MAX_MESSAGES = 500;
 /**
- * The default `waitFor` timeout. It is below the 5 s test timeout of vitest and jest, which would otherwise hide the
- * reason for a failure.
+ * The default `waitFor` timeout. It is shorter than the 5 s test timeout of vitest and jest, so that a failing test
+ * reports what it was waiting for instead of a generic timeout.
  */
 const WAIT_TIMEOUT_MS = 4_000;
 const WAIT_INTERVAL_MS = 50;
@@ -37,11 +37,11 @@ const WAIT_OPTIONS = ['timeout', 'interval'];
  * @example await broker.consume('orders', { partition: 1, offset: 10, maxMessages: 5 });
  */
 export interface ConsumeOptions {
-  /** Default: 0. */
+  /** The partition to read. Default: 0. */
   readonly partition?: number;
-  /** Default: `earliest`. */
+  /** The offset to start reading at. Default: `earliest`. */
   readonly offset?: StartOffset;
-  /** Default: 500. */
+  /** The maximum number of messages to return. Default: 500. */
   readonly maxMessages?: number;
   /** How long to wait for the first message. Default: 0. */
   readonly maxWaitMs?: number;
@@ -60,15 +60,23 @@ export type EmbeddedQueueOptions = QueueOptions & Pick<ConnectionOptions, 'clien
  * @example await broker.waitForRecords('orders', 3, { timeout: 10_000 });
  */
 export interface WaitOptions {
-  /** In milliseconds. Default: `waitTimeoutMs` of the broker or cluster, initially 4,000. */
+  /**
+   * How long to wait, in milliseconds. Defaults to the broker's or cluster's `waitTimeoutMs`, which is initially 4,000.
+   */
   readonly timeout?: number;
-  /** Polling interval in milliseconds while nothing changes in the broker. Default: 50. */
+  /**
+   * How often to check the condition, in milliseconds. It is also checked whenever the broker's state changes. Default:
+   * 50.
+   */
   readonly interval?: number;
 }
 
 /** Test helpers to produce, consume and wait on an embedded broker or cluster. */
 export abstract class EmbeddedClient {
-  /** The default timeout of `waitFor` and all other methods that wait, in milliseconds. A reset keeps it. */
+  /**
+   * The default timeout, in milliseconds, of `waitFor` and all other methods that wait. Resetting the broker does not
+   * change it.
+   */
   waitTimeoutMs: number = WAIT_TIMEOUT_MS;
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
@@ -89,7 +97,7 @@ export abstract class EmbeddedClient {
   protected abstract openLink(): EmbeddedLink;
   /** @internal Opens an additional client that is subject to faults and uses the brokers' clock. */
   protected abstract openClient(clientId: string): { readonly cluster: Cluster; close(): unknown };
-  /** @internal A running broker, whose sandbox encodes messages with schemas. */
+  /** @internal Returns a running broker. Its sandbox is used to encode messages that have schemas. */
   protected abstract runningBroker(): Broker;
   /** @internal */
   protected abstract readonly brokerClock: Clock;
@@ -112,9 +120,9 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Produces one or more messages and resolves once they are written. Rejects with a `KafkaError` if any message fails;
-   * earlier messages may have been written. See `client.produce` for per-message results. With a schema, the key or value
-   * is data, which is encoded in Confluent's wire format.
+   * Produces one or more messages and resolves once they are written. Rejects with a `KafkaError` if any message fails,
+   * in which case earlier messages may have been written. See `client.produce` for per-message results. If a schema is
+   * given, pass the key or value as plain data; it is encoded with that schema in Confluent's wire format.
    */
   produce(topic: string, message: Message, options?: ProduceOptions & SchemaOptions): Promise<ProducedMessage>;
   produce(
@@ -201,7 +209,10 @@ export abstract class EmbeddedClient {
     return queue;
   }
 
-  /** All committed messages of a topic, partition by partition. Empty if the topic does not exist. */
+  /**
+   * Returns all committed messages of a topic, ordered by partition. Returns an empty array if the topic does not
+   * exist.
+   */
   async records(topic: string): Promise<ConsumedMessage[]> {
     const { topics } = await this.client.metadata([topic]);
     const partitions = topics.flatMap((each) => each.partitions.map(({ partitionIndex }) => partitionIndex));
@@ -263,7 +274,7 @@ export abstract class EmbeddedClient {
     throwIfFailed(deleted!, `DeleteTopics for ${name}`);
   }
 
-  /** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
+  /** Returns a topic's metadata. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
   getTopicMetadata(name: string): Promise<TopicMetadata> {
     return this.openLink().topicMetadata(name, { allowAutoTopicCreation: false });
   }
@@ -275,9 +286,9 @@ export abstract class EmbeddedClient {
   }
 
   /**
-   * Retries `callback` while it throws, rejects or returns `false`, and resolves to its result. Calls it immediately,
-   * after each change in the broker, and at the polling interval. Rejects with the last error on timeout. If `options`
-   * is a number, it is the timeout.
+   * Calls `callback` repeatedly until it no longer throws, rejects or returns `false`, and resolves to its result. The
+   * callback is called immediately, after each change in the broker, and at the polling interval. On timeout, rejects
+   * with the last error. If `options` is a number, it is used as the timeout.
    */
   async waitFor<T>(callback: () => T | Promise<T>, options: number | WaitOptions = {}): Promise<T> {
     const given = typeof options === 'number' ? { timeout: options } : options;

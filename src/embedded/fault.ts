@@ -23,8 +23,8 @@ export interface FaultTarget {
   /** How many requests are affected. Default: all. */
   readonly count?: number;
   /**
-   * Processes the request and applies the fault only to its response, so the request takes effect but the client does
-   * not find out. By default the request is not processed.
+   * If set, the request is processed normally and the fault applies only to its response, so the request takes effect
+   * without the client finding out. By default, the fault applies before the request is processed.
    */
   readonly after?: true;
 }
@@ -47,9 +47,9 @@ export type FaultEffect =
   | RefusedWrites;
 
 /**
- * Fails disk writes to all logs, or only to the logs of `topic`. With `api` or `clientId`, all such writes fail while a
- * matching request is in progress, since the disk cannot attribute writes to requests. Works only with in-memory
- * brokers.
+ * Makes disk writes fail, either for all logs or only for the logs of `topic`. If `api` or `clientId` is set, all of
+ * those writes fail for as long as a matching request is in progress, because the disk cannot tell which request caused
+ * a write. Works only with in-memory brokers.
  */
 export interface RefusedWrites {
   readonly refuseWrites: (typeof DISK_ERRORS)[number];

@@ -23,7 +23,7 @@ const BROKER_CLIENT_ID = /^broker-\d+(-|$)/;
 export class Faults {
   readonly #options: FaultsOptions;
   readonly #active = new Set<ActiveFault>();
-  /** Faults that still hold requests, even if their count is exhausted. */
+  /** Faults that are still holding requests, including faults that have already reached their `count`. */
   readonly #holding = new Set<ActiveFault>();
   /** Per connection, the promise that its next request must wait for. */
   readonly #held = new WeakMap<object, Promise<void>>();
@@ -109,7 +109,7 @@ export class Faults {
     if (isHolding(fault)) {
       const until = Promise.all([before, this.#hold(active, fault, context)]).then(() => {});
       this.#held.set(session, until);
-      // A local client has no connection to close, so unblock its later requests.
+      // An in-process client has no connection that could be closed, so let its later requests proceed.
       until.catch(() => {
         if (this.#held.get(session) === until) this.#held.delete(session);
       });

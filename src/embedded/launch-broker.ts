@@ -51,7 +51,7 @@ const EMBEDDED_CONFIGS = {
   // kafkajs and other clients wait up to 5 s for the in-flight fetch before disconnecting a consumer. Capping the fetch
   // wait at 50 ms cuts this to 25 ms on average, but costs 1% of a core per idle kafkajs consumer.
   'samsa.fetch.max.wait.ms': 50,
-  // Tests move the clock on purpose, also between two starts.
+  // Tests change the clock on purpose, even between restarts, so the broker accepts clock jumps immediately.
   'samsa.clock.jump.grace.ms': 0,
 };
 /** In-memory brokers are only used in tests, so one partition per internal topic is enough. Creating 50 is slow. */

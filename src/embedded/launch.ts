@@ -22,15 +22,17 @@ export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 /** Options that only `samsa start --test` sets. */
 export interface InternalOptions {
-  /** Whether to bind the port of `http.listeners`, but load the HTTP server only when a client connects. */
+  /**
+   * If true, the `http.listeners` port is bound at startup, but the HTTP server is not loaded until a client connects.
+   */
   readonly defersHttp?: boolean;
-  /** The source of `KAFKA_CREATE_TOPICS`. */
+  /** The environment from which `KAFKA_CREATE_TOPICS` is read. */
   readonly env?: NodeJS.ProcessEnv;
 }
 
 export interface LaunchOptions extends Pick<InternalOptions, 'defersHttp'> {
   readonly settings: Settings;
-  /** Used to format an empty directory. Default: a random ID. */
+  /** The cluster ID with which an empty data directory is formatted. Default: a random ID. */
   readonly clusterId?: string;
   readonly fs?: FileSystem;
   readonly executor?: Executor;
@@ -65,9 +67,9 @@ export interface LaunchedBroker {
   schemaRegistryUrl(): string;
   /** Resolves if the broker's metadata disk fails. */
   readonly failed: Promise<BrokerFailedError>;
-  /** Undefined while the broker is healthy. */
+  /** Returns the error that made the broker fail, or undefined while the broker is healthy. */
   failure(): BrokerFailedError | undefined;
-  /** Stops the broker; best effort after a failure. */
+  /** Stops the broker. If the broker has already failed, the shutdown is best-effort. */
   stop(): Promise<void>;
 }
 
@@ -152,7 +154,7 @@ export async function launch({
   }
 }
 
-/** The broker's addresses as settings for a replacement broker. */
+/** Returns settings that make a replacement broker listen on the same addresses as this one. */
 export function addressesOf({ broker, http }: LaunchedBroker): Settings {
   const listeners = broker.boundListeners.map(({ name, host, port }) => `${name}://${hostAndPort(host ?? '', port)}`);
   const ofHttp = { 'http.listeners': http?.listeners, 'schema.registry.listeners': http?.schemaRegistryListeners };

@@ -14,7 +14,7 @@ export class Lifetime {
     return this.#closing === undefined;
   }
 
-  /** Throws after `close`. */
+  /** Throws if `close` has been called. */
   expectOpen(): void {
     if (!this.isOpen) throw new Error(`the ${this.#what} is closed; start another one`);
   }

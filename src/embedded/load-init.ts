@@ -1,7 +1,10 @@
 import type { Init } from '../services/init/init.ts';
 import type { InitState } from '../services/init/init-state.ts';
 
-/** Reads the declared state, if there is any. Its code and libraries are loaded only in that case. */
+/**
+ * Reads the initial state from the `init` option or the environment, if any is given. The module that handles it is
+ * loaded only when needed.
+ */
 export async function loadInit(
   given: string | InitState | undefined,
   env: NodeJS.ProcessEnv = {},

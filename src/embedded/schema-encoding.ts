@@ -1,4 +1,7 @@
-/** The `keySchema` and `valueSchema` options of `produce`. Loaded by the first call that has one. */
+/**
+ * Implements the `keySchema` and `valueSchema` options of `produce`. This module is loaded the first time either option
+ * is used.
+ */
 import { KafkaError } from '../../protocol/errors.ts';
 import type { Broker } from '../broker/node/broker.ts';
 import type { Cluster } from '../client/cluster.ts';

@@ -1,7 +1,10 @@
 import type { Message } from '../client/messages.ts';
 import type { SchemaChoice } from '../services/schema-registry/wire.ts';
 
-/** The subject defaults to `<topic>-key` or `<topic>-value`. A `schema` is registered there first. */
+/**
+ * Selects the schema used to encode keys or values. The subject defaults to `<topic>-key` or `<topic>-value`. If
+ * `schema` is given, it is first registered under that subject.
+ */
 interface ProduceSchema extends SchemaChoice {
   readonly schema?: string | object;
   readonly schemaType?: 'AVRO' | 'JSON' | 'PROTOBUF';

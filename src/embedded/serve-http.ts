@@ -23,8 +23,9 @@ export async function serveHttp(options: ServeHttpOptions): Promise<HttpServer |
 }
 
 /**
- * Like `serveHttp`, but defers loading until the first connection if there is a single listener on 127.0.0.1. That
- * applies to the schema registry's listener, and with `defersHttp` also to the one in `http.listeners`.
+ * Like `serveHttp`, but if there is only one listener and it is on 127.0.0.1, the server code is not loaded until the
+ * first connection. A schema registry listener always qualifies; a listener in `http.listeners` qualifies only if
+ * `defersHttp` is set.
  */
 export async function serveHttpLazily(options: ServeHttpOptions, defersHttp: boolean): Promise<ServedHttp | null> {
   const { config, broker } = options;

@@ -29,7 +29,7 @@ export function newTopics(topics: StartTopics): NewTopic[] {
   });
 }
 
-/** Leaves existing topics unchanged. */
+/** Creates the topics that do not exist yet, and leaves existing topics unchanged. */
 export async function createMissingTopics(
   client: Pick<LocalClient, 'createTopics'>,
   topics: readonly NewTopic[],

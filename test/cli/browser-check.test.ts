@@ -2,7 +2,8 @@ import { expect, test } from 'vitest';
 import { rejectBrowsers } from '../../src/cli/test-mode/browser-check.ts';
 
 test.each([
-  // The Host header, then whether it is allowed on a loopback address and on all addresses.
+  // Each case lists a Host header, whether it is allowed when the server is bound to a loopback address, and whether it
+  // is allowed when the server is bound to all addresses.
   ['127.0.0.1:8083', true, true],
   ['[::1]:8083', true, true],
   ['LOCALHOST:8083', true, true],
@@ -25,11 +26,11 @@ test.each([
   expect(['127.0.0.1', '::1', '0.0.0.0'].map(isAllowed)).toEqual([onLoopback, onLoopback, onAll]);
 });
 
-test('the host of --control is allowed, since the ready line contains it', () => {
+test('the host given in --control is allowed, because the startup output tells clients to use it', () => {
   expect(() => rejectBrowsers({ host: 'laptop.local:8083' }, 'laptop.local', '127.0.1.1')).not.toThrow();
 });
 
-test('a browser cannot use a service name', () => {
+test('a browser request that addresses the server by a service name is rejected', () => {
   const headers = { host: 'kafka:8083', 'user-agent': 'Mozilla/5.0 (X11; Linux x86_64)' };
   expect(() => rejectBrowsers(headers, '0.0.0.0', '0.0.0.0')).toThrow('rejects browsers that use the name kafka');
 });

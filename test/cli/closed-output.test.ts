@@ -1,4 +1,6 @@
-/** Long-running commands exit when their output pipe is closed, tested with `… | head -1` in a real shell. */
+/**
+ * Checks that long-running commands exit when their output pipe is closed, by running `… | head -1` in a real shell.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';

@@ -104,7 +104,7 @@ function written(name: string, content: string | Buffer): string {
 }
 
 describe('samsa dump-log output matches Kafka', () => {
-  test.each(kafkaRuns)('with flags $flags on $files.length file(s)', async ({ flags, files, stdout }) => {
+  test.each(kafkaRuns)('with the flags $flags and $files.length input file(s)', async ({ flags, files, stdout }) => {
     const paths = files.map((file) => join(GOLDEN, file));
     const ours = await dump(paths, asFlags(flags));
     expect(ours.stdout.replaceAll(GOLDEN, '')).toBe(stdout);
@@ -124,7 +124,8 @@ describe('samsa dump-log output matches Kafka', () => {
 });
 
 describe('log segment validation', () => {
-  // From Kafka's dump of txn-0: the second batch is the marker at offset 10, at byte 226.
+  // According to Kafka's dump of txn-0, the second batch is the transaction marker at offset 10, which starts at byte
+  // 226.
   const markerOffset = 10;
   const markerPosition = 226;
 
@@ -191,7 +192,7 @@ describe('log segment validation', () => {
 
   test('detects unreadable records only with deep iteration', async () => {
     const batch = buildBatch([{ timestamp: 5, key: null, value: Buffer.from('abc') }]);
-    // Overstate the record count by one, with a matching checksum.
+    // Make the record count one too high, and recompute the checksum so that it still matches.
     batch.writeInt32BE(2, 57);
     const { crc32c } = await import('../../protocol/records/crc32c.ts');
     batch.writeUInt32BE(crc32c(batch, 21), 17);
@@ -371,7 +372,7 @@ describe('command line', () => {
     expect(stdout).toContain(' key: 255 payload: v\n');
   });
 
-  test('verdicts can be disabled', async () => {
+  test('the verdict on whether each file is valid can be turned off', async () => {
     expect((await dump([join(GOLDEN, 'kafka-log', 'txn-0')], { verdict: false })).stderr).toBe('');
   });
 
@@ -398,7 +399,7 @@ describe('command line', () => {
   });
 });
 
-test('random bytes in any file type produce a verdict, not a crash', async () => {
+test('a file of any type that contains random bytes gets a validation result instead of causing a crash', async () => {
   const names = [LOG, '00000000000000000000.index', '00000000000000000000.timeindex', '00000000000000000000.txnindex'];
   names.push('00000000000000000009.snapshot', '00000000000000000000-0000000000.checkpoint', 'meta.properties');
   names.push('leader-epoch-checkpoint', 'quorum-state', 'partition.metadata', 'log-start-offset-checkpoint');

@@ -1,4 +1,6 @@
-/** Tests which directories `samsa` treats as its own when it runs in a user's project or on a new volume. */
+/**
+ * Tests which directories `samsa` accepts as its data directory when it runs in a user's project or on a new volume.
+ */
 import { execFile } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +11,7 @@ import { startTestBroker } from '../support/test-broker.ts';
 const MAIN = join(import.meta.dirname, '..', '..', 'dist', 'cli', 'main.js');
 const PROJECT = ['data/postgres-16/PG_VERSION', 'data/run-1/notes.deleted', 'data/run-1/out.log'];
 
-/** A temporary directory with empty files. */
+/** Creates a temporary directory that contains the given files, all empty. */
 function project(files: readonly string[]) {
   const cwd = realpathSync(mkdtempSync(join(tmpdir(), 'samsa-foreign-')));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
@@ -63,7 +65,7 @@ test("defaults to ./samsa-data and leaves a project's ./data alone", async () =>
 });
 
 test.each(['data', 'data/node1'])(
-  './data remains the default directory if Samsa has used ./%s before',
+  './data remains the default directory if ./%s already holds Samsa data',
   async (directory) => {
     const { cwd, samsa } = project([]);
     await (await startTestBroker({ 'log.dirs': join(cwd, directory) }, cwd)).broker.stop();
@@ -71,7 +73,7 @@ test.each(['data', 'data/node1'])(
   },
 );
 
-test('./data is not the default if it belongs to Apache Kafka', async () => {
+test('./data is not used as the default directory if it holds Apache Kafka data', async () => {
   const { cwd, samsa } = project(['data/meta.properties', 'data/recovery-point-offset-checkpoint']);
   expect((await samsa('info')).output).toContain(`${cwd}/samsa-data does not exist`);
 });

@@ -21,7 +21,8 @@ const CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
 const DIRECTORY = 'Q1UIpZscRr62diCh2hCYZw';
 
 /**
- * A script for another process that repeatedly creates and locks a directory, then checks that the lock still exists.
+ * A script to run in another process. It repeatedly creates and locks a directory, and then checks that the lock still
+ * exists.
  */
 const LOCKS_AGAIN_AND_AGAIN = `
   const fs = require('node:fs');
@@ -166,7 +167,7 @@ describe('samsa format', () => {
     expect(existsSync(join(directory, 'a'))).toBe(false);
   });
 
-  it('succeeds in one of three concurrent runs on the same directories; the others report a conflict', async () => {
+  it('succeeds for only one of three concurrent runs on the same directories, and the other two report a conflict', async () => {
     const codes = await Promise.all([run(), run({ clusterId: 'BYoa2hTtRsGZ0XrC9bBtJQ' }), run()]);
     expect(codes.sort()).toEqual([0, 1, 1]);
     expect(err.trimEnd().split('\n')).toHaveLength(2);

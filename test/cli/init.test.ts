@@ -1,4 +1,4 @@
-/** Tests `--init` and `KAFKA_CREATE_TOPICS` with the built command. */
+/** Tests `--init` and `KAFKA_CREATE_TOPICS` by running the compiled `samsa` command. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -50,7 +50,7 @@ test('samsa start creates the topics from the file and from KAFKA_CREATE_TOPICS 
   expect(resources[0]!.configEntries[0]!.configValue).toBe('compact,delete');
 });
 
-test('a reset in test mode returns to the declared state', async () => {
+test('a reset in test mode restores the state declared in the init file', async () => {
   const { controlUrl } = await samsa(INIT, ['start', '--test']).lineWith('controlUrl');
   await fetch(`${controlUrl}/topics/orders/records`, { method: 'POST', body: '{"records":[{"value":"x"}]}' });
   expect((await fetch(`${controlUrl}/reset`, { method: 'POST' })).status).toBe(204);

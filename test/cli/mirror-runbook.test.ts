@@ -1,4 +1,4 @@
-/** Executes the commands of docs/mirroring.md against two brokers. */
+/** Runs the commands from docs/mirroring.md against two brokers. */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { startTestBroker } from '../support/test-broker.ts';

@@ -1,4 +1,7 @@
-/** Mirrors whose source requires TLS and authentication, and what a mirror must not reveal. */
+/**
+ * Tests mirrors whose source cluster requires TLS and authentication, and checks that a mirror does not leak sensitive
+ * information.
+ */
 import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer as createHttpServer } from 'node:http';
@@ -28,7 +31,7 @@ const OAUTH_CLIENT = {
   'sasl.oauthbearer.client.credentials.client.secret': 'alice-secret',
 };
 
-/** A temporary directory, and a function that writes text or properties to a file in it. */
+/** Creates a temporary directory, along with a function that writes text or properties to a file in that directory. */
 async function files() {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
@@ -49,7 +52,7 @@ async function listen(server: Server): Promise<string> {
 const problemsOf = async (port: number, mirror: string): Promise<string[]> =>
   JSON.parse(await samsa(port, `samsa mirror status ${mirror} --json`)).problems;
 
-it("mirrors over mutual TLS, PLAIN, SCRAM and OAuth, with only a consumer's ACLs", async () => {
+it('mirroring works with mutual TLS, PLAIN, SCRAM and OAuth, and requires only the ACLs of a consumer', async () => {
   const [{ directory, write }, provider] = [await files(), await startIdentityProvider()];
   onTestFinished(provider.close);
   const ca = authority();
@@ -111,7 +114,7 @@ it("mirrors over mutual TLS, PLAIN, SCRAM and OAuth, with only a consumer's ACLs
   expect([metadata.includes('bootstrap.servers'), metadata.includes('alice-secret')]).toEqual([true, false]);
 });
 
-it('with samsa.mirror.config.dir, a mirror connects only to the servers in its file', async () => {
+it('with samsa.mirror.config.dir, a mirror connects only to the servers listed in its config file', async () => {
   const { directory, write } = await files();
   await write('other.properties', { 'bootstrap.servers': '127.0.0.1:1' });
   await write('broken.properties', { 'security.protocol': 'top-secret' });
@@ -126,7 +129,7 @@ it('with samsa.mirror.config.dir, a mirror connects only to the servers in its f
   }
 });
 
-it("a mirror's status does not quote the responses of other servers", async () => {
+it("a mirror's status does not reveal the contents of responses from other servers", async () => {
   const { write } = await files();
   const web = await listen(
     createHttpServer((request, response) => response.writeHead(Number(request.url!.slice(1, 4))).end('top secret')),

@@ -1,4 +1,4 @@
-/** `--port`, `--http-port`, `--data-dir`, and units in `--set`. */
+/** Tests the `--port`, `--http-port` and `--data-dir` options, and values with units in `--set`. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';

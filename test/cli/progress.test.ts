@@ -9,7 +9,7 @@ function barOn(isTTY: boolean) {
   return { state, bar: new ProgressBar(stream, { monotonic: () => state.nowMs }) };
 }
 
-test('the rate and the remaining time ignore work that was done before a resume', () => {
+test('the progress rate and the estimated time remaining ignore work that was done before the operation was resumed', () => {
   const { state, bar } = barOn(true);
   bar.update({ label: 'copying', done: 400, total: 1000, bytes: 0 });
   state.nowMs = 30_000;
@@ -19,7 +19,7 @@ test('the rate and the remaining time ignore work that was done before a resume'
   expect(state.written[1]).toMatch(/^\r {67}\r$/);
 });
 
-test('without a terminal, a line is printed every ten seconds', () => {
+test('a progress line is printed every ten seconds if the output is not a terminal', () => {
   const { state, bar } = barOn(false);
   for (; state.nowMs <= 25_000; state.nowMs += 1000) bar.update({ label: 'lag', done: state.nowMs / 10, total: 4000 });
   bar.clear();

@@ -1,4 +1,4 @@
-/** Executes the runbook of docs/cluster-recovery.md on real directories and ports. */
+/** Runs the recovery procedure from docs/cluster-recovery.md, using real directories and ports. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,7 @@
-/** Tests `samsa start --test` through its ready line and sockets only, as a wrapper in another language uses it. */
+/**
+ * Tests `samsa start --test` the way a wrapper library in another language would use it: only through the line that it
+ * prints when it is ready, and through its sockets.
+ */
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -12,7 +15,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test
 import { controlRoutes } from '../../src/cli/test-mode/control-routes.ts';
 import { runTestMode, type TestModeOptions } from '../../src/cli/test-mode/test-mode.ts';
 import { startBroker } from '../../src/index.ts';
-// Test mode imports these lazily, which is slow when each module must be compiled first.
+// Preload the modules that test mode imports lazily, because compiling them during a test is slow.
 import '../../src/embedded/cluster/launch-cluster.ts';
 import '../../src/services/http/server/http-server.ts';
 import * as api from '../support/apis.ts';
@@ -65,7 +68,7 @@ describe('a single broker', () => {
   const produce = (...records: object[]) => samsa.call('POST /topics/orders/records', { records });
   const HELLO = { topic: 'greetings', value: 'Hello' };
 
-  test('the ready line has free loopback addresses that accept Kafka clients', async () => {
+  test('the line printed on startup lists free loopback addresses that accept Kafka clients', async () => {
     const url = expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+$/);
     const { bootstrapServers } = samsa.ready;
     const urls = { httpUrl: url, schemaRegistryUrl: url };
@@ -117,7 +120,7 @@ describe('a single broker', () => {
     expect((await samsa.call('GET /topics/orders')).body.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
-  test('a wait returns the records, or times out with the reason', async () => {
+  test('a request to wait for records returns them, or times out with an explanation', async () => {
     const waiting = samsa.call('POST /topics/orders/wait', { count: 2, ...LONG });
     await produce({ value: 'tea' });
     await produce({ value: 'milk' });
@@ -161,7 +164,7 @@ describe('a single broker', () => {
     expect(response.body.topics[0].partitions).toMatchObject([{ lowWatermark: '1', errorCode: 0 }]);
   });
 
-  test('a fault affects clients the given number of times, but not the control interface', async () => {
+  test('an injected fault affects client requests the given number of times, and never affects the control interface', async () => {
     const fault = { api: 'Produce', error: 'TOPIC_AUTHORIZATION_FAILED', count: 1 };
     const { body } = await samsa.call('POST /faults', { ...fault, topic: null });
     expect(body).toEqual({ id: body.id, fired: 0, fault });
@@ -176,7 +179,7 @@ describe('a single broker', () => {
     expect((await samsa.call(`GET /faults/${body.id}`)).status).toBe(404);
   });
 
-  test('requests held by a barrier resume when it is removed', async () => {
+  test('requests blocked by a barrier resume when the barrier is removed', async () => {
     const { id } = (await samsa.call('POST /faults', { api: 'Produce', barrier: true })).body;
     const produced = samsa.http('POST /produce', HELLO);
     expect((await samsa.call(`POST /faults/${id}/wait`, LONG)).body.fired).toBe(1);

@@ -45,7 +45,8 @@ function golden(file: string): string {
   return gunzipSync(readFileSync(new URL(`../golden/${file}`, import.meta.url))).toString();
 }
 
-// ApiVersionsRequest v3 from client "c", correlation ID 7: API key 18, software "s" version "1".
+// An ApiVersionsRequest v3 frame (API key 18) with client ID "c", correlation ID 7, software name "s" and software
+// version "1".
 const apiVersionsFrame = '0012000300000007000163000273023100';
 const apiVersionsJson = {
   header: { requestApiKey: 18, requestApiVersion: 3, correlationId: 7, clientId: 'c' },
@@ -193,7 +194,8 @@ describe('samsa wire --frame', () => {
   test('decodes a response using the header version that matches its API version', async () => {
     const given = await ask(
       [
-        // A non-flexible version, a flexible version, and ApiVersions, whose response header is never flexible.
+        // The cases are a non-flexible version, a flexible version, and ApiVersions, whose response header is never
+        // flexible.
         { name: 'HeartbeatResponse', version: 3, hex: sized('0000000700000000001b') },
         { name: 'HeartbeatResponse', version: 4, hex: sized('000000070000000000001b00') },
         { name: 'ApiVersionsResponse', version: 3, hex: sized('000000070023010000000000') },
@@ -216,7 +218,7 @@ describe('samsa wire --frame', () => {
   });
 
   test('accepts an unprefixed frame whose first bytes happen to look like a size prefix', async () => {
-    // Correlation ID 6, followed by exactly 6 bytes.
+    // The correlation ID is 6 and exactly 6 bytes follow it, so it could be mistaken for a size prefix.
     const hex = '00000006000000010016';
     expect(await askOne({ name: 'HeartbeatResponse', version: 1, hex }, true)).toMatchObject({
       json: { header: { correlationId: 6 }, body: { throttleTimeMs: 1, errorCode: 22 } },

@@ -12,7 +12,10 @@ import { clientConfig } from '../../src/client/client-config.ts';
 import { SystemClock } from '../../src/common/platform/clock.ts';
 import { systemRandom } from '../../src/common/platform/random.ts';
 
-/** Supports ApiVersions up to v4, like Apache Kafka 4.3, and rejects later versions with a v0 response (KIP-511). */
+/**
+ * Starts a fake broker that, like Apache Kafka 4.3, supports ApiVersions up to v4 and rejects later versions with a v0
+ * response (KIP-511).
+ */
 async function startOldBroker(versions: number[]): Promise<number> {
   const apiKeys = [
     { apiKey: 3, minVersion: 0, maxVersion: 12 },

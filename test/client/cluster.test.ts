@@ -157,7 +157,7 @@ describe('cluster client', () => {
         }
         const response = await send(api, body, ...rest);
         if (api[0].name === metadataRequest.name) {
-          // Partition 0 is led by another broker, at the same address.
+          // Make it look as if partition 0 is led by another broker that has the same address.
           const { brokers, topics } = response as unknown as Decoded<typeof metadataResponse>;
           brokers.push({ ...brokers[0]!, nodeId: 99 });
           for (const each of topics[0]?.partitions ?? []) if (each.partitionIndex === 0) each.leaderId = 99;
@@ -221,7 +221,7 @@ describe('cluster client', () => {
     expect(read).toEqual([1, 0]);
   });
 
-  test("a client created by apart() shares its parent's known brokers and is closed with it", async () => {
+  test('a client created by apart() knows the same brokers as its parent, and is closed when the parent is closed', async () => {
     const { port } = await startTestBroker();
     let isBootstrapGone = false;
     const cluster = clusterAt(port, { 'bootstrap.servers': `localhost:${port}` }, (address, ...rest) =>

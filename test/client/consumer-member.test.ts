@@ -94,7 +94,7 @@ test('a consumer keeps its position in partitions that stay assigned to it, even
   cluster.close();
 });
 
-test('a removed member commits nothing, and rejoins at the committed offsets', async () => {
+test('a member that was removed from the group commits nothing, and resumes from the committed offsets after it rejoins', async () => {
   const { consumer, cluster, client } = await member('consumer', () => undefined);
   const members = (await findGroup(cluster, 'g')).members.map(({ memberId }) => ({ memberId }));
   await client.request([leaveGroupRequest, leaveGroupResponse], 5, { groupId: 'g', members });
@@ -124,7 +124,7 @@ test('a commit with a stale epoch is retried with the new epoch (Apache Kafka be
   expect((await committedOffsets(client.cluster, 'g', null)).get('t-0')?.offset).toBe(1);
 });
 
-test("a late commit does not overwrite the next owner's commit", async () => {
+test("a late offset commit does not overwrite the commit from the partition's next owner", async () => {
   const { client, newMember, watched } = await twoPartitions();
   let commits = 0;
   const other = newMember(watched());

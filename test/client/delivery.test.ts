@@ -6,7 +6,7 @@ import { toRecord } from '../../src/client/messages.ts';
 /** Two records of this size do not fit in one batch. */
 const LARGE_BYTES = 400 * 1024;
 
-test('a batch with an unknown outcome is retried before later batches, regardless of subsequent errors', async () => {
+test('a batch that may or may not have been written is retried before later batches, regardless of subsequent errors', async () => {
   const placed = ['a', 'b'].map((letter) => ({
     partition: 0,
     record: toRecord({ value: letter.repeat(LARGE_BYTES) }, 0),
@@ -54,7 +54,7 @@ test('after a disconnect, only unacknowledged batches are resent', async () => {
   expect(delivery.isUnsettled).toBe(false);
 });
 
-test('a batch with an unknown outcome is split if it is too large for the topic', async () => {
+test('a batch that may or may not have been written is split if it is too large for the topic', async () => {
   const placed = ['a', 'b'].map((value) => ({ partition: 0, record: toRecord({ value }, 0) }));
   const delivery = new Delivery('t', placed);
   const errors = ['NOT_LEADER_OR_FOLLOWER', 'MESSAGE_TOO_LARGE', 'NONE', 'NONE'] as const;

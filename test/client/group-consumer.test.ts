@@ -43,7 +43,7 @@ test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and consu
     expect(await read(consumer)).toHaveLength(1);
     expect(onTrouble).toHaveBeenCalledTimes(troubles);
   }
-  // No retry was scheduled: its backoff would be 50 ms, and heartbeat intervals are longer.
+  // Check that no retry was scheduled. A retry would set a 50 ms backoff timer, whereas heartbeat timers are longer.
   expect(after.mock.calls.filter(([delayMs]) => delayMs < 100)).toEqual([]);
   isAway = false;
   await consumer.close();
@@ -115,7 +115,7 @@ test.each(PROTOCOLS)('%s: a deleted topic does not prevent consuming and committ
 });
 
 test.each(PROTOCOLS)(
-  '%s: a leaderless partition does not delay other partitions, and is later read from the correct offset',
+  '%s: a leaderless partition does not delay other partitions, and is read from the correct offset once it has a leader',
   async (protocol) => {
     let isLed = false;
     const { consumer, cluster, client } = await newcomer(
@@ -155,7 +155,7 @@ test.each(PROTOCOLS)(
   },
 );
 
-test('classic: partitions of the previous generation are neither fetched nor committed after a rebalance', async () => {
+test('classic: partitions assigned in the previous generation are neither fetched nor committed after a rebalance', async () => {
   const requests: string[] = [];
   let isRebalancing = false;
   const { consumer, cluster } = await member('classic', (request) => {

@@ -1,4 +1,4 @@
-/** Test helpers for group consumers in either protocol. */
+/** Test helpers for consumers that use either the classic or the consumer group protocol. */
 import { expect, vi } from 'vitest';
 import { GroupConsumer } from '../../src/client/groups/group-consumer.ts';
 import { TimerDrivenClock } from '../support/clocks.ts';
@@ -11,7 +11,7 @@ type Protocol = (typeof PROTOCOLS)[number];
 /** Broker settings that make consumers select a given protocol. */
 export const ONLY = { classic: { 'group.coordinator.rebalance.protocols': 'classic' }, consumer: {} };
 
-/** Makes heartbeats 30 times more frequent. Longer delays, such as timeouts, are unchanged. */
+/** A clock that makes heartbeats 30 times more frequent. Longer delays, such as timeouts, are unchanged. */
 export class FastClock extends TimerDrivenClock {
   /** Extra milliseconds added to the monotonic time. */
   skippedMs = 0;
@@ -39,8 +39,8 @@ export class FastClock extends TimerDrivenClock {
 }
 
 /**
- * Creates a consumer of a topic with one message. `before` intercepts its requests and may respond instead of the
- * broker.
+ * Creates a consumer for a topic that contains one message. `before` intercepts the consumer's requests, and may
+ * respond in place of the broker.
  */
 export async function newcomer(
   protocol: Protocol,
@@ -66,7 +66,7 @@ export async function read(consumer: GroupConsumer) {
   }
 }
 
-/** A consumer that has joined the group and read the message. */
+/** Returns a consumer that has joined the group and read the topic's only message. */
 export async function member(protocol: Protocol, before: Before) {
   const made = await newcomer(protocol, before);
   expect(await read(made.consumer)).toHaveLength(1);

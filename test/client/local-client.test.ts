@@ -73,7 +73,7 @@ describe('local client', () => {
     expect(nextOffset).toBe(1_667);
   });
 
-  test('splits an oversized batch until it fits, and fails only a message that is itself too large', async () => {
+  test('splits an oversized batch until the parts are within the size limit, and fails a message only if it is too large on its own', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.createTopics([{ name: 'small', configs: { 'max.message.bytes': '2000' } }]);

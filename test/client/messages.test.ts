@@ -59,8 +59,8 @@ describe('converting messages to records', () => {
 const record = (value: string) => ({ timestamp: NOW_MS, key: null, value: Buffer.from(value) });
 
 /**
- * Offsets 0 and 1 are non-transactional. Producer 7 writes 2 (aborted at 4) and 5 (committed at 7); producer 8 writes 3
- * (committed at 6).
+ * Offsets 0 and 1 are non-transactional. Producer 7 writes offset 2 (abort marker at offset 4) and offset 5 (commit
+ * marker at offset 7). Producer 8 writes offset 3 (commit marker at offset 6).
  */
 const log = Buffer.concat([
   buildBatch([record('a'), record('b')], { baseOffset: 0, compression: 'gzip' }),

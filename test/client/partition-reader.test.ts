@@ -76,7 +76,7 @@ test.each([0, -1])('a seek is not undone by an in-flight fetch from offset %d', 
   await client.close();
 });
 
-/** A manually set clock whose timers fire without delay. */
+/** A clock whose time is set manually and whose timers fire without delay. */
 class StandingClock extends SystemClock {
   nowMs = 0;
 

@@ -5,7 +5,7 @@ import { prepareQueue } from '../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
 import { GROUP, Scene, TOPIC } from '../broker/share/scene.ts';
 
-test('a lock is lost as soon as its connection closes, not on the next request', () =>
+test('a record lock is considered lost as soon as the connection closes, without waiting for the next request', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {
     await scene.produce(1);
     const consumer = new ShareConsumer(scene.client, { groupId: GROUP, topics: [TOPIC] });
@@ -21,7 +21,8 @@ test('a new queue waits until all brokers have its offset reset config, even if 
     const { send } = PacedLink.prototype;
     const spy = vi.spyOn(PacedLink.prototype, 'send');
     onTestFinished(() => spy.mockRestore());
-    // The first broker queried has the configs; the following responses come from a lagging broker.
+    // The first broker to be queried has the new configs. The next responses come from a broker whose metadata is out
+    // of date.
     const resets = ['earliest', 'latest', 'latest', 'earliest'];
     spy.mockImplementation(async function (this: PacedLink, ...request) {
       const response = await send.apply(this, request);

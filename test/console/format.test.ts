@@ -48,7 +48,7 @@ test('a hex dump shows offsets and ASCII characters', () => {
   );
 });
 
-test('an excerpt of a long text starts shortly before the search term', () => {
+test('an excerpt from a long text starts shortly before the search term', () => {
   const text = `${'a'.repeat(5000)}\n  before NEEDLE after`;
   expect(excerpt(text, 'needle')).toEqual({ before: '… before ', found: 'NEEDLE', after: ' after' });
   expect(excerpt('all\n of it', '')).toEqual({ before: '', found: '', after: 'all of it' });
@@ -79,7 +79,7 @@ test('a timestamp outside the date range is shown as a number', () => {
   expect([dayOf(nanoseconds), clockTime(nanoseconds), isoTime(nanoseconds)]).toEqual(['', '–', '1700000000000000000']);
 });
 
-test('formats numbers with few significant digits', () => {
+test('rounds numbers to a few significant digits', () => {
   expect([0, 1023, 1024, 150 * 1024, 1.5 * 1024 ** 3].map(bytes)).toEqual([
     '0 B',
     '1023 B',
@@ -119,7 +119,7 @@ test('binary values display as bytes even if they happen to be valid UTF-8', () 
   expect(['AB', '{"a":1}'].map((data) => asShown(data, true))).toEqual([{ base64: 'QUI=' }, '{"a":1}']);
 });
 
-test('CSV export quotes cells and neutralizes formulas', () => {
+test('CSV export quotes cells and escapes spreadsheet formulas', () => {
   const message = { topic: 't', partition: 1, offset: 2, timestamp: 0 };
   const messages = [
     { ...message, key: '=1+1', value: 'a,"b"\nc', headers: {} },
@@ -133,7 +133,7 @@ test('CSV export quotes cells and neutralizes formulas', () => {
   ]);
 });
 
-test('aligns broker histories on one time axis, with gaps for missing samples', () => {
+test('aligns the metric histories of all brokers on one time axis, with gaps for missing samples', () => {
   const history = (seconds: number[], values: number[]) => ({
     ...{ intervalMs: 10_000, seconds, messagesIn: values, bytesIn: [], bytesOut: [] },
     ...{ produceMs: [], fetchMs: [], residentBytes: [], cpu: [] },

@@ -65,7 +65,7 @@ test('acknowledged messages survive killing the leader, which restarts on the sa
   expect(await brokersSeenBy(leader.address)).toHaveLength(3);
 });
 
-test('a gracefully stopped broker hands over partition leadership and the active controller role', async () => {
+test('a broker that shuts down gracefully hands over partition leadership and the active controller role', async () => {
   const controller = await cluster.activeController();
   await cluster.stop(controller);
   expect((await cluster.activeController()).nodeId).not.toBe(controller.nodeId);
@@ -78,7 +78,7 @@ test('a broker stops even if a client never closes its end of a connection', asy
   const { nodeId, address } = cluster.brokers[0]!;
   const socket = connect({ host: '127.0.0.1', port: Number(address.split(':').at(-1)), allowHalfOpen: true });
   onTestFinished(() => void socket.destroy());
-  // ApiVersions v0. The response proves that the broker has accepted the connection.
+  // Send an ApiVersions v0 request. Its response proves that the broker has accepted the connection.
   socket.write(Buffer.from('0000000a0012000000000001ffff', 'hex'));
   await once(socket, 'data');
   await cluster.stop(nodeId);
@@ -103,13 +103,14 @@ test('blocking the process for longer than the session timeout causes no failove
   };
   const before = await epochs();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_500);
-  // The controller commits the topic only if its quorum is healthy, and only after any changes caused by the pause.
+  // Creating a topic acts as a barrier: the controller commits it only if the quorum is healthy, and only after any
+  // changes caused by the pause.
   await cluster.createTopic('later');
   await cluster.produce('later', { value: 'tea' });
   expect(await epochs()).toEqual(before);
 });
 
-test('a cluster-wide fault fires on whichever broker gets the request, and a per-broker fault only on its own broker', async () => {
+test('a cluster-wide fault fires on whichever broker receives the request, and a per-broker fault fires only on that broker', async () => {
   const fault = cluster.faults.inject({ api: 'Metadata', error: 'BROKER_NOT_AVAILABLE', count: 1 });
   const clients = await Promise.all(cluster.addresses.map(connected));
   await Promise.all(clients.map((client) => client.request(api.metadata, 12, { topics: [] })));

@@ -71,7 +71,7 @@ describe('faults', () => {
     const delayed = produceTo(client, 't');
     const after = produceTo(client, 'u');
     await fault.whenFired();
-    // Requests on other connections are not held, while the first two requests are still waiting.
+    // A request on another connection goes through, even though the first two requests are still waiting.
     expect(await produceTo(await connected(broker), 't')).toBe(0);
     expect(await broker.records('u')).toEqual([]);
     await broker.clock.advance(3_600_000);
@@ -224,7 +224,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('refuseWrites stops failing writes once it is removed or its count is exhausted', async () => {
+  test('refuseWrites stops failing writes once it is removed or has fired the given number of times', async () => {
     const broker = await started();
     const client = await connected(broker);
     broker.faults.inject({ refuseWrites: 'EIO', clientId: 'struck' }).remove();

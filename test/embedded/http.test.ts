@@ -34,7 +34,7 @@ async function post(url: string, path: string, body: object, headers: Record<str
 
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
-/** A logger that records its messages, prefixed with the logger name. */
+/** Creates a logger that records each message, prefixed with the logger's name. */
 function remembering(): { readonly logger: Logger; readonly lines: string[] } {
   const lines: string[] = [];
   const make = (name: unknown): Logger => {
@@ -104,7 +104,7 @@ describe('an embedded broker with http.listeners', () => {
     expect((await createInstance()).status).toBe(200);
   });
 
-  test('the replacement for a broker with a failed disk has the same address', async () => {
+  test('a broker that is replaced after a disk failure keeps the same HTTP address', async () => {
     const broker = await started();
     const { httpUrl } = broker;
     await broker.createTopic('t');
@@ -140,7 +140,7 @@ describe('an embedded broker with http.listeners', () => {
   });
 });
 
-test('serveHttp serves HTTP for a Broker only if it is configured', async () => {
+test('serveHttp starts an HTTP server for a Broker only if HTTP is configured', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-http-'));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const set = [`log.dirs=${directory}`, 'listeners=PLAINTEXT://127.0.0.1:0'];

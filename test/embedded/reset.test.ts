@@ -105,7 +105,7 @@ describe('reset', () => {
     const clientInstanceId = 'AAAAAAAAAAAAAAAAAAAAKw';
     const ask = async () => (await client.request(subscriptions, 0, { clientInstanceId })).errorCode;
     expect(await ask()).toBe(0);
-    // THROTTLING_QUOTA_EXCEEDED: the request is repeated before the push interval has elapsed.
+    // Expect THROTTLING_QUOTA_EXCEEDED, because the request is repeated before the push interval has elapsed.
     expect(await ask()).toBe(89);
     await broker.reset();
     expect(await ask()).toBe(0);
@@ -122,7 +122,7 @@ describe('reset', () => {
     await expect(broker.reset()).rejects.toThrow('the broker is closed');
   });
 
-  test('a broker whose disk failed restarts on all its ports', async () => {
+  test('restarts a broker whose disk has failed, on the same ports as before', async () => {
     const configs = {
       listeners: 'FIRST://127.0.0.1:0,SECOND://127.0.0.1:0',
       'listener.security.protocol.map': 'FIRST:PLAINTEXT,SECOND:PLAINTEXT,CONTROLLER:PLAINTEXT',
@@ -186,7 +186,7 @@ describe('a permanent disk failure', () => {
   });
 });
 
-/** The messages of an error and of its chain of causes. */
+/** Returns the message of an error, followed by the messages of its chain of causes. */
 function causes(failure: unknown): string[] {
   return failure instanceof Error ? [failure.message, ...causes(failure.cause)] : [];
 }

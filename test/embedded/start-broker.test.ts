@@ -72,7 +72,7 @@ describe('embedded broker', () => {
     expect(all.map((records) => text(records))).toEqual(brokers.map((_, i) => [`${i}`]));
   });
 
-  test('await using closes the broker', async () => {
+  test('a broker declared with `await using` is closed at the end of its scope', async () => {
     let port = 0;
     {
       await using broker = await startBroker();
@@ -81,7 +81,7 @@ describe('embedded broker', () => {
     await expect(RawClient.connect(port)).rejects.toThrow('ECONNREFUSED');
   });
 
-  test('accepts Kafka configs and rejects invalid ones as Kafka does', async () => {
+  test('accepts Kafka configs, and rejects invalid ones in the same way as Kafka', async () => {
     const broker = await started({ configs: { 'num.partitions': 3, 'auto.create.topics.enable': false } });
     await expect(broker.produce('t', { value: 'a' })).rejects.toMatchObject({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
     await broker.createTopic('t');
@@ -254,7 +254,7 @@ describe('embedded broker', () => {
   });
 
   test('misspelt options and wrong types are rejected with an explanation', async () => {
-    // Call it as untyped JavaScript would.
+    // Bypass the type checker, as a plain JavaScript caller would.
     const start: (options: object) => Promise<EmbeddedBroker> = startBroker;
     await expect(start({ config: {} })).rejects.toThrow(
       'startBroker has no option config; it has storage, port, configs',
@@ -377,7 +377,7 @@ describe('embedded broker', () => {
     await expect(broker.waitFor(() => false, { timeout: 20 })).rejects.toThrow('() => false');
   });
 
-  test('waitForRecords resolves with all records once there are enough, and reports the count on timeout', async () => {
+  test('waitForRecords resolves with all records once enough have arrived, and its timeout error reports how many it found', async () => {
     const broker = await started();
     const found = broker.waitForRecords('t', 2, POLL_TIMEOUT_MS);
     await broker.produce('t', { value: 'a' });
@@ -433,7 +433,7 @@ describe('embedded broker', () => {
     expect(await caughtUp).toEqual([{ topic: 't', partition: 1, offset: 2 }]);
   });
 
-  test('waitFor rechecks after each append and topic creation, without a timer', async () => {
+  test('waitFor rechecks its condition after each append and topic creation, without waiting for a timer', async () => {
     const broker = await started();
     const noTimers = vi.spyOn(SystemClock.prototype, 'after').mockReturnValue({ cancel: () => {} });
     onTestFinished(() => noTimers.mockRestore());
@@ -481,7 +481,7 @@ describe('embedded broker', () => {
     expect(await waitFor(() => 0)).toBe(0);
   });
 
-  test('waitFor rejects with the last error', async () => {
+  test('waitFor rejects with the last error that its callback threw', async () => {
     const broker = await started();
     let calls = 0;
     const failing = () => Promise.reject(new Error(`call ${++calls}`));

@@ -1,6 +1,6 @@
 /**
- * With only `samsa.remote.storage` set, a real broker tiers new topics, and every kind of reader can read the tiered
- * records.
+ * Checks that setting only `samsa.remote.storage` makes a real broker move the data of new topics to remote storage,
+ * and that every kind of reader can read those records.
  */
 import { expect, it, onTestFinished } from 'vitest';
 import { startBroker } from '../../src/index.ts';

@@ -93,7 +93,8 @@ describe('the broker clock', () => {
       const inner = new SimulatedClock();
       const clock = new AdjustableClock(inner);
       const firedMs: number[] = [];
-      // Simulates an idle worker: a fetch waits for 50 ms, and the next fetch counts as upkeep.
+      // Simulate an idle worker: each fetch waits for 50 ms, and the timer for the next fetch is marked as a
+      // maintenance (`upkeep`) timer.
       const fetch = (): void => {
         clock.after(50, () => {
           firedMs.push(clock.monotonic());
@@ -120,7 +121,7 @@ describe('the broker clock', () => {
       await open.send('t', { value: 'never committed' });
       const turns = turnsOfTheLoop();
       await broker.clock.advance(8 * DAY_MS);
-      // Running every heartbeat and checkpoint of the week would take 10,000 turns.
+      // Running every heartbeat and checkpoint that is due during the week would take 10,000 event loop turns.
       expect(turns()).toBeLessThan(1_000);
       expect(await broker.records('t')).toEqual([]);
     });
@@ -135,7 +136,7 @@ describe('the broker clock', () => {
   test('advance accepts only a finite, non-negative number', async () => {
     const clock = new AdjustableClock(new SimulatedClock());
     for (const ms of ['5', Number.NaN, Number.POSITIVE_INFINITY, -1, undefined]) {
-      // Call it as untyped JavaScript would.
+      // Bypass the type checker, as a plain JavaScript caller would.
       await expect(Reflect.apply(clock.advance, clock, [ms])).rejects.toThrow(`cannot advance the clock by ${ms} ms`);
     }
   });
@@ -193,7 +194,7 @@ describe.each([
   });
 });
 
-test('waitTimeoutMs sets the default timeout of waits, and survives a reset', async () => {
+test('waitTimeoutMs sets the default timeout of the wait methods, and still applies after a reset', async () => {
   const broker = await started();
   broker.waitTimeoutMs = 20;
   await broker.reset();

@@ -54,7 +54,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['14']);
   });
 
-  test('includes unawaited calls in order, but not calls made after it completes', async () => {
+  test('includes calls that were not awaited, in order, but not calls made after it has completed', async () => {
     let late: Transaction | undefined;
     await broker.transaction((tx) => {
       late = tx;

@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { brokerHandlers } from '../../src/broker/handlers/table.ts';
 import { startBroker } from '../../src/index.ts';
-// This is imported lazily, which is slow when each module must be compiled first.
+// Preload this module. It is normally imported lazily, which is slow in tests because each module must be compiled
+// first.
 import '../../src/embedded/schema-encoding.ts';
 
 const PRICE = { type: 'record', name: 'Price', fields: [{ name: 'cents', type: 'int' }] };
@@ -25,13 +26,13 @@ test('misspelled names are errors at compile time and at run time', async () => 
   await expect(broker.produce('orders', { value: { cents: 1 } }, {})).rejects.toThrow('must be a string or bytes');
 });
 
-test('produce encodes keys and values with a schema, and registers a new one', async () => {
+test('produce encodes keys and values with a schema, and registers the schema if it is new', async () => {
   await using broker = await startBroker();
   const schemas = { keySchema: { schema: '"string"' }, valueSchema: { schema: PRICE } };
   await broker.produce('prices', { key: 'tea', value: { cents: 250 } }, schemas);
   await broker.produce('prices', [{ value: { cents: -1 } }, { key: 'a', value: null }], { valueSchema: {} });
   const hex = (await broker.records('prices')).map(({ key, value }) => [key?.toString('hex'), value?.toString('hex')]);
-  // The magic byte, the schema ID, and Avro's binary encoding.
+  // Each encoded value consists of the magic byte, the schema ID, and the Avro binary encoding.
   expect(hex).toEqual([
     ['000000000106746561', '0000000002f403'],
     [undefined, '000000000201'],

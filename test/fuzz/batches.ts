@@ -1,4 +1,6 @@
-/** Corrupt record batches with valid checksums, so that the corruption reaches the code that parses records. */
+/**
+ * Builds corrupt record batches that have valid checksums, so that the corruption reaches the code that parses records.
+ */
 
 import { allBatches } from '../../protocol/records/batch.ts';
 import { type BatchOptions, buildBatch, withCodec } from '../../protocol/records/builder.ts';
@@ -39,7 +41,10 @@ export function damagedBatch(random: FuzzRandom, batch: Buffer): Buffer {
   return damaged;
 }
 
-/** A batch with a random codec. The records, the compressed bytes or the decompressed size are corrupted. */
+/**
+ * Builds a batch with a random compression codec, and corrupts its records, its compressed bytes or its decompressed
+ * size.
+ */
 export function compressedBatch(random: FuzzRandom, batch: Buffer): Buffer {
   const codec = random.one(CODECS);
   let records = batch.subarray(BATCH_HEADER_BYTES);

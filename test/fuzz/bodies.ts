@@ -1,12 +1,15 @@
-/** Generates a body for any message from its schema. Most values are valid for the receiver's state; some are not. */
+/**
+ * Generates a body for any protocol message from its schema. Most of the generated values are valid given the
+ * receiver's current state, and some are deliberately invalid.
+ */
 import { type Field, type Fields, inVersions, isNullable, type ScalarKind } from '../../protocol/schema/table.ts';
 import { NUMBERS, STRINGS } from './corpus/values.ts';
 import type { FuzzRandom } from './support.ts';
 
 /**
- * Candidate values by field name, or by `parent.name`, which takes precedence. A function is called to get its value.
- * For an array field, a scalar is one element, and an array or null is the whole field. `undefined` generates a value
- * from the schema.
+ * Candidate values for fields, keyed by field name or by `parent.name` (which takes precedence). If a candidate is a
+ * function, it is called to produce the value. For an array field, a scalar candidate is used as one element, whereas
+ * an array or null is used as the whole field. If a candidate is `undefined`, a value is generated from the schema.
  */
 export type Values = Readonly<Record<string, readonly unknown[]>>;
 
@@ -15,7 +18,7 @@ export interface Known {
   readonly byName: Values;
   /** Values for fields that are never fuzzed, because they set a wait time or could legitimately stop the broker. */
   readonly fixed?: Values;
-  /** One in this many fields gets an invalid value. */
+  /** How rare invalid values are: on average, one field in every `oddness` gets one. */
   readonly oddness: number;
   /** Additional values of each type, for any field. */
   readonly numbers: readonly number[];

@@ -1,7 +1,7 @@
 /**
- * Starts a broker on a directory with corrupt files. It must either refuse to start with a clear message, or serve,
- * stop and restart. The directory was written by Apache Kafka. In `npm run fuzz`, Samsa first runs on it and adds its
- * own files.
+ * Starts a broker on a directory that contains corrupt files. The broker must either refuse to start with a clear
+ * message, or serve requests, stop and restart normally. The directory was written by Apache Kafka. In `npm run fuzz`,
+ * Samsa first runs on the directory and adds its own files.
  */
 import { execFileSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -89,7 +89,8 @@ test(
     const archive = fileURLToPath(new URL('../golden/data-directory/4.4.0.tar.gz', import.meta.url));
     execFileSync('tar', ['xzf', archive, '-C', home]);
     const [intact, copy] = [join(home, 'data'), join(home, 'copy')];
-    // Only in long runs: the files that Samsa writes differ between runs, so a seed would not reproduce the corruption.
+    // Add Samsa's own files only in long fuzzing runs. Those files differ from run to run, so a seed would not
+    // reproduce the corruption.
     if (isLong) expect(await run(intact, [], async () => {})).toBeUndefined();
     const files = readdirSync(intact, { recursive: true, encoding: 'utf8' })
       .sort()

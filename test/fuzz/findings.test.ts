@@ -1,6 +1,6 @@
 /**
- * Regression tests for fuzzer findings, each reduced to a minimal input. Seeds are not used, because their inputs
- * change whenever the generators do.
+ * Regression tests for bugs found by the fuzzer, each reduced to a minimal input. The tests do not use seeds, because
+ * the input that a seed produces changes whenever the generators change.
  */
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';

@@ -1,7 +1,10 @@
 import { JSON_TEXTS, NUMBERS, STRINGS } from './corpus/values.ts';
 import type { FuzzRandom } from './support.ts';
 
-/** Serializes `value` with about one value replaced, omitted or repeated. JSON nested in a string is corrupted too. */
+/**
+ * Serializes `value` as JSON, but replaces, omits or repeats one of its values on average. JSON nested inside a string
+ * is corrupted too.
+ */
 export function damagedJson(random: FuzzRandom, value: unknown): string {
   const odds = 1 + JSON.stringify(value).split(/[,:]/).length;
   const text = (inner: unknown): string => {

@@ -12,8 +12,8 @@ import { fuzz, goldenVectors, isLong, timeoutMs, type Vector } from './support.t
 
 const vectors = goldenVectors();
 /**
- * The time limit per decode in `npm run fuzz`. In `npm test`, the test timeout catches a decoder that loops over a
- * bogus length.
+ * The time limit for decoding one message in `npm run fuzz`. In `npm test`, the test timeout catches a decoder that
+ * keeps looping because of a bogus length field.
  */
 const SLOW_MS = 5_000;
 

@@ -1,6 +1,6 @@
 /**
  * Sends inter-node requests with valid and invalid values, as a buggy or malicious node would. The cluster may reject
- * or apply them, but it must keep running, and whatever it wrote must be readable after a restart.
+ * or apply these requests, but it must keep running, and whatever it wrote must be readable after a restart.
  */
 import { expect, test } from 'vitest';
 import { errorName } from '../../protocol/errors.ts';

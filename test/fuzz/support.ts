@@ -1,7 +1,7 @@
 /**
- * Seed and duration handling shared by the fuzz tests. In `npm test`, each test runs a short, fixed set of rounds. With
- * `FUZZ_SECONDS` set (`npm run fuzz`: 60), each runs for that long, seeded from the clock. A failure reports its seed:
- * `FUZZ_SEED=… npm run fuzz` runs that seed first.
+ * Seed and duration handling shared by the fuzz tests. In `npm test`, each test runs a short, fixed set of rounds. If
+ * `FUZZ_SECONDS` is set (`npm run fuzz` sets it to 60), each test runs for that many seconds, with a seed taken from
+ * the clock. A failure reports its seed; to run that seed first, use `FUZZ_SEED=… npm run fuzz`.
  */
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';

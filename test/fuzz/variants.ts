@@ -1,4 +1,7 @@
-/** Turns a valid request body into hostile ones, one field at a time, so that the rest still passes validation. */
+/**
+ * Derives malicious variants from a valid request body. Each variant changes only one field, so that the rest of the
+ * body still passes validation.
+ */
 
 import { buildBatch } from '../../protocol/records/builder.ts';
 import { type Fields, inVersions, type Message, versionRange } from '../../protocol/schema/table.ts';
@@ -21,7 +24,10 @@ export const FUZZ_SIZES: Sizes = { longNames: 20, requests: 20, entries: 100, js
 
 export interface Variant<Body> {
   readonly name: string;
-  /** Multiple bodies are sent as consecutive requests, whose effects accumulate. */
+  /**
+   * Returns the request bodies. If there are several, they are sent as consecutive requests so that their effects
+   * accumulate.
+   */
   bodies(): Body[];
 }
 
@@ -42,13 +48,14 @@ const PLACEHOLDER = '<placeholder>';
 
 const FIXED_BY_API: Readonly<Record<string, Values>> = {
   ConsumerGroupHeartbeatRequest: { memberId: ['member'] },
-  // Creating thousands of topics takes almost a minute; the `partitions` suite measures that.
+  // Only validate the request, because creating thousands of topics takes almost a minute. The `partitions` suite
+  // measures that case.
   CreateTopicsRequest: { validateOnly: [true] },
   DeleteTopicsRequest: { topicId: ['AAAAAAAAAAAAAAAAAAAAAA'] },
   CreateAclsRequest: { resourcePatternType: [3] },
 };
 
-/** Always picks the first option, which is a valid one in the corpus. */
+/** A random generator that always picks the first option. In the corpus, the first option is always a valid value. */
 class FirstChoice extends FuzzRandom {
   override below(): number {
     return 0;
@@ -76,7 +83,7 @@ export function requestVariants(request: Message, scene: Scene, sizes: Sizes) {
   return { version, valid, variants: sites.flatMap((site) => variantsAt(site, valid, complete, sizes)) };
 }
 
-/** @param complete like `valid`, but with all optional properties */
+/** @param complete the same value as `valid`, but with all optional properties present */
 export function jsonVariants(valid: unknown, complete: unknown, sizes: Sizes): Variant<string>[] {
   return sitesOfValue(complete, []).flatMap((site) => {
     const { path } = site;
@@ -164,7 +171,7 @@ function replaced(valid: unknown, complete: unknown, [first, ...rest]: Path, cha
   return first === 0 ? [child] : { ...parent, [first]: child };
 }
 
-/** Makes an entry unique by changing its first string, or else its first number. */
+/** Makes an array entry unique by changing its first string, or its first number if it has no strings. */
 function distinct(entry: unknown, index: number): unknown {
   if (typeof entry === 'number') return index;
   // Preserve the UUID format.

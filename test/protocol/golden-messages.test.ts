@@ -87,7 +87,7 @@ function decodesWithNumbers(message: Message, { name, version, hex }: Vector): v
   expect(reader.remaining, `${name} v${version}`).toBe(0);
   const exact = codec(message, version, { exact: true }).decode(new Reader(bytes));
   expect(withNumbers(value), `${name} v${version}`).toEqual(withNumbers(exact));
-  // Larger values lose precision.
+  // Skip messages with integers outside the safe range, which lose precision as numbers.
   if (!isSafe(exact)) return;
   const writer = new Writer();
   common.encode(value, writer);
@@ -152,7 +152,10 @@ function groupByName(all: Vector[]): Map<string, Vector[]> {
   return groups;
 }
 
-/** Kafka's vectors include tagged fields whose random value happens to equal the default, which our JSON omits. */
+/**
+ * Fills in the fields that our JSON omits. Kafka's test vectors include tagged fields whose random value happens to
+ * equal the default, and our JSON leaves such fields out.
+ */
 function withDefaults(ours: Json, theirs: Json): Json {
   if (Array.isArray(ours) && Array.isArray(theirs))
     return ours.map((entry, i) => withDefaults(entry, theirs[i] ?? null));

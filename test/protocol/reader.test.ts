@@ -4,7 +4,7 @@ import { decodeRequestHeader } from '../../protocol/headers.ts';
 import { heartbeatRequest } from '../../protocol/schema/12-heartbeat.ts';
 import { Reader } from '../../protocol/wire/reader.ts';
 
-it('rejects millions of empty array elements before allocating them', () => {
+it('rejects an array with millions of empty elements before allocating memory for them', () => {
   const frame = Buffer.alloc(8_000_000);
   frame.writeInt32BE(1_000_000, 0);
   expect(new Reader(frame).arrayLength(false, 2)).toBe(1_000_000);
@@ -17,16 +17,19 @@ it('rejects millions of empty array elements before allocating them', () => {
   expect(() => reader.arrayLength(false, 2)).toThrowError(expect.objectContaining({ code: 'DECODE_ERROR' }));
 });
 
-/** A section of `count` empty fields with tag 127. The count is encoded as a four-byte unsigned varint. */
+/**
+ * Builds a tagged-field section with `count` empty fields, all with tag 127. The count is encoded as a four-byte
+ * unsigned varint.
+ */
 function taggedFields(count: number): Buffer {
   const length = [0x80 | (count & 0x7f), 0x80 | ((count >> 7) & 0x7f), 0x80 | ((count >> 14) & 0x7f), count >> 21];
   return Buffer.concat([Buffer.from(length), Buffer.alloc(2 * count, Buffer.from([127, 0]))]);
 }
 
 it('rejects more than 10,000 tagged fields in a header or body before allocating them', () => {
-  // Heartbeat version 4, correlation ID 1, no client ID.
+  // Wraps the tagged fields in the header of a Heartbeat v4 request with correlation ID 1 and no client ID.
   const inHeader = (fields: Buffer) => Buffer.concat([Buffer.from('000c000400000001ffff', 'hex'), fields]);
-  // Empty group and member IDs, generation 0, no instance ID.
+  // Wraps the tagged fields in a Heartbeat body with empty group and member IDs, generation 0 and no instance ID.
   const inBody = (fields: Buffer) => Buffer.concat([Buffer.from('01000000000100', 'hex'), fields]);
   const tooMany = taggedFields(10_001);
   expect(() => decodeRequestHeader(inHeader(tooMany), heartbeatRequest)).toThrowError(

@@ -1,4 +1,7 @@
-/** Backups and restores while leaders change, records are deleted, and commands are interrupted or overlap. */
+/**
+ * Tests backups and restores while leaders change, records are deleted, and commands are interrupted or run
+ * concurrently.
+ */
 import { describe, expect, it, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../protocol/constants.ts';
 import { Archive } from '../../src/admin/backup/archive.ts';
@@ -97,7 +100,7 @@ class Backups extends BrokerCluster {
     return this.nodes.find(({ id }) => id === leader)!.machine;
   }
 
-  /** The bucket, with a hook that is awaited before each change. */
+  /** Wraps the bucket so that the `before` hook is awaited before each change. */
   hooked(before: (key: string) => unknown): Store {
     const { bucket } = this;
     const hook = async (key: string) => before(key);
@@ -209,7 +212,7 @@ describe('with three nodes', () => {
 });
 
 describe('between two backups', () => {
-  it('deleted records stay deleted, but a restore to an earlier time has them', async () => {
+  it('deleted records stay deleted, but a restore to an earlier point in time includes them', async () => {
     const world = await Backups.start([1]);
     await world.produce('a', 'b', 'c');
     await world.backUp({ segmentBytes: 1000 });
@@ -254,7 +257,7 @@ describe('between two backups', () => {
     expect(await world.read('copy')).toEqual([...compacted, '6:null']);
   });
 
-  it("a recreated topic is kept apart from the old one, and pruning reports the old one's last copy", async () => {
+  it('a recreated topic is stored separately from the old one, and pruning warns about a backup that holds the last copy of the old topic', async () => {
     const world = await Backups.start([1]);
     await world.produce('old');
     const { id } = await world.backUp();
@@ -275,7 +278,7 @@ describe('between two backups', () => {
 });
 
 describe('a restore', () => {
-  it('serves no records until all are copied, and cannot be promoted', async () => {
+  it('serves no records until all of them have been copied, and its topic cannot be promoted like a mirror topic', async () => {
     const world = await Backups.start([1], 6);
     const messages = [0, 5].map((partition) => ({ partition, value: 'a' }));
     await world.finish(new TransactionalProducer('shop').run(world.client, (tx) => tx.send('orders', messages)));
@@ -288,7 +291,8 @@ describe('a restore', () => {
     await expect(world.restore({ signal: stop.signal, onProgress })).rejects.toThrow('aborted');
     expect(world.nodes[0]!.broker.replicas.get(ORDERS).log.highWatermark).toBe(2);
 
-    // A consumer that was ahead of the copy must not be sent out of range, which would reset its position.
+    // A consumer whose position is beyond the records copied so far must not get an out-of-range error, which would
+    // reset its position.
     for (const offset of [0, 1, 9]) expect((await world.fetch('orders', 0, offset)).messages).toEqual([]);
     expect(await world.read('orders')).toEqual([]);
     const queue = new ShareConsumer(world.newClient(), { groupId: 'jobs', topics: ['orders'] });
@@ -312,7 +316,7 @@ describe('a restore', () => {
     expect(await receive()).not.toEqual([]);
   });
 
-  it('can be killed at any request, and is completed by a rerun', async () => {
+  it('can be killed during any request, and completes when it is run again', async () => {
     const world = await Backups.start([1], 2);
     await world.produce('a', 'b', { partition: 1, value: 'c' });
     await world.finish(deleteRecords(world.client, [ORDERS], 1));
@@ -388,7 +392,7 @@ describe('an archive', () => {
     expect(await world.read('copy')).toEqual(['0:a']);
   });
 
-  it('rejects the backup of a cluster that lost the race for an empty location', async () => {
+  it('rejects the second cluster’s backup if two clusters race to use the same empty location', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     const claim = () => new Archive(world.bucket).writeIndex({ clusterId: 'other', backups: [] });
@@ -397,7 +401,7 @@ describe('an archive', () => {
     expect(await world.finish(listBackups(world.bucket))).toEqual([]);
   });
 
-  it('has no damaged backup if a slow incremental backup commits at any step of pruning', async () => {
+  it('contains no damaged backup, whichever step pruning has reached when a slow incremental backup commits', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     await world.backUp();

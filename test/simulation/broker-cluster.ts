@@ -1,4 +1,7 @@
-/** Complete brokers on simulated machines, some of them also controllers, with clients on a separate machine. */
+/**
+ * A cluster of complete brokers that run on simulated machines. Some of the brokers are also controllers, and the
+ * clients run on a separate machine.
+ */
 
 import { setImmediate } from 'node:timers/promises';
 import type { BrokerConfig } from '../../src/broker/config/broker-config.ts';

@@ -1,4 +1,4 @@
-/** What a wall clock that jumps ahead may delete, and when (ADR 0085). */
+/** Tests which data may be deleted after the wall clock jumps ahead, and when (ADR 0085). */
 import { expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { LIST_GROUPS } from '../../protocol/schema/16-list-groups.ts';
@@ -21,7 +21,7 @@ const SETTINGS = {
   'metadata.max.idle.interval.ms': '0',
 };
 
-/** One broker with three records, which the default retention keeps for 7 days. */
+/** Starts one broker and produces three records, which are retained for the default period of 7 days. */
 async function started() {
   const world = await ObservedCluster.start([1], SETTINGS);
   await world.produce('a', 'b', 'c');
@@ -72,7 +72,7 @@ it('the grace period continues after a restart', async () => {
   expect(logStart()).toBe(3);
 });
 
-it('a broker that starts 8 days later waits for the grace period, which the operator can end', async () => {
+it('a broker that starts after 8 days of downtime waits for the grace period, which the operator can end early', async () => {
   const { world, machine, logStart } = await started();
   await world.run(12 * MINUTE_MS);
   machine.kill();
@@ -120,7 +120,7 @@ it('remote segments and their local copies are retained during the grace period'
   expect([world.stored(), world.log().logStartOffset]).toEqual([[], 9]);
 });
 
-it('a follower that stops fetching leaves the ISR after the clock of its leader jumps back', async () => {
+it("a follower that stops fetching still leaves the ISR after its leader's clock jumps back", async () => {
   const world = await ObservedCluster.start([2, 3], { 'replica.lag.time.max.ms': '2000' });
   await world.produce('a');
   world.machines[1]!.clockSkewMs = -30 * MINUTE_MS;

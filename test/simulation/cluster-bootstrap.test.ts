@@ -1,4 +1,7 @@
-/** New nodes bootstrap a cluster together despite late starts, crashes and a lost disk. `SEED=…` replays one seed. */
+/**
+ * Checks that new nodes bootstrap a cluster together despite late starts, crashes and the loss of a disk. Set `SEED=…`
+ * to replay one seed.
+ */
 import { describe, expect, it } from 'vitest';
 import { Violation } from '../broker/raft/simulation/safety.ts';
 import { seeds } from '../support/long.ts';

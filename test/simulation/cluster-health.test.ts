@@ -95,7 +95,7 @@ describe('samsa cluster', () => {
     await nodes.says(HEALTHY);
   });
 
-  it('reports a disconnected node as a voter and as a broker, and lists the affected partitions', async () => {
+  it('reports a disconnected node in both its voter and broker roles, and lists the affected partitions', async () => {
     const nodes = await Watched.start(2);
     await nodes.create('strict', [1, 2, 3], { 'min.insync.replicas': '3' });
     await nodes.create('single', [3]);

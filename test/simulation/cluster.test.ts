@@ -8,7 +8,7 @@ import { bytesOf } from './cluster/replica-watch.ts';
 import { TransactionalProducer } from './transactions/transactional-producer.ts';
 
 const IDS = [1, 2, 3];
-/** `broker.session.timeout.ms`. Kafka checks for expired sessions 8 times per timeout period. */
+/** The value of `broker.session.timeout.ms`. Kafka checks for expired sessions 8 times per timeout period. */
 const SESSION_MS = 9000;
 
 it('three nodes elect a controller, and a new topic is immediately usable on the broker that handled CreateTopics', async () => {
@@ -123,7 +123,7 @@ it('a partition that was created while its only broker was down can be used when
   const world = new BrokerCluster(8);
   await world.boot(IDS);
   await world.finish(world.createTopic(world.nodes[0]!, 'earlier', 3));
-  // Wait until the brokers have persisted which metadata their logs correspond to.
+  // Wait until each broker has saved to disk which version of the cluster metadata its logs correspond to.
   await world.run(SESSION_MS);
   const { id, machine } = world.nodes.find((node) => node !== world.controller)!;
   machine.losePower();

@@ -33,7 +33,7 @@ export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> 
     if (asked !== undefined && imageOf(asked).topicsByName.get(name)?.id !== response.topicId) {
       throw new Violation(`node ${node.id} said that ${name} is there, and does not know it`);
     }
-    // Occasionally crash the controller, to detect whether it responded before committing.
+    // Occasionally crash the controller, to detect whether it responded before the topic was committed.
     const machine = world.controller?.machine;
     if (!isCalm && machine !== undefined && world.chance(0.2)) world.time.nextTurn(() => world.crash(machine));
   };

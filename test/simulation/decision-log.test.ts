@@ -1,10 +1,10 @@
-/** The logs show every decision that discards records or changes who holds them (ADR 0085). */
+/** Checks that brokers log every decision that discards records or changes which brokers store them (ADR 0085). */
 import { expect, it } from 'vitest';
 import { deleteRecords } from '../../src/admin/partitions.ts';
 import * as api from '../support/apis.ts';
 import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 
-it('an unclean election is logged with the leaderless duration and the new log end offset', async () => {
+it('an unclean election is logged along with how long the partition had no leader and the new log end offset', async () => {
   const settings = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
   const world = await ObservedCluster.start([2, 3], settings);
   await world.electUncleanly(0);
@@ -17,7 +17,7 @@ it('an unclean election is logged with the leaderless duration and the new log e
   expect(await world.metric('kafka_controller_controllerstats_uncleanleaderelections_total')).toBe(1);
 });
 
-it('a failover is logged as one line for all its partitions', async () => {
+it('a failover is logged in a single line that covers all affected partitions', async () => {
   const world = await ObservedCluster.start([2, 3]);
   await world.finish(world.createTopic(world.node(1), 'many', 3, {}, 30));
   await world.run(1000);

@@ -10,10 +10,10 @@ const PARTITIONS = 50;
 it.each([
   ['small', 100],
   ['large', 20_000],
-])('a Produce request with %s batches for 50 partitions costs one or two flushes', async (_, valueBytes) => {
+])('a Produce request with %s batches for 50 partitions causes only one or two flushes', async (_, valueBytes) => {
   const world = new OneBroker(1);
   await world.boot(brokerConfig({ 'log.flush.interval.messages': '1' }));
-  // On a disk of this size, the journal has its full capacity.
+  // Make the disk large enough for the journal to have its full capacity.
   world.machine.disk.capacityBytes = 100 * 1024 ** 3;
   await world.createTopics([{ name: 'orders', numPartitions: PARTITIONS }]);
   const link = await world.finish(world.newClient().any());
@@ -25,7 +25,7 @@ it.each([
     const { responses } = await world.finish(link.send(api.produce, request));
     expect(responses[0]!.partitionResponses.map(({ errorCode }) => errorCode)).toEqual(Array(PARTITIONS).fill(0));
   };
-  // The first append to a segment flushes the new files.
+  // Produce once before counting flushes, because the first append to a segment also flushes the newly created files.
   await produce();
   const flush = vi.spyOn(MemoryFile.prototype, 'flush');
   onTestFinished(() => flush.mockRestore());

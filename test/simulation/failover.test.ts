@@ -28,7 +28,10 @@ function leaders(node: BrokerCluster['nodes'][number]): number[] | undefined {
   return topic && [...topic.partitions.values()].map(({ leader }) => leader);
 }
 
-/** Resolves with the milliseconds until all nodes know that the surviving brokers lead all partitions. */
+/**
+ * Waits until all nodes know that the surviving brokers lead all partitions, and resolves with the elapsed time in
+ * milliseconds.
+ */
 async function moved(world: BrokerCluster, lost: number): Promise<number> {
   const startMs = world.time.monotonic();
   const haveMoved = () =>
@@ -85,7 +88,7 @@ it.each(BOTH)(
   },
 );
 
-it('a full cluster shutdown does not wait for the controllers', async () => {
+it('shutting down the whole cluster does not hang waiting for the controllers', async () => {
   const world = await cluster(1);
   const startMs = world.time.monotonic();
   for (const { broker, machine } of world.nodes) {

@@ -14,7 +14,7 @@ const TOPIC = 'orders';
 const PARTITIONS = 3;
 const PRODUCERS = 4;
 const TROUBLE_MS = 40_000;
-/** Covers the clients' retry period plus the longest wait for a response. */
+/** How long to wait after the faults stop: the clients' retry period plus the longest wait for a response. */
 const CALM_MS = 100_000;
 
 export interface IdempotentProducersRun {

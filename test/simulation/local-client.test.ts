@@ -25,7 +25,7 @@ it('an in-process client produces to and fetches from partitions on all brokers'
     return fetched.flatMap((each) => each.messages.map(({ value }) => String(value))).sort();
   };
   expect(await world.finish(values(0))).toEqual(messages.map(({ value }) => value));
-  // A new message is not delayed by leaders that have nothing to return.
+  // A new message is returned without waiting for the leaders that have nothing to return.
   for (const offset of [1, 2, 3]) {
     const waiting = values(offset, 60_000);
     await world.run(100);

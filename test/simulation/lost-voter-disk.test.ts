@@ -5,7 +5,7 @@ import { NewNodes } from './new-nodes.ts';
 
 const IDS = [1, 2, 3];
 const SOON_MS = 30_000;
-/** Enough for several elections. */
+/** Long enough for several elections to take place. */
 const ELECTIONS_MS = 10_000;
 const METADATA = '/data/__cluster_metadata-0';
 
@@ -17,7 +17,10 @@ class StaticVoters extends NewNodes {
     return nodes;
   }
 
-  /** Only nodes 1 and 2 have the topic `orders`. Then all are down, and node 2 restarts with an empty disk. */
+  /**
+   * Sets up a cluster in which only nodes 1 and 2 have the topic `orders`. All nodes then go down, and node 2 restarts
+   * with an empty disk.
+   */
   static async afterLoss(seed: number, settings: readonly string[] = []): Promise<StaticVoters> {
     const nodes = StaticVoters.boot(seed, settings);
     await nodes.form(IDS);
@@ -66,7 +69,7 @@ describe('a static voter that lost its disk', () => {
   });
 
   it.each(['behind', 'ahead of'])('does not vote while its partial log is %s that of node 3', async (place) => {
-    // One batch per fetch.
+    // Limit each fetch to a single batch.
     const nodes = await StaticVoters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
     const copiedBytes = place === 'behind' ? 0 : nodes.metadataBytes(3);
     nodes.lines.length = 0;

@@ -8,7 +8,7 @@ import { forSeeds, overSeeds } from './seeds.ts';
 
 const LOST_MS = 15_000;
 const set = [`samsa.auto.voters.lost.ms=${LOST_MS}`];
-/** Long enough for the voter set to adjust. */
+/** Long enough for the cluster to adjust its set of voters. */
 const WHILE_MS = 7000;
 
 async function threeMachines(seed: number): Promise<Machines> {
@@ -58,7 +58,7 @@ test('three machines require two in-sync replicas by default, and report topics 
     const dryRun = { topics: [{ name: 'planned', numPartitions: 1, replicationFactor: -1 }], validateOnly: true };
     const { topics } = await link.send(api.createTopics, dryRun);
     expect(topics[0]!.configs).toContainEqual(expect.objectContaining({ name: 'min.insync.replicas', value: '2' }));
-    // Creates __consumer_offsets.
+    // This request causes __consumer_offsets to be created.
     await link.send(api.findCoordinator, { coordinatorKeys: ['group'] });
     await world.sleep(1000);
     return topicConfigs(link, ['usual', 'chosen', 'pair', '__consumer_offsets'], 'min.insync.replicas');
@@ -84,7 +84,7 @@ test('machines that join concurrently get distinct IDs, and keep them when resta
   expect(await world.nodesOf('c')).toEqual(ids[1]);
 });
 
-test('a lost voter stays in the quorum until another machine can replace it, and returns as a spare', async () => {
+test('a lost voter stays in the quorum until another machine can replace it, and becomes a spare if it returns later', async () => {
   const world = await threeMachines(3);
   world.machine('a').losePower();
   await world.run(LOST_MS + WHILE_MS);
@@ -180,7 +180,7 @@ test('machines join despite crashes and network partitions, and three of them en
   });
 });
 
-test('a machine that cannot join reports what to fix', async () => {
+test('a machine that cannot join the cluster reports how to fix the problem', async () => {
   const world = new Machines(4);
   await world.up('a', { brokers: 1, host: 'a' });
   await world.up('other', { brokers: 1, host: 'other' });

@@ -1,4 +1,7 @@
-/** `samsa start --brokers N` on simulated machines. The nodes on a machine share one process, so they exit together. */
+/**
+ * Runs `samsa start --brokers N` on simulated machines. The nodes on a machine share one process, so they exit
+ * together.
+ */
 
 import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
 import { quorumOf } from '../../src/admin/health/controllers.ts';
@@ -29,7 +32,7 @@ export interface Command {
 export class Machines extends World {
   readonly lines: string[] = [];
   readonly #commands = new Map<string, Command>();
-  /** For each machine, its node IDs once they are serving, or the error that ended its command. */
+  /** Maps each machine to its node IDs once those nodes are serving, or to the error that its command failed with. */
   readonly #outcomes = new Map<string, number[] | Error>();
 
   override start(machine: SimulatedMachine): void {

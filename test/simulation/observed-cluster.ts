@@ -1,4 +1,4 @@
-/** A cluster with one partition, `orders-0`, and everything that an operator can see of it. */
+/** A cluster with one partition, `orders-0`, that gives tests access to everything an operator can observe about it. */
 import { clusterHealth } from '../../src/admin/health/cluster-health.ts';
 import type { Log } from '../../src/broker/log/log.ts';
 import type { Cluster } from '../../src/client/cluster.ts';
@@ -22,7 +22,9 @@ export class ObservedCluster extends BrokerCluster {
   };
   #client: Cluster | undefined;
 
-  /** Broker 1 is the only controller. The first of `replicas` leads. */
+  /**
+   * Starts a cluster in which broker 1 is the only controller. The first broker in `replicas` is the partition leader.
+   */
   static async start(replicas: readonly number[], settings: Readonly<Record<string, string>> = {}) {
     const world = new ObservedCluster(1);
     await world.boot([...new Set([1, ...replicas])].sort(), [1], settings);
@@ -79,9 +81,10 @@ export class ObservedCluster extends BrokerCluster {
   }
 
   /**
-   * Broker 3 has offset 0, and broker 2 also the acknowledged offsets 1 and 2. Broker 2 is killed, and broker 3 wins an
-   * unclean election. Needs the replicas `[2, 3]` and `unclean.leader.election.enable`.
-   * @param beforeKillMs the time in which broker 2 can checkpoint its high watermark
+   * Forces an unclean election. Broker 3 has only offset 0, whereas broker 2 also has the acknowledged offsets 1 and 2.
+   * Broker 2 is then killed, and broker 3 is elected. The partition must have the replicas `[2, 3]`, and
+   * `unclean.leader.election.enable` must be set.
+   * @param beforeKillMs how long to wait before killing broker 2, during which it can checkpoint its high watermark
    */
   async electUncleanly(beforeKillMs: number): Promise<void> {
     const [, two, three] = this.machines;

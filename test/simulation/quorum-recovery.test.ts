@@ -118,46 +118,49 @@ function filesOf(fs: MemoryFileSystem, path = '/data'): Record<string, string> {
   );
 }
 
-test.each([VOTERS, SERVERS])('the survivor serves every partition and ignores returning nodes: %s', async (quorum) => {
-  const world = await threeNodes(quorum);
-  await world.topic('a', 'elsewhere', [2, 3]);
-  await world.topic('a', 'lagging', [2, 1]);
-  for (const topic of ['elsewhere', 'lagging']) await world.produce('a', topic);
-  // Node 1 misses a record, and learns that it has left the ISR, but cannot catch up before node 2 is lost.
-  world.machine('a').kill();
-  await world.run(WHILE_MS);
-  await world.produce('b', 'lagging');
-  world.lose('b');
-  await world.run(WHILE_MS);
-  await world.restart('a');
-  world.lose('c');
-  world.machine('a').kill();
+test.each([VOTERS, SERVERS])(
+  'the surviving node serves every partition, and ignores lost nodes that come back: %s',
+  async (quorum) => {
+    const world = await threeNodes(quorum);
+    await world.topic('a', 'elsewhere', [2, 3]);
+    await world.topic('a', 'lagging', [2, 1]);
+    for (const topic of ['elsewhere', 'lagging']) await world.produce('a', topic);
+    // Node 1 misses a record, and learns that it has left the ISR, but cannot catch up before node 2 is lost.
+    world.machine('a').kill();
+    await world.run(WHILE_MS);
+    await world.produce('b', 'lagging');
+    world.lose('b');
+    await world.run(WHILE_MS);
+    await world.restart('a');
+    world.lose('c');
+    world.machine('a').kill();
 
-  const { code, report } = await world.recover('a', { yes: true });
-  expect({ code, ...report }).toMatchObject({ code: 0, changed: true, voter: 1, survivors: [1], lostNodes: [2, 3] });
-  expect(report.partitions).toMatchObject([
-    { topic: 'orders', state: 'in-sync', replicasBefore: [2, 3, 1], replicas: [1] },
-    { topic: 'elsewhere', state: 'empty', replicas: [1] },
-    { topic: 'lagging', state: 'behind', replicas: [1] },
-  ]);
-  await world.restart('a');
-  const produceAll = async () => [
-    await world.produce('a', 'orders'),
-    await world.produce('a', 'elsewhere'),
-    await world.produce('a', 'lagging'),
-  ];
-  expect(await produceAll()).toEqual([1, 0, 1]);
+    const { code, report } = await world.recover('a', { yes: true });
+    expect({ code, ...report }).toMatchObject({ code: 0, changed: true, voter: 1, survivors: [1], lostNodes: [2, 3] });
+    expect(report.partitions).toMatchObject([
+      { topic: 'orders', state: 'in-sync', replicasBefore: [2, 3, 1], replicas: [1] },
+      { topic: 'elsewhere', state: 'empty', replicas: [1] },
+      { topic: 'lagging', state: 'behind', replicas: [1] },
+    ]);
+    await world.restart('a');
+    const produceAll = async () => [
+      await world.produce('a', 'orders'),
+      await world.produce('a', 'elsewhere'),
+      await world.produce('a', 'lagging'),
+    ];
+    expect(await produceAll()).toEqual([1, 0, 1]);
 
-  await world.restart('b', 'c');
-  world.machine('a').kill();
-  await world.restart('a');
-  expect(await world.voters('a')).toEqual(['a']);
-  expect(await world.voters('b')).toEqual(['a', 'b', 'c']);
-  expect(await produceAll()).toEqual([2, 1, 2]);
-  expect(filesOf(world.diskOf('a'), report.copies[0])).toHaveProperty([`${report.copies[0]}/quorum-state`]);
-});
+    await world.restart('b', 'c');
+    world.machine('a').kill();
+    await world.restart('a');
+    expect(await world.voters('a')).toEqual(['a']);
+    expect(await world.voters('b')).toEqual(['a', 'b', 'c']);
+    expect(await produceAll()).toEqual([2, 1, 2]);
+    expect(filesOf(world.diskOf('a'), report.copies[0])).toHaveProperty([`${report.copies[0]}/quorum-state`]);
+  },
+);
 
-test('a --join cluster is recovered with all nodes of a machine, and grows to three machines again', async () => {
+test('recovering a cluster created with --join keeps all the nodes of the surviving machine, and the cluster can then grow to three machines again', async () => {
   const world = new Disaster(1);
   await world.up('a', { brokers: 1, host: 'a' });
   await world.up('b', { brokers: 2, join: 'a' });
@@ -199,7 +202,7 @@ test('a broker on another machine keeps its partitions with --keep and --rejoin'
   expect(await world.produce('d', 'elsewhere')).toBe(0);
 });
 
-test('nothing changes while a peer is reachable, in a dry run, without confirmation, or with a damaged log', async () => {
+test('recovery changes nothing if a peer is reachable, in a dry run, without confirmation, or if the log is damaged', async () => {
   const world = await threeNodes(VOTERS);
   world.machine('a').kill();
   const before = filesOf(world.diskOf('a'));
@@ -239,7 +242,7 @@ test('files that Samsa did not create stay in the metadata log directory, and pr
   expect(stderr).toMatch(/reading metadata \[#+-*\] \d+%.*copying metadata \[#+\] 100%/s);
 });
 
-test('after a power failure at any step, the node is unchanged or cannot start, and a rerun completes', async () => {
+test('after a power failure at any step of the recovery, the node is either unchanged or refuses to start, and rerunning the recovery completes it', async () => {
   const world = await threeNodes(SERVERS, ['log.dirs=/data/one,/data/two']);
   await world.topic('a', 'elsewhere', [2]);
   await world.run(1000);

@@ -1,7 +1,7 @@
 /**
- * Three controllers on simulated machines, with their real log, files, wire protocol and connections, under crashes,
- * power failures and network faults. `npm run test:simulation -- quorum --seed 7` replays one seed and prints its
- * events; `--seeds 10000` runs that many.
+ * Runs three controllers on simulated machines, using the real log, file, wire protocol and connection code, and
+ * subjects them to crashes, power failures and network faults. Use `npm run test:simulation -- quorum --seed 7` to
+ * replay one seed and print its events, or `--seeds 10000` to run that many seeds.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { QuorumMember } from '../../src/broker/raft/quorum-member.ts';

@@ -100,7 +100,8 @@ it('a graceful shutdown loses no acknowledged records and causes no delay', asyn
 
 it('a follower that cannot reach the leader leaves the ISR, and rejoins when it can', async () => {
   const { world, registration, leader, produce } = await replicated(4);
-  // Pick a leader other than the controller: a follower cut off from the controller would be fenced before it lags.
+  // Pick a leader that is not the controller. A follower that is cut off from the controller would be fenced before it
+  // could fall behind.
   const index = [0, 1, 2].find((each) => leader(each) !== world.controller)!;
   await world.finish(produce('a', -1, index));
   const { id, machine } = leader(index);
@@ -108,7 +109,7 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   world.network.cut(machine.name, follower.machine.name);
   const startMs = world.time.monotonic();
   await world.time.finish(produce('b', -1, index), 60_000);
-  // The leader removes the follower after replica.lag.time.max.ms, and checks at half that interval.
+  // The leader removes the follower from the ISR after replica.lag.time.max.ms, and runs that check twice per interval.
   expect(world.time.monotonic() - startMs).toBeGreaterThan(29_000);
   expect(registration(index).isr).not.toContain(follower.id);
   expect(registration(index).leader).toBe(id);
@@ -144,7 +145,7 @@ it('batches that follow a rejected batch get a retriable error, because librdkaf
   await world.run(100);
 
   expect([await send(2), await send(3)]).toEqual(['NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS']);
-  // A producer that does not retry the rejected batches has a real gap.
+  // If the producer does not retry the rejected batches, the gap in its sequence numbers is real.
   expect(await send(3)).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER');
   expect([await send(0), await send(1), await send(2), await send(3)]).toEqual([0, 1, 2, 3]);
 });
@@ -165,7 +166,7 @@ it.each(['follower', 'leader'])('a %s with a full disk stalls acks=all for less 
   const full = world.nodes.find((node) => (node === leader()) === (role === 'leader'))!;
   await fill(full);
   for (let sent = 0; sent < 5; sent++) {
-    // While nothing is produced, the replica is caught up.
+    // As long as nothing is produced, the replica on the full disk stays caught up.
     await world.run(1500);
     const startMs = world.time.monotonic();
     await world.time.finish(produce('next'), 60_000);

@@ -1,7 +1,7 @@
 /**
- * Runs histories sequentially in a child process of `scripts/simulation.mjs`. Arguments: the simulation, the first
- * seed, and the number of seeds. Exits with 1 if a history failed, or if none detected a planted bug. The last message
- * to the parent process contains the counts.
+ * Runs simulations one after another in a child process of `scripts/simulation.mjs`. The arguments are the name of the
+ * simulation, the first seed, and the number of seeds. Exits with code 1 if any run failed, or if no run detected a
+ * planted bug. The last message to the parent process contains the result counts.
  */
 
 import { inspect } from 'node:util';

@@ -1,4 +1,4 @@
-/** A follower saves and reports the records that it truncates (ADR 0085). */
+/** Checks that a follower saves and reports the records that it removes when it truncates its log (ADR 0085). */
 import { expect, it } from 'vitest';
 import { allBatches, records } from '../../protocol/records/batch.ts';
 import * as api from '../support/apis.ts';
@@ -8,7 +8,7 @@ const UNCLEAN = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas
 const SEGMENT = '/data/orders-0/00000000000000000001.log';
 const FINDING = 'broker 2 truncated records that may have been acknowledged from 1 partition: orders-0';
 
-/** The values in a file of broker 2; null if it does not exist. */
+/** Returns the record values in the given file on broker 2, or null if the file does not exist. */
 function saved(world: ObservedCluster, path: string): string[] | null {
   const bytes = world.machines[1]!.disk.startup.readFile(path);
   return bytes && allBatches(bytes).flatMap((batch) => Array.from(records(batch), ({ value }) => String(value)));
@@ -37,7 +37,7 @@ it.each([
   expect(await world.metric('samsa_log_partitions_with_lost_records')).toBe(1);
 });
 
-it('the finding survives a power failure, and is cleared when the operator deletes the file', async () => {
+it('the data loss is still reported after a power failure, until the operator deletes the file of saved records', async () => {
   const world = await afterUncleanElection();
   const machine = world.machines[1]!;
   world.start(machine);
@@ -51,7 +51,7 @@ it('the finding survives a power failure, and is cleared when the operator delet
   expect(await world.findings()).not.toContain(FINDING);
 });
 
-it('the saved records outlive their topic', async () => {
+it('the saved records are kept after their topic is deleted', async () => {
   const world = await afterUncleanElection({ 'log.segment.delete.delay.ms': '0' });
   const { disk } = world.machines[1]!;
   world.start(world.machines[1]!);
@@ -66,7 +66,7 @@ it('the saved records outlive their topic', async () => {
   expect(world.logged(/^warn keeping the directory of a deleted log.*acknowledged/)).toHaveLength(1);
 });
 
-it('the unreplicated tail of a crashed leader is saved until it expires, without a finding', async () => {
+it('the unreplicated records of a crashed leader are saved until they expire, but are not reported as a problem', async () => {
   const world = await ObservedCluster.start([2, 3], { 'log.retention.ms': '60000' });
   await world.produce('common');
   world.network.cut('node2', 'node3');

@@ -1,11 +1,16 @@
-/** Brokers that reach the controller, but not each other. Node 4 is the only controller, and has no replicas. */
+/**
+ * Tests brokers that can reach the controller but not each other. Node 4 is the only controller, and hosts no replicas.
+ */
 import { expect, it, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { batch } from '../broker/log/fixture.ts';
 import * as api from '../support/apis.ts';
 import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 
-/** Less than `replica.lag.time.max.ms`, after which the leader would be the only in-sync replica. */
+/**
+ * The failover must happen sooner than `replica.lag.time.max.ms`, after which the leader would be the only in-sync
+ * replica.
+ */
 const FAILOVER_MS = 12_000;
 const CLOSED_PORT = 1;
 
@@ -57,7 +62,7 @@ it('an in-sync replica replaces a leader that is cut off from its followers', as
   await world.until('the preferred replica leads again', () => leaders()[0] === 1, 2 * SOON_MS);
 });
 
-it('a broker that can fetch but accepts no connections does not regain leadership until it does', async () => {
+it('a broker that can fetch but does not accept connections regains leadership only once it accepts them again', async () => {
   const { world, partitions, leaders, epochs, block } = await cluster([1, 2, 3]);
   const rules = [block(2, 1), block(3, 1)];
   await world.until('another broker leads', () => leaders()[0] !== 1, FAILOVER_MS);

@@ -17,8 +17,8 @@ export type Program = (ports: ProcessPorts) => Promise<void>;
 export type Range = readonly [least: number, most: number];
 
 /**
- * Thrown when something does not happen in time. Almost any bug can cause a timeout, so it does not identify a specific
- * bug.
+ * Thrown when an awaited condition is not met in time. Almost any bug can cause a timeout, so a timeout does not count
+ * as detecting a particular bug.
  */
 export class Timeout extends Violation {}
 
@@ -36,7 +36,7 @@ export class World {
   /** A human-readable event log. */
   readonly story: string[] = [];
 
-  /** @param troubleMs how long a machine is down, or a link is cut */
+  /** @param troubleMs the range of durations for which a machine stays down or a network link stays cut */
   constructor(seed: number, troubleMs: Range = [1, 2000]) {
     this.troubleMs = troubleMs;
     this.random = seededRandom(seed);
@@ -87,8 +87,8 @@ export class World {
   }
 
   /**
-   * Runs until `isTrue`. Rejects if `fail` is called or `withinMs` elapses first. `what` describes the awaited
-   * condition.
+   * Runs the simulation until `isTrue` returns true. Rejects if `fail` is called or `withinMs` elapses first. `what`
+   * describes the awaited condition.
    */
   async until(what: string, isTrue: () => boolean, withinMs: number): Promise<void> {
     if (!(await this.#run(isTrue, withinMs))) throw new Timeout(`${what}: not within ${withinMs} ms`);
@@ -129,7 +129,7 @@ export class World {
     this.#checks.push(check);
   }
 
-  // Randomness
+  // Returns true with the given probability.
 
   chance(probability: number): boolean {
     return this.random.float() < probability;
@@ -148,7 +148,7 @@ export class World {
     return items[Math.floor(this.random.float() * items.length)];
   }
 
-  /** Calls `run` repeatedly, at random intervals within `everyMs`. */
+  /** Calls `run` repeatedly, at random intervals drawn from the range `everyMs`. */
   repeat(everyMs: Range, run: () => void): void {
     this.time.after(this.between(everyMs), () => {
       run();

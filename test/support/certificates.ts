@@ -16,7 +16,7 @@ export interface Authority extends Issued {
   issue(subject: Readonly<Record<string, string>>, names?: readonly string[], strength?: Strength): Issued;
 }
 
-/** SHA-256 and 2048 bits by default. */
+/** The cryptographic strength of a certificate. The defaults are SHA-256 and a 2048-bit RSA key. */
 export interface Strength {
   readonly digest?: 'md5' | 'sha1' | 'sha256';
   readonly rsaBits?: number;
@@ -50,8 +50,8 @@ export function authority(commonName = 'test authority'): Authority {
 }
 
 /**
- * Key generation takes up to a second of CPU time, so all certificates in a process share one key pair. So do
- * authorities with the same name.
+ * Generating a key takes up to a second of CPU time, so all certificates in a process share one key pair. Certificate
+ * authorities share a key pair if they have the same name.
  */
 const shared = new Map<string, ReturnType<typeof newKeys>>();
 function sharedKeys(owner: string, modulusLength = 2048): ReturnType<typeof newKeys> {

@@ -3,8 +3,8 @@ import { SystemClock, type Timer } from '../../src/common/platform/clock.ts';
 import { SimulatedClock } from './simulated-clock.ts';
 
 /**
- * A clock that moves only with `advance`. Zero-delay timers still fire automatically, so a broker can run but no
- * timeout expires.
+ * A clock that moves only when `advance` is called. Zero-delay timers still fire automatically, so a broker can run but
+ * none of its timeouts expire.
  */
 export class StoppedClock extends SimulatedClock {
   override after(delayMs: number, callback: () => void): Timer {
@@ -15,8 +15,8 @@ export class StoppedClock extends SimulatedClock {
 }
 
 /**
- * A clock whose timers never fire if they are `limitMs` or longer, so code that waits for one hangs. Cannot be wrapped
- * in a `TimerHeap`.
+ * A clock on which timers with a delay of `limitMs` or more never fire, so code that waits for such a timer hangs. This
+ * clock cannot be wrapped in a `TimerHeap`.
  */
 export class ShortTimersClock extends SystemClock {
   readonly #limitMs: number;
@@ -32,8 +32,8 @@ export class ShortTimersClock extends SystemClock {
 }
 
 /**
- * A clock whose monotonic time moves only when a timer fires. Backoffs count toward a deadline, but processing time
- * does not.
+ * A clock whose monotonic time advances only when a timer fires. As a result, backoff delays count toward a deadline,
+ * but processing time does not.
  */
 export class TimerDrivenClock extends SystemClock {
   #elapsedMs = 0;

@@ -16,7 +16,10 @@ import type { Controller } from '../../src/broker/metadata/controller.ts';
 import type { MetadataImage } from '../../src/broker/metadata/image/image.ts';
 
 export function requestsTo(controller: Controller) {
-  /** Adapters for decision functions that take all ports, one port, or none. */
+  /**
+   * Adapters that call a controller decision function with the platform dependencies (`DecisionPorts`) that it needs:
+   * all of them, one, or none.
+   */
   const withPorts =
     <A extends unknown[], T>(decide: (state: MetadataImage, ports: DecisionPorts, ...rest: A) => Decision<T>) =>
     (...rest: A) =>

@@ -1,6 +1,6 @@
 /**
- * A realistic log directory, and a checker for how a broker handles it after one byte is corrupted. The checker reads
- * the expected records from the uncorrupted bytes, so it is independent of the recovery code.
+ * Builds a realistic log directory, and checks how a broker handles that directory after one byte has been corrupted.
+ * The expected records are read from the uncorrupted bytes, so the check is independent of the recovery code.
  */
 import { join } from 'node:path';
 import { expect } from 'vitest';
@@ -31,8 +31,8 @@ const SETTINGS = {
 };
 
 /**
- * Builds two disks, one after a clean shutdown and one after a kill. They hold compacted and uncompacted topics, all
- * codecs, transactions, groups and snapshots.
+ * Builds two disks: one as left by a clean shutdown, and one as left by a killed broker. Both hold compacted and
+ * uncompacted topics, batches in every compression codec, transactions, groups and snapshots.
  */
 export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly killed: Disk }> {
   const fs = await machineWith(new Map([[PLACE, new Map()]]));
@@ -184,7 +184,7 @@ interface Unserved {
   readonly isOffline: boolean;
 }
 
-/** The records in these batches that a consumer cannot fetch, whichever offset it starts from. */
+/** Returns the records in these batches that a consumer cannot fetch, no matter which offset it starts from. */
 async function missing(client: LocalClient, wanted: readonly StoredBatch[]): Promise<Unserved[]> {
   const found: Unserved[] = [];
   for (const partition of new Set(wanted.map((each) => each.partition))) {
@@ -221,7 +221,7 @@ async function readInto(
       for (const { offset, value } of records(batch)) served.set(offset, String(value));
     }
   } catch (error) {
-    // A real consumer would fail here too.
+    // Ignore a Kafka error: a real consumer would also be unable to read past this point.
     if (!(error instanceof KafkaError)) throw error;
   }
   return ![0, 2].includes(response.errorCode);

@@ -11,7 +11,7 @@ import { InlineExecutor } from '../../src/common/platform/workers/executor.ts';
 /** File contents keyed by their path on the disk. */
 export type Disk = ReadonlyMap<string, Buffer>;
 
-/** A machine with disks mounted at the paths given. */
+/** Creates the file system of a machine that has the given disks mounted at the given paths. */
 export async function machineWith(disks: ReadonlyMap<string, Disk>): Promise<MemoryFileSystem> {
   const fs = new MemoryFileSystem();
   for (const [mountPoint, disk] of disks) {

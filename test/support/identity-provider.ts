@@ -28,9 +28,9 @@ export function signedToken({ kid, privateKey }: SigningKey, claims: object = {}
 }
 
 /**
- * Serves `/keys`, `/token` and `/redirect?URL`. `/token` accepts clients that present an assertion, or whose secret is
- * their ID followed by `-secret`. Like the Kubernetes API server, `/keys` rejects requests that do not accept its media
- * type.
+ * Starts an identity provider that serves `/keys`, `/token` and `/redirect?URL`. `/token` accepts a client if it
+ * presents an assertion, or if its secret is its ID followed by `-secret`. Like the Kubernetes API server, `/keys`
+ * rejects requests whose Accept header does not allow its media type.
  */
 export async function startIdentityProvider(tls?: ServerOptions) {
   const provider = {
@@ -38,7 +38,7 @@ export async function startIdentityProvider(tls?: ServerOptions) {
     keys: [signingKey('first')],
     isDown: false,
     keyReads: 0,
-    /** The forms that `/token` has received. */
+    /** The form bodies of the requests that `/token` has received. */
     forms: [] as Record<string, string>[],
     close: () => {
       server.closeAllConnections();
@@ -76,7 +76,7 @@ export async function startIdentityProvider(tls?: ServerOptions) {
   return provider;
 }
 
-/** Tokens that a broker must reject, keyed by their defect. */
+/** Returns tokens that a broker must reject, keyed by a description of what is wrong with each. */
 export function invalidTokens(key: SigningKey): Record<string, string> {
   const nowS = Math.floor(Date.now() / 1000);
   const [header, payload, signature] = signedToken(key).split('.');

@@ -1,6 +1,6 @@
 import type { Logger } from '../../src/common/platform/logging/logger.ts';
 
-/** Adds every message to `lines`. */
+/** Creates a logger that appends every message to `lines`. */
 export function linesLogger(lines: string[]): Logger {
   const add = (_fields: object, message: string): void => {
     lines.push(message);

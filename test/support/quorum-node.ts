@@ -24,7 +24,7 @@ import { ANONYMOUS } from '../../src/common/security/principal.ts';
 
 export const CLUSTER_ID = 'Ud1ZQnOWQqWkzNKFbyNYmA';
 export const LISTENER = 'CONTROLLER';
-/** Raft timeouts, at a tenth of Kafka's defaults. */
+/** The Raft timeouts are a tenth of Kafka's defaults. */
 const config = {
   ...defaultRaftConfig,
   ...{ electionTimeoutMs: 100, electionBackoffMaxMs: 100, fetchTimeoutMs: 300, fetchSnapshotMaxBytes: 1000 },
@@ -131,7 +131,7 @@ export class QuorumNode {
     return this.#isRunning && this.raft.isLeader;
   }
 
-  /** Stops sending and responding to requests; the listener stays open. */
+  /** Stops sending requests and responding to them, but leaves the listener open. */
   kill(): void {
     this.#isRunning = false;
     this.raft.kill();

@@ -7,7 +7,10 @@ import { throwIfFailed } from '../../src/client/errors.ts';
 
 const ALTER_REASSIGNMENTS = [alterPartitionReassignmentsRequest, alterPartitionReassignmentsResponse] as const;
 
-/** Resolves when the controller has started the reassignment. Old replicas stay until the new ones are in sync. */
+/**
+ * Requests a reassignment, and resolves once the controller has started it. The old replicas remain until the new ones
+ * are in sync.
+ */
 export async function reassign(
   cluster: Cluster,
   name: string,

@@ -6,7 +6,9 @@ import type { RawClient } from './raw-client.ts';
 export const SECOND = 2;
 export const UUIDS = { incarnation: 'AAAAAAAAAAAAAAAAAAAAyA', directory: 'AAAAAAAAAAAAAAAAAAAAyQ' };
 
-/** Registers broker 2, which exists in the metadata only. Resolves with its epoch. */
+/**
+ * Registers broker 2, which exists only in the metadata and is not actually running. Resolves with its broker epoch.
+ */
 export async function registerSecondBroker(controller: RawClient, clusterId: string): Promise<number> {
   const registered = await controller.request(api.brokerRegistration, 4, {
     brokerId: SECOND,

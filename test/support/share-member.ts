@@ -22,7 +22,10 @@ export const READ_SUMMARY = [readShareGroupStateSummaryRequest, readShareGroupSt
 /** Acknowledgement types from KIP-932 and KIP-1222. */
 export const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4];
 
-/** First offset, last offset, and either one type for the whole range or one per offset. */
+/**
+ * An acknowledgement for a range of offsets: the first offset, the last offset, and then either one acknowledgement
+ * type for the whole range or one type per offset.
+ */
 export type Ack = readonly [first: number, last: number, ...types: number[]];
 /** Acknowledgements by partition. */
 export type Acks = Readonly<Record<number, readonly Ack[]>>;

@@ -6,8 +6,8 @@ type Settings = Record<string, string>;
 export type Finish = (cleanup: () => void | Promise<void>) => void;
 
 /**
- * Lets the tests in a file share a fixture that is slow to start. The returned function gives tests with the same
- * settings the same instance, which is reset after each test. Call this outside of tests.
+ * Lets the tests in a file share a fixture that is slow to start. The returned function gives the same instance to all
+ * tests that pass the same settings, and that instance is reset after each test. Call `shared` outside of any test.
  */
 export function shared<T>(
   start: (settings: Settings, finish: Finish) => Promise<T>,

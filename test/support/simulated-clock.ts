@@ -8,14 +8,15 @@ interface SimulatedTimer {
 }
 
 /**
- * A clock that moves only with `advance`. Timers fire by due time, then in creation order. Event loop turns are real
- * but take no simulated time.
+ * A clock that moves only when `advance` is called. Timers fire in order of due time, and timers with the same due time
+ * fire in creation order. Event loop turns are real but take no simulated time.
  */
 export class SimulatedClock implements Clock {
   readonly #startMs: number;
   /**
-   * Time since the start. Timers use this rather than absolute time, where adding a nanosecond to 2^40 ms is lost to
-   * rounding, so a timer set for the remainder would fire endlessly.
+   * The time since the clock was created. Timers use this instead of the absolute time, which is so large (about 2^40
+   * ms) that adding a nanosecond to it has no effect. With absolute time, a timer set for such a tiny remaining delay
+   * would fire over and over without time advancing.
    */
   #elapsedMs = 0;
   #order = 0;

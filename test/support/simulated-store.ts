@@ -1,6 +1,6 @@
 /**
- * An in-memory bucket for simulations. Operations take simulated time, and fail according to the configured faults and
- * a seed.
+ * An in-memory bucket for simulations. Its operations take simulated time, and fail at random according to the
+ * configured faults and the seed.
  */
 
 import type { Clock } from '../../src/common/platform/clock.ts';
@@ -12,11 +12,11 @@ export interface StoreFaults {
   latencyMs: number;
   bytesPerSecond: number;
   capacityBytes: number;
-  /** Operations fail after `TIMEOUT_MS`. */
+  /** If true, every operation fails after `TIMEOUT_MS`. */
   unreachable: boolean;
   /** The probability that the connection is lost before an operation takes effect. */
   lostBefore: number;
-  /** The probability that an operation takes effect but still fails. */
+  /** The probability that an operation takes effect but is still reported as failed. */
   lostAfter: number;
 }
 

@@ -27,8 +27,8 @@ const USUAL = {
   listeners: 'PLAINTEXT://127.0.0.1:0',
   // Creating the default 50 partitions would take longer than most of the tests that use groups.
   'offsets.topic.num.partitions': '5',
-  // A new transaction waits for the markers of the previous one. With the default, it would fail with
-  // CONCURRENT_TRANSACTIONS after 100 ms.
+  // Let a new transaction wait indefinitely for the markers of the previous one. With the default setting, it would
+  // fail with CONCURRENT_TRANSACTIONS after 100 ms.
   'add.partitions.to.txn.retry.backoff.max.ms': String(NEVER_MS),
 };
 
@@ -89,7 +89,10 @@ export async function startTestBroker(
   };
 }
 
-/** `startTestBroker` with another clock, such as a `StoppedClock`, on which no timeout expires by itself. */
+/**
+ * Like `startTestBroker`, but with the given clock. For example, pass a `StoppedClock` so that no timeout expires on
+ * its own.
+ */
 export function startTestBrokerOn(clock: Clock, settings?: Record<string, string>): Promise<TestBroker> {
   return startTestBroker(settings, undefined, undefined, { clock });
 }

@@ -1,7 +1,7 @@
-/** In tests, real time only guards against hangs. See "Tests and time" in CONTRIBUTING.md. */
+/** Timeouts for tests. Tests use real time only to guard against hangs; see "Tests and time" in CONTRIBUTING.md. */
 import { isLong } from './long.ts';
 
-/** The timeout of every test and hook. `npm run test:long` runs many more cases per test. */
+/** The timeout for every test and hook. It is longer in `npm run test:long`, which runs many more cases per test. */
 export const TEST_TIMEOUT_MS = isLong ? 600_000 : 240_000;
 
 /**
@@ -14,7 +14,7 @@ export const POLL_TIMEOUT_MS = 200_000;
 export const NEVER_MS = 1_200_000;
 
 /**
- * The equivalent of `NEVER_MS` for the HTTP `wait` parameter: the largest `http.consume.max.wait.ms`. Tests tagged
- * `long` can outlast it.
+ * The equivalent of `NEVER_MS` for the HTTP `wait` parameter. It is the largest value allowed for
+ * `http.consume.max.wait.ms`. Note that tests tagged `long` may run for longer than this.
  */
 export const HTTP_NEVER_MS = 300_000;

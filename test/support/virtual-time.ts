@@ -9,12 +9,16 @@ interface Event {
 }
 
 const START_MS = 1_700_000_000_000;
-/** More events than this at one instant indicate an endless loop of zero-delay timers. */
+/**
+ * If more than this many events occur at the same instant, the simulation is assumed to be stuck in an endless loop of
+ * zero-delay timers.
+ */
 const MAX_EVENTS_AT_ONCE = 200_000;
 
 /**
- * Time that stands still while a program runs and then jumps to the next event. Events run one at a time, ordered by
- * their time and then by creation. All promises that an event settles are handled before the next event.
+ * A virtual clock that stands still while the program runs, and then jumps to the next event. Events run one at a time,
+ * in order of due time and then in creation order. All promise callbacks that an event triggers run before the next
+ * event.
  */
 export class VirtualTime implements Clock {
   readonly #heap: Event[] = [];
@@ -55,8 +59,8 @@ export class VirtualTime implements Clock {
   }
 
   /**
-   * Runs events until `isTrue`, which is checked after each event. Resolves with false after `withinMs`, and rejects if
-   * time stops advancing.
+   * Runs events until `isTrue` returns true; it is checked after each event. Resolves with false if `withinMs` elapses
+   * first, and rejects if time stops advancing.
    */
   async until(isTrue: () => boolean, withinMs: number): Promise<boolean> {
     const endMs = this.#elapsedMs + withinMs;

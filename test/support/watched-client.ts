@@ -1,6 +1,9 @@
 import type { LocalClient } from '../../src/client/local/local-client.ts';
 
-/** Called with each request's name and body. It may return a response in place of the broker's. */
+/**
+ * A hook that is called with the name and body of each request. If it returns a response, that response is used instead
+ * of the broker's.
+ */
 export type Before = (request: string, body: object) => Promise<object | undefined> | undefined;
 
 /** Makes a local client call `before` for each subsequent request. */

@@ -1,4 +1,7 @@
-/** Externally written markers, as when an administrator aborts a hanging transaction. */
+/**
+ * Scenarios in which transaction markers are written by someone other than the coordinator, as when an administrator
+ * aborts a hanging transaction.
+ */
 import { producers, TOPIC } from './common.mjs';
 
 export async function markers({ ask, start }) {

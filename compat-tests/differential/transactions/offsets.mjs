@@ -1,4 +1,4 @@
-/** Offsets that a group commits in transactions. */
+/** Scenarios in which a group's offsets are committed as part of a transaction. */
 import { until } from '../../support/scenarios.mjs';
 import { TOPIC, versions } from './common.mjs';
 

@@ -1,4 +1,7 @@
-/** What readers of both isolation levels see of open, committed and aborted transactions. */
+/**
+ * Scenarios that compare what `read_committed` and `read_uncommitted` consumers see of open, committed and aborted
+ * transactions.
+ */
 import { NOW, ZERO } from './common.mjs';
 
 export async function reads({ ask, request, start, settled }) {

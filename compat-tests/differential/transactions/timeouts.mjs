@@ -1,4 +1,4 @@
-/** Transaction timeouts. */
+/** Scenarios in which transactions time out. */
 import { described, TOPIC, versions } from './common.mjs';
 
 export async function timeouts({ ask, note, request, start, settled }) {
@@ -15,7 +15,7 @@ export async function timeouts({ ask, note, request, start, settled }) {
       transactionTimeoutMs: 100,
     });
   }
-  // EndTxn races with the timeout. Either way, the client must be given the actual outcome.
+  // EndTxn races with the transaction timeout. Whichever comes first, the client must be told the actual outcome.
   const races = versions(0, 19).map(async (race) => {
     const producer = await start(`race-${race}`, { timeoutMs: 300 });
     await producer.send(TOPIC, race % 4, ['a']);

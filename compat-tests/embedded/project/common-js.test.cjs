@@ -3,7 +3,7 @@ const { test } = require('node:test');
 const { startBroker, startCluster, KafkaError } = require('samsa');
 const protocol = require('samsa/protocol');
 
-test('require gives the same names', async () => {
+test('require() exposes the same API as import', async () => {
   const broker = await startBroker({ storage: 'temporary' });
   try {
     await broker.produce('t', { value: 'v' });
@@ -19,7 +19,7 @@ test('require gives the same names', async () => {
   assert.equal(typeof protocol.errorName, 'function');
 });
 
-test('a cluster starts by require, too', async () => {
+test('a cluster can be started from a CommonJS module', async () => {
   const cluster = await startCluster({ brokers: 2 });
   try {
     await cluster.produce('t', { value: 'v' });
@@ -29,7 +29,7 @@ test('a cluster starts by require, too', async () => {
   }
 });
 
-test('samsa/queue works by require, and its Reject is known to the other kind of module', async () => {
+test('samsa/queue can be loaded with require(), and recognizes a Reject imported as an ES module', async () => {
   const { queue } = require('samsa/queue');
   const { Reject } = await import('samsa/queue');
   const broker = await startBroker();
@@ -45,7 +45,7 @@ test('samsa/queue works by require, and its Reject is known to the other kind of
   }
 });
 
-test('both kinds of module share a process', async () => {
+test('the CommonJS and ES module entry points load in the same process and export the same names', async () => {
   const esm = await import('samsa');
   assert.deepEqual(Object.keys(esm).sort(), Object.keys(require('samsa')).sort());
 });

@@ -88,7 +88,7 @@ test('a delay fault makes kafkajs wait until the broker’s clock advances', asy
   await producer.disconnect();
 });
 
-test('a producer that outlives a reset recreates its topic without waiting for a retry', async () => {
+test('after a broker reset, an existing producer recreates its topic without waiting for a retry', async () => {
   const producer = client({ retry: { retries: 0 } }).producer();
   await producer.connect();
   for (let round = 0; round < 5; round++) {
@@ -129,7 +129,7 @@ test('a consumer disconnects without waiting for its pending fetch, even after a
   }
 });
 
-test('a consumer that outlives resets receives the records produced afterwards', async () => {
+test('a consumer that stays connected across broker resets receives the records produced afterwards', async () => {
   const seen = [];
   const consumer = client().consumer({ groupId: 'g' });
   await consumer.connect();
@@ -145,7 +145,7 @@ test('a consumer that outlives resets receives the records produced afterwards',
   assert.deepEqual(seen, ['a', 'b', 'c']);
 });
 
-test('advancing the clock expires the session of a silent member, and another takes over', async () => {
+test('advancing the clock expires the session of an unresponsive group member, and another member takes over its partitions', async () => {
   await broker.createTopic('t', { numPartitions: 2 });
   const assigned = new Map();
   const consumers = [];

@@ -1,4 +1,4 @@
-/** The embedded broker under node:test, as an ES module, with its worker threads. */
+/** Tests the embedded broker, including its worker threads, when it is imported as an ES module under node:test. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

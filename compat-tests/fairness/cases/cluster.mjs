@@ -17,7 +17,7 @@ export default {
     settings: [
       `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://${controller}`,
       'controller.listener.names=CONTROLLER',
-      // Much shorter than Kafka's default of 9 s.
+      // This session timeout is much shorter than Kafka's default of 9 s.
       'broker.session.timeout.ms=1000',
     ],
   },
@@ -36,7 +36,7 @@ export default {
     } finally {
       await other.stop();
     }
-    // Control case: a broker that misses its heartbeats is detected.
+    // As a control, check that a broker that really misses its heartbeats is detected.
     const silent = await startSamsa({
       settings: ['process.roles=broker', 'node.id=3', `controller.quorum.bootstrap.servers=${controller}`],
     });

@@ -6,7 +6,7 @@ import { buildBatch } from '../../../dist/protocol/index.js';
 import { Raw } from '../../support/raw.mjs';
 import { fresh, until } from '../../support/scenarios.mjs';
 
-/** `ulimit -n` */
+/** The broker's file descriptor limit, as set with `ulimit -n`. */
 const descriptors = 256;
 const partitions = 200;
 const connections = 400;
@@ -31,7 +31,7 @@ export default {
       await produce(client, topic, all, 100);
       const ofLogs = openLogs(pid);
       assert.ok(ofLogs <= descriptors / 2, `${ofLogs} logs are open`);
-      // New segments need several files simultaneously.
+      // Rolling a new segment requires several files to be open at the same time.
       for (let round = 0; round < 4; round++) await produce(client, topic, all.slice(0, 5), 600_000);
       await create(client, fresh('few-descriptors'), 20);
       const { results } = await client.request('DescribeLogDirs', 1, { topics: null });

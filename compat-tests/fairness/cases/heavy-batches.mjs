@@ -10,7 +10,7 @@ const responseTimeoutMs = 120_000;
 
 let batch;
 
-/** Records with the same key and large values. */
+/** Builds a batch of records that have the same key and large values. */
 function heldBatch() {
   const value = Buffer.alloc(valueBytes);
   const records = Array.from({ length: recordCount }, (_, offset) => {
@@ -27,7 +27,7 @@ function heldBatch() {
   return rawBatch([gzipSync(Buffer.concat(records.flat()))], { count: recordCount, flags: GZIP });
 }
 
-/** As many minimal records as fit in a batch. */
+/** Builds a batch with as many minimum-size records as will fit. */
 function smallRecords() {
   const records = Array.from({ length: 95_000 }, (_, offset) => {
     const fields = Buffer.concat([Buffer.of(0, 0), varint(offset), Buffer.of(1, 1, 0)]);

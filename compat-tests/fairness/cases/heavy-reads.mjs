@@ -10,7 +10,7 @@ import { until } from '../../support/scenarios.mjs';
 
 /** Just below the default of `http.consume.max.record.bytes`. */
 const largestBytes = 4_190_000;
-/** The maximum time to read a stream. */
+/** The maximum time that the test spends reading from a stream. */
 const streamMs = 1000;
 
 function record(offset, value, headerCount = 0) {
@@ -211,7 +211,8 @@ export default Object.entries(kinds).flatMap(([topic, { what }]) => [
   {
     name: `embedded reads of ${what}`,
     start: startEmbedded,
-    // The host program itself holds two copies of the 150 MB record.
+    // The memory limit is higher for this topic, because the program that embeds the broker holds two copies of the 150
+    // MB record itself.
     memoryLimitMb: topic === 'huge' ? 800 : undefined,
     prepare: (broker) => write(broker, topic),
     run: (broker) => broker.read(topic),

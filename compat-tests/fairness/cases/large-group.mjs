@@ -12,7 +12,7 @@ const timeoutMs = 60_000;
 const unknownServerError = -1;
 const rebalanceInProgress = 27;
 
-/** Expected error counts and group outcome, by metadata bytes per member. */
+/** The expected error counts and final group state, keyed by the number of metadata bytes that each member sends. */
 const outcomes = {
   2048: {
     joined: { 0: members },
@@ -25,9 +25,9 @@ const outcomes = {
 
 export default Object.entries(outcomes).map(([metadataBytes, outcome]) => ({
   name: `${members} group members with ${metadataBytes} bytes of metadata each`,
-  // 1,500 requests arrive at the same time and take 60 µs each.
+  // The latency limit is raised because 1,500 requests arrive at the same time, and each takes 60 µs to handle.
   waitLimitMs: 300,
-  // All members have time to join before the first rebalance ends.
+  // Delay the first rebalance so that all members have time to join it.
   broker: { settings: ['group.initial.rebalance.delay.ms=3000'] },
   async run({ address }) {
     assert.deepEqual(await rebalance(address, Number(metadataBytes)), outcome);

@@ -2,7 +2,7 @@
 import { exchange, framed } from '../load.mjs';
 
 const mostEntries = 500_000;
-/** Requests that change cluster metadata are rejected above this number of entries. */
+/** The broker rejects a request that changes cluster metadata if it has more entries than this. */
 const mostChanges = 49_000;
 const withAcls = {
   settings: [

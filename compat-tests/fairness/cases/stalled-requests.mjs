@@ -2,10 +2,10 @@
 import { connect } from 'node:net';
 
 const connections = 3;
-/** `socket.request.max.bytes` */
+/** The largest request that the broker accepts (`socket.request.max.bytes`). */
 const requestBytes = 100 * 1024 ** 2;
 const sentBytes = 0.95 * requestBytes;
-/** The broker disconnects stalled clients after 5 s. */
+/** How long the test observes the broker, which disconnects stalled clients after 5 s. */
 const watchMs = 10_000;
 
 export default {

@@ -1,8 +1,11 @@
-/** Tools that authenticate with PLAIN, SCRAM and delegation tokens, and their resulting permissions. */
+/**
+ * Scenarios in which the tools authenticate with PLAIN, SCRAM and delegation tokens, and which check the permissions
+ * that they get as a result.
+ */
 import assert from 'node:assert/strict';
 
 const modules = { PLAIN: 'plain.PlainLoginModule', SCRAM: 'scram.ScramLoginModule' };
-/** The number and duration of client retries vary. */
+/** Mask the elapsed times, because the number and duration of client retries vary between runs. */
 const hides = [/ after \d+ ms/g];
 /** Output is sorted, because the tool prints entries in hash order. */
 const asSet = { isSorted: true, hides: [[/^\s+/g, '']] };

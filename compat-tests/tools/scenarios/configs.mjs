@@ -1,4 +1,4 @@
-/** kafka-configs: every entity type. */
+/** Tests kafka-configs with every entity type. */
 import assert from 'node:assert/strict';
 
 const isTooLarge = /larger than the max message size|exceeds the maximum configured value/;

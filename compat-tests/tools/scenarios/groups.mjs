@@ -1,4 +1,4 @@
-/** kafka-consumer-groups, kafka-groups, and a console consumer as a member. */
+/** Tests kafka-consumer-groups and kafka-groups, using a console consumer as the group member. */
 import assert from 'node:assert/strict';
 
 export default {

@@ -52,9 +52,9 @@ export default {
 };
 
 /**
- * Asserts the shell's output for a file. The shell sometimes runs the command before it has loaded everything, or
- * hangs. This also happens with Kafka's files, and more often in a warm JVM, so it gets several attempts, each in a new
- * JVM.
+ * Asserts what kafka-metadata-shell prints for a file. The shell sometimes hangs, or runs the command before it has
+ * loaded the whole file. This also happens with files that Kafka wrote, and is more frequent in a warm JVM, so the
+ * check makes several attempts, each in a new JVM.
  */
 function shows(path, command, patterns) {
   const logging = `-Dlog4j2.configurationFile=${folder('tools', 'log4j2.properties')}`;

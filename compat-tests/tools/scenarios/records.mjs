@@ -8,7 +8,7 @@ export default {
     const input = 'old:1\nold:2\nold:3\n';
     const keys = '--reader-property parse.key=true --reader-property key.separator=:';
     await run(`kafka-console-producer --topic timed ${keys}`, { input });
-    // A separate producer guarantees a later timestamp than the other records.
+    // Use a separate producer run, so that this record gets a later timestamp than the others.
     await run(`kafka-console-producer --topic timed ${keys}`, { input: 'old:4\n' });
     const offsets = 'kafka-get-offsets --topic timed';
     await run(offsets);

@@ -58,9 +58,11 @@ export default {
   },
 };
 
-/** Joins a member that receives its partitions and then sends no more heartbeats. */
+/**
+ * Adds a member to the group. The member sends heartbeats until it has been assigned its partitions, and then stops.
+ */
 async function join(address, groupId, topic) {
-  // Imported dynamically, after the build that it depends on.
+  // This module needs the build output, so it is imported dynamically after the build.
   const { Raw } = await import('../../support/raw.mjs');
   const raw = await Raw.connect(address);
   const beat = (memberEpoch) =>

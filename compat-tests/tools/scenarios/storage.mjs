@@ -10,7 +10,7 @@ import { root } from '../../../scripts/bootstrap.mjs';
 
 const clusterId = 'AYoa2hTtRsGZ0XrC9bBtJQ';
 const directoryId = 'Q1UIpZscRr62diCh2hCYZw';
-/** The tool processes directories in hash order of their paths. */
+/** Sort the output, because the order in which the tool processes directories depends on the hashes of their paths. */
 const asSet = { isSorted: true };
 /** The tool reports whichever invalid directory it finds first, so the name is masked. */
 const eitherDir = { hides: [[/(?<=<dirs>\/info\/)[ab]\b/g, '<a or b>']] };
@@ -23,7 +23,8 @@ const choices = {
     '--initial-controllers',
     `1@127.0.0.1:19093:${directoryId},2@127.0.0.1:19094:MvDxzVmcRsaTz33bUuRU6A`,
   ],
-  // Lists only another node: Kafka allows formatting a node that is not a voter.
+  // This case lists only another node as an initial controller, because Kafka allows formatting a node that is not a
+  // voter.
   'other-controllers': ['--initial-controllers', `2@127.0.0.1:19094:${directoryId}`],
   'no-initial-controllers': ['--no-initial-controllers'],
   'release-version': ['--standalone', '--release-version', '4.1-IV1'],
@@ -169,7 +170,10 @@ function withoutIds(text) {
     .sort();
 }
 
-/** A checkpoint's batches as hex, without timestamps, the fields that depend on them, and the directory ID. */
+/**
+ * Returns a checkpoint's batches as hex, after masking the directory ID, the timestamps and every field that depends on
+ * them.
+ */
 function withoutTimes(file, ownId) {
   const bytes = Buffer.from(file);
   for (let at = 0; at < bytes.length; at += 12 + bytes.readInt32BE(at + 8)) {

@@ -5,7 +5,7 @@ const CONFIGS = 'streams.initial.rebalance.delay.ms=0,streams.assignment.interva
 
 export default {
   async 'kafka-streams-groups'({ run, file, broker }) {
-    // Imported dynamically, after the build that they depend on.
+    // These modules need the build output, so they are imported dynamically after the build.
     const { Raw } = await import('../../support/raw.mjs');
     const { coordinatorReady, countingTopology, joining, StreamsMember, settle } = await import(
       '../../support/streams-member.mjs'

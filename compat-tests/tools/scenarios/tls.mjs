@@ -1,4 +1,4 @@
-/** kafka-configs: certificates that change while the broker runs. */
+/** Tests using kafka-configs to replace TLS certificates while the broker is running. */
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';

@@ -8,7 +8,7 @@ const MIN_CHUNK_BYTES = 64;
 /** Deflate's maximum compression ratio. */
 const MAX_RATIO = 1032;
 
-/** Reads all gzip members, as Java does. */
+/** Decompresses gzip data. If it consists of several concatenated gzip members, all of them are read, as in Java. */
 export function decompressGzip(data: Buffer, maxBytes: number): Buffer {
   try {
     const chunkSize = Math.max(Math.min(claimedBytes(data), maxBytes, data.length * MAX_RATIO) + 1, MIN_CHUNK_BYTES);
@@ -25,8 +25,8 @@ function claimedBytes(data: Buffer): number {
 }
 
 /**
- * Whether zlib stopped at `maxOutputLength`. In jest's sandboxes the error belongs to another realm, so `instanceof`
- * does not work.
+ * Whether zlib failed because the output reached `maxOutputLength`. `instanceof` cannot be used here, because in Jest's
+ * sandbox the error belongs to another JavaScript realm.
  */
 export function isTooLarge(failure: unknown): boolean {
   if (typeof failure !== 'object' || failure === null) return false;

@@ -1,6 +1,9 @@
 /** Below this size, a copy loop is faster than a native call. */
 const LONG_COPY_BYTES = 256;
-/** Bytes copied per loop iteration. The loop may overshoot by up to seven bytes, which the next sequence overwrites. */
+/**
+ * The number of bytes copied per loop iteration. The loop may write up to seven bytes too many, which the next LZ4
+ * sequence overwrites.
+ */
 const STEP_BYTES = 8;
 
 /**
@@ -41,7 +44,7 @@ export function decompressLz4Block(
     }
     at += literals;
     to += literals;
-    // The last sequence has no match.
+    // The last sequence of a block contains only literals and no match.
     if (at === end) return to;
 
     if (end - at < 2) return -1;
@@ -66,7 +69,8 @@ export function decompressLz4Block(
     } else if (distance >= STEP_BYTES) {
       copyWords(targetWords, from, targetWords, to, length);
     } else {
-      // The match distance is less than a word, so copy the first bytes individually and then repeat them word by word.
+      // The match starts less than one 8-byte word back, so copy the first bytes one at a time, and then repeat that
+      // pattern a word at a time.
       const period = Math.min(Math.ceil(STEP_BYTES / distance) * distance, length);
       for (let i = 0; i < period; i++) target[to + i] = target[from + i]!;
       copyWords(targetWords, to, targetWords, to + period, length - period);
@@ -78,8 +82,9 @@ export function decompressLz4Block(
 }
 
 /**
- * Copies forwards, so a match may overlap its own output if it starts at least eight bytes earlier. Uses float64, the
- * only eight-byte type that needs no allocation; it preserves all bit patterns except NaN.
+ * Copies eight bytes at a time, from front to back, so a match may overlap its own output as long as it starts at least
+ * eight bytes earlier. The bytes are copied as float64, the only eight-byte type that needs no allocation. That
+ * preserves every bit pattern except NaN.
  */
 function copyWords(source: DataView, from: number, target: DataView, to: number, bytes: number): void {
   for (let i = 0; i < bytes; i += STEP_BYTES) {

@@ -1,6 +1,6 @@
 /**
- * LZ4 frames. Decompression is implemented here because the native library cannot limit its output, rejects magic 0
- * headers, and is no faster.
+ * Reads and writes LZ4 frames. Decompression is implemented here, because the native library cannot limit its output
+ * size, rejects the frame headers of magic 0 messages, and is not any faster.
  */
 import { corrupt, tooLarge } from './failures.ts';
 import { decompressLz4Block } from './lz4-block.ts';
@@ -23,7 +23,7 @@ const VERSION = 0x40;
 const INDEPENDENT_FLAG = 0x20;
 const BLOCK_CHECKSUM_FLAG = 0x10;
 const CONTENT_SIZE_FLAG = 0x08;
-/** A reserved bit and the dictionary ID flag, which Kafka does not use. */
+/** The flags that Kafka does not use: a reserved bit and the dictionary ID flag. */
 const UNSUPPORTED_FLAGS = 0x03;
 
 const STORED_FLAG = 0x80000000;

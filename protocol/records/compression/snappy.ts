@@ -23,7 +23,10 @@ const HEADER = Buffer.from('82534e41505059000000000100000001', 'hex');
 const MAGIC_BYTES = 8;
 /** The block size of snappy-java. */
 const BLOCK_BYTES = 32 * 1024;
-/** Snappy's best case is 64 bytes encoded in 3, so a block that claims a higher compression ratio is invalid. */
+/**
+ * The highest compression ratio that snappy can reach: at best, it encodes 64 bytes in 3. A block that claims a higher
+ * ratio is invalid.
+ */
 const MAX_RATIO = 22;
 
 export function compressSnappy(data: Buffer): Buffer {
@@ -63,7 +66,7 @@ function splitBlocks(data: Buffer): Buffer[] {
   let at = HEADER.length;
   while (at < data.length) {
     if (isHeader(data, at)) {
-      at += HEADER.length; // concatenated streams
+      at += HEADER.length; // Skip the header of a concatenated stream.
       continue;
     }
     const left = data.length - at - 4;

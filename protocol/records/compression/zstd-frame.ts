@@ -1,6 +1,6 @@
 /**
- * Finds the boundaries and maximum content size of zstd frames (RFC 8878) without decoding them. Frames are not
- * required to declare either.
+ * Finds where each zstd frame (RFC 8878) ends and how large its content can be, without decoding it. The format does
+ * not require a frame header to declare either value.
  */
 import { corrupt } from './failures.ts';
 

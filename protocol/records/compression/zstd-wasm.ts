@@ -1,7 +1,8 @@
 /**
- * Zstandard in WebAssembly, from `@bokuweb/zstd-wasm`. The package initializes asynchronously and assumes 1 MiB of
- * output for frames without a content size, which Kafka clients write. This file therefore instantiates the module
- * synchronously (11 ms on first use) and computes the output size from the block headers.
+ * Zstandard in WebAssembly, from `@bokuweb/zstd-wasm`. The package's own API is unsuitable: it initializes
+ * asynchronously, and it assumes 1 MiB of output for a frame that does not declare its content size, as is the case for
+ * frames from Kafka clients. This file therefore instantiates the module synchronously (11 ms on first use) and
+ * computes the output size from the block headers.
  */
 import { dirname, join } from 'node:path';
 import { KafkaError } from '../../errors.ts';
@@ -65,7 +66,7 @@ export function wasmZstd(): Zstd {
       if (module._ZSTD_isError(size) !== 0) throw fail(size);
       return Buffer.from(module.HEAPU8.subarray(to, to + size));
     } catch (failure) {
-      // The module's memory may be corrupt after a trap.
+      // Discard the module, because its memory may be corrupt after a WebAssembly trap.
       if (!(failure instanceof KafkaError)) loaded = undefined;
       throw failure;
     } finally {
@@ -118,7 +119,8 @@ function instantiate(): ZstdModule {
   const glue = join(directory, 'zstd.js');
   delete require.cache[glue];
   const module: ZstdModule = require(glue).Module;
-  // This is package code that is read only once, so it bypasses the file system abstraction.
+  // The WebAssembly file is part of the installed package and is read only once, so this code bypasses Samsa's file
+  // system abstraction.
   const { readFileSync } = process.getBuiltinModule('node:fs');
   module.instantiateWasm = (imports, receive) => {
     const compiled = new WebAssembly.Module(readFileSync(join(directory, 'zstd.wasm')));

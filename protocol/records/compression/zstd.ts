@@ -66,7 +66,7 @@ export function nodeZstd(): Zstd | undefined {
     compress: (data, level) =>
       zlib.zstdCompressSync(data, { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } }),
     decompress: (data, maxBytes) => {
-      // Node reads only the first frame (as of 24.21).
+      // Decompress the frames one at a time, because Node (as of 24.21) stops after the first frame.
       const parts: Buffer[] = [];
       let left = maxBytes;
       for (const { start, end, bound } of zstdFrames(data)) {

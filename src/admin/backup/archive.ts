@@ -35,12 +35,17 @@ export interface ArchivedLog {
   /** The leader epoch of the last batch; −1 if unknown. */
   readonly leaderEpoch: number;
   readonly segments: readonly ArchivedSegment[];
-  /** Whether the records follow those of the previous backup, even if they were copied again. */
+  /**
+   * Whether this log continues the history recorded in the previous backup, even if its records had to be copied again.
+   */
   readonly isContinuation: boolean;
 }
 
 export interface ArchivedPartition extends ArchivedLog {
-  /** A transaction belongs to the backup if one of its markers is below this offset. All its markers are then archived. */
+  /**
+   * The offset at which the backup cuts off this partition. A transaction is included in the backup if one of its
+   * markers is below the cut offset, and in that case all of its markers are archived.
+   */
   readonly cutOffset: number;
 }
 
@@ -64,7 +69,10 @@ export interface Backup extends ClusterState {
   readonly id: string;
   readonly clusterId: string;
   readonly topics: readonly ArchivedTopic[];
-  /** The number of delayed messages that were waiting, which are not archived. */
+  /**
+   * The number of delayed messages that were still waiting for delivery at the time of the backup. Those messages are
+   * not archived.
+   */
   readonly delayedMessages?: number;
 }
 
@@ -84,7 +92,7 @@ interface Index {
 }
 
 export interface Contents {
-  /** Oldest first. Includes backups whose object is missing. */
+  /** The backup IDs, oldest first. Includes backups that the index lists but whose object is missing from the store. */
   readonly ids: readonly string[];
   /** Undefined if the index is unreadable, or if this is not an archive. */
   readonly clusterId: string | undefined;
@@ -116,7 +124,10 @@ const BACKUPS = 'backups/';
 const SEGMENTS = 'segments/';
 const BACKUP_KEY = /^backups\/(\d{8}T\d{6}\.\d{3}Z)\.json\.gz$/;
 const SEGMENT_KEY = /^segments\/[^/]+\/\d+\/\d{20}-([\w-]{22})\.log$/;
-/** A segment ID starts with its creation time, so that pruning can spare the segments of a running backup. */
+/**
+ * A segment ID starts with the segment's creation time, so that pruning can recognize and keep the segments of a backup
+ * that is still running.
+ */
 const TIME_BYTES = 6;
 const UUID_BYTES = 16;
 
@@ -208,7 +219,10 @@ export class Archive {
     return this.store.delete(`${BACKUPS}${id}.json.gz`);
   }
 
-  /** Returns undefined if the checkpoint is missing or corrupt, which only means that more data is copied. */
+  /**
+   * Returns undefined if the checkpoint is missing or corrupt. That is harmless, because the backup then just copies
+   * more data.
+   */
   async readCheckpoint(): Promise<Checkpoint | undefined> {
     const checkpoint = await this.#read<Checkpoint>(CHECKPOINT_KEY).catch(damage);
     return checkpoint instanceof DamagedObject ? undefined : checkpoint;

@@ -49,7 +49,7 @@ export interface BackupResult {
   /** Null after a dry run. */
   readonly id: string | null;
   readonly previousId: string | null;
-  /** `newOffsets` is the size of the offset ranges that were not archived before. */
+  /** The backed-up topics. `newOffsets` is the number of offsets that no earlier backup had archived. */
   readonly topics: readonly { readonly topic: string; readonly partitions: number; readonly newOffsets: number }[];
   readonly groups: number;
   readonly acls: number;
@@ -72,7 +72,7 @@ const SEGMENT_BYTES = 32 * 1024 ** 2;
 const CHECKPOINT_INTERVAL_MS = 5000;
 const PARALLEL_CHECKS = 16;
 
-const GRANT_ADVICE = 'Grant it Read and DescribeConfigs on the topics';
+const GRANT_ADVICE = 'Grant this user the Read and DescribeConfigs permissions on the topics';
 
 const WITHOUT_HISTORY: Readonly<Record<string, string>> = {
   [GROUP_METADATA_TOPIC]: 'group offsets can be restored only as of the start of each backup',
@@ -118,7 +118,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   });
   if (options.dryRun === true) return { id: null, ...summary(topics), copiedBytes: 0, totalBytes: null };
 
-  // The index claims the location for this cluster.
+  // Writing the index reserves this location for this cluster's backups.
   if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
   const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, warn);
   // Fetch requests identify topics by name, so the records may be from a topic that was recreated during the backup.
@@ -175,7 +175,7 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
   const found = await readTopics(cluster, (name) => name === schemasTopic || matches(name), [schemasTopic]);
   const unmatched = patterns.find((pattern) => !found.some(({ name }) => topicMatcher([pattern])(name)));
   if (unmatched !== undefined) throw noMatch(unmatched);
-  // To a user without permissions, a cluster looks empty.
+  // A user without permissions sees no topics, so distinguish that case from a cluster that is really empty.
   if (found.length === 0 && (await forbiddenTopics(cluster, [GROUP_METADATA_TOPIC])).length > 0) {
     throw new BackupError(`this user may not describe any topic. ${GRANT_ADVICE}`);
   }
@@ -195,7 +195,10 @@ async function selectTopics(cluster: Cluster, options: BackupOptions, warn: Warn
   return topics;
 }
 
-/** A restore uses the latest backup and pruning deletes the others, so a topic must not be left out by accident. */
+/**
+ * Rejects if this backup would omit a topic that the previous backup contains. Such an omission must not happen by
+ * accident, because a restore uses the latest backup and pruning deletes the older ones.
+ */
 async function checkSelection(cluster: Cluster, previous: Backup, patterns: readonly string[]): Promise<void> {
   const matches = topicMatcher(patterns);
   const topicIds = await currentTopicIds(cluster);
@@ -209,7 +212,7 @@ async function checkSelection(cluster: Cluster, previous: Backup, patterns: read
   const existing = topics.find(({ name, role, topicId }) => role === 'data' && !matches(name) && topicIds.has(topicId));
   if (existing === undefined) return;
   throw new BackupError(
-    `--topics leaves out ${existing.name}, which backup ${previous.id} has. ` +
+    `--topics leaves out ${existing.name}, which is in backup ${previous.id}. ` +
       'Use another location for these topics, or add --full to stop backing up the others',
   );
 }
@@ -219,7 +222,10 @@ async function forbiddenTopics(cluster: Cluster, names: readonly string[]): Prom
   return topics.filter(({ errorCode }) => errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED).map(({ name }) => name!);
 }
 
-/** An unavailable scheduler must not prevent a backup. */
+/**
+ * Counts the delayed messages, which are not backed up. If the scheduler is unavailable, this only warns, so that the
+ * backup can proceed.
+ */
 async function countDelayedMessages(cluster: Cluster, topics: readonly string[], warn: Warn): Promise<number> {
   const found = await delayedMessageCount(cluster, topics).catch((failure: Error) => {
     warn(`delayed messages are not backed up, and could not be counted: ${failure.message}`);
@@ -233,7 +239,10 @@ function partitionsOf({ name: topic, topicId, partitions }: Topic): TopicIdParti
   return Array.from({ length: partitions }, (_, partition) => ({ topic, topicId, partition }));
 }
 
-/** Chooses the offset ranges to copy. They fully contain every transaction that has a marker below a cut offset. */
+/**
+ * Chooses the offset ranges to copy. If a transaction has a marker below any partition's cut offset, the ranges include
+ * that whole transaction.
+ */
 async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promise<Job[]> {
   const all = topics.flatMap((definition) => partitionsOf(definition).map((each) => ({ ...each, definition })));
   const starts = await listOffsets(cluster, all, EARLIEST_TIMESTAMP);
@@ -284,7 +293,8 @@ async function findArchivedLogs(
     const before = previousTopics.get(job.topicId)?.partitions[job.partition];
     const isContinuation = before !== undefined && (await isCurrent(job, before, backupTimeMs(previous!.id)));
     const resumed = checkpoint.logs[partitionKey(job)];
-    // Resumed segments may extend those of the previous backup, which can have become too old in the meantime.
+    // The segments of an interrupted backup may build on those of the previous backup, which may since have become too
+    // old to reuse.
     const isResumed =
       resumed !== undefined &&
       (isContinuation || !resumed.isContinuation) &&
@@ -362,7 +372,8 @@ async function commit(archive: Archive, backup: Backup): Promise<void> {
   let lost = await findLost();
   if (lost === undefined) {
     await archive.writeBackup(backup);
-    // Pruning spares this backup's segments, unless it marked them for deletion before the backup became visible.
+    // Check again, because a concurrent prune may have marked this backup's segments for deletion before the backup
+    // became visible. From now on, pruning keeps them.
     lost = await findLost();
     if (lost !== undefined) await archive.deleteBackup(id);
     const others = (await archive.contents()).ids.filter((each) => each !== id);

@@ -13,7 +13,10 @@ import { FETCH_VERSION } from '../../client/fetch.ts';
 import { groupByLeader } from '../../client/offsets.ts';
 
 const FETCH_BYTES = 4 * 1024 ** 2;
-/** A fetch waits only while the broker downloads from tiered storage. */
+/**
+ * The maximum fetch wait. The requested records already exist, so a fetch waits only while the broker downloads them
+ * from tiered storage.
+ */
 const FETCH_WAIT_MS = 1000;
 
 /**
@@ -70,7 +73,10 @@ function toLeader<T>(cluster: Cluster, place: TopicPartition, send: (leader: num
   });
 }
 
-/** Resolves once each transaction whose commit was decided before the call has its markers in all its partitions. */
+/**
+ * Resolves once every transaction that was already committing at the time of the call has written its markers to all of
+ * its partitions.
+ */
 export async function awaitCommitMarkers(cluster: Cluster): Promise<void> {
   let pending: readonly string[] | undefined;
   await cluster.retrying(async () => {

@@ -79,8 +79,8 @@ export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn
 }
 
 /**
- * The ACLs to create. ACLs on a restored topic follow it to its new name, unless the cluster already has ACLs for
- * that name. All others are restored only with the whole backup.
+ * Returns the ACLs to create. The ACLs of a restored topic are applied to its new name, unless the cluster already has
+ * ACLs for that name. All other ACLs are restored only when the whole backup is restored.
  * @param names the new name of each restored topic
  */
 export function aclsToRestore(

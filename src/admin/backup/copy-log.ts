@@ -1,4 +1,7 @@
-/** Copies one partition into an archive, starting where the archive ends if that is safe. */
+/**
+ * Copies one partition into an archive. If it is safe to do so, copying starts at the end of the already archived
+ * records.
+ */
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { partitionName, type TopicIdPartition } from '../../../protocol/topic-partition.ts';

@@ -1,6 +1,7 @@
 /**
- * Decides which records a restore includes. A transaction's markers are written at slightly different times, so a point
- * in time can fall between them. The transaction is then restored in all its partitions (ADR 0095).
+ * Decides which records a point-in-time restore includes. A transaction's markers are written to its partitions at
+ * slightly different times, so the requested time can fall between them. In that case, the transaction is restored in
+ * all of its partitions (ADR 0095).
  */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -14,7 +15,7 @@ export interface CutOptions extends TransferOptions {
   readonly atMs?: number | undefined;
   /** The partitions of `__transaction_state`. */
   readonly transactionLog: readonly SourcePartition[];
-  /** Whether the partitions end at unrelated times, as in a tiered storage bucket. */
+  /** Whether the data of each partition ends at a different point in time, as it does in a tiered storage bucket. */
   readonly hasUnevenEnds: boolean;
 }
 
@@ -67,8 +68,9 @@ export async function findCut(partitions: readonly SourcePartition[], options: C
 }
 
 /**
- * For each producer whose transactions may continue past the uploaded end of a partition, the time up to which they are
- * known to be complete. Every partition counts, because the producer's first record in it may not have been uploaded.
+ * Finds the producers whose transactions may extend past the uploaded part of a partition, and returns for each the
+ * time up to which its transactions are known to be complete. All partitions are considered, even those without records
+ * from the producer, because its first record there may not have been uploaded.
  */
 function completeUntil(scans: readonly PartitionScan[]): Map<number, Limit> {
   // With a single partition, a transaction cannot be partially uploaded.
@@ -90,7 +92,10 @@ function earlier(a: Limit, b: Limit): Limit {
   return b.timeMs < a.timeMs ? b : a;
 }
 
-/** Extends each producer's last transaction to all its partitions. Returns the producers for which that is a guess. */
+/**
+ * Makes sure that each producer's last restored transaction is included in all of its partitions. Returns the producers
+ * for which the end of that transaction had to be estimated.
+ */
 async function completeTransactions(scans: readonly PartitionScan[], options: CutOptions): Promise<number[]> {
   const producers = new Map<number, ProducerScan[]>();
   for (const scan of scans) for (const [id, each] of scan.producers) getOrInsert(producers, id, () => []).push(each);
@@ -98,7 +103,8 @@ async function completeTransactions(scans: readonly PartitionScan[], options: Cu
   for (const [id, partitions] of producers) {
     const markers = partitions.flatMap(({ before }) => before ?? []);
     const [last] = markers.sort((a, b) => b.epoch - a.epoch || b.timestampMs - a.timestampMs);
-    // The order within a partition is exact, so a producer with one partition needs no more work.
+    // Within one partition the order of records is known exactly, so only producers that write to several partitions
+    // need further checks.
     if (last !== undefined && partitions.length > 1) lastMarkers.set(id, last);
   }
   const ambiguous = [...lastMarkers]
@@ -131,9 +137,9 @@ async function completeTransactions(scans: readonly PartitionScan[], options: Cu
 }
 
 /**
- * Whether a marker belongs to the transaction that `last` ends, or to an earlier one. With KIP-890, each transaction's
- * markers have an epoch of their own, one above that of its records. Undefined for older clients, whose transactions
- * share an epoch.
+ * Returns true if `marker` belongs either to the transaction that `last` ends or to an earlier one. With KIP-890, the
+ * markers of each transaction have their own epoch, one higher than that of its records. Returns undefined for older
+ * clients, whose transactions share an epoch.
  */
 function byEpoch(marker: Marker, last: Marker): boolean | undefined {
   if (marker.epoch !== last.epoch) return marker.epoch < last.epoch;

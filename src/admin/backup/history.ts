@@ -17,8 +17,10 @@ import { type TransferOptions, transferEach } from './transfer.ts';
 const DECIDED_STATES = [2, 3];
 
 /**
- * For each producer, a time that is after all markers of the transactions decided by `timesMs`, and before all markers
- * of later ones. A producer is left out if compaction has removed the records needed to determine it.
+ * Returns, for each producer, a time that separates its transactions into two sets. The markers of transactions that
+ * were committed or aborted by the producer's time in `timesMs` come before it, and the markers of all later
+ * transactions come after it. A producer is omitted if compaction has removed the records needed to determine this
+ * time.
  */
 export async function transactionEnds(
   log: readonly SourcePartition[],
@@ -42,9 +44,10 @@ export async function transactionEnds(
         const timeMs = timesMs.get(producerId);
         if (timeMs === undefined) continue;
         if (decidedMs <= timeMs) followed.add(producerId);
-        // A transaction starts after the previous one's markers, and its own markers follow its commit or abort
-        // decision. The midpoint tolerates the most clock skew. Equal times cannot be separated, so the transaction is
-        // included.
+        // A transaction starts after the previous transaction's markers are written, and its own markers are written
+        // after its commit or abort decision. Any time between its start and its decision therefore separates the two,
+        // and the midpoint tolerates the most clock skew. If the two times are equal, no such time exists, so the
+        // transaction is included.
         else if (startMs < decidedMs && followed.delete(producerId)) ends.set(producerId, (startMs + decidedMs) / 2);
       }
     };
@@ -59,7 +62,10 @@ export async function transactionEnds(
 export interface OffsetHistory {
   /** Keyed by `offsetKey`. The value is null if the offset was deleted. */
   readonly offsets: ReadonlyMap<string, GroupOffset | null>;
-  /** Whether compaction has removed no records. If so, an offset that is not found had not been committed yet. */
+  /**
+   * True if compaction has not removed any records. In that case, a missing offset means that the group had not
+   * committed one yet.
+   */
   readonly isComplete: boolean;
 }
 
@@ -74,7 +80,10 @@ export async function offsetHistory(scans: readonly PartitionScan[], options: Tr
   const scanOf = new Map(scans.map((scan) => [scan.source, scan]));
   await replay([...scanOf.keys()], 'reading group history', options, (partition) => {
     const pending = new Map<number, Record[]>();
-    /** The log offset of each key's current record. As in the coordinator, the later record wins, not the later commit. */
+    /**
+     * The log offset of the record that currently applies for each key. As in the group coordinator, the record with
+     * the higher offset wins, regardless of which transaction committed last.
+     */
     const positions = new Map<string, number>();
     const apply = ({ key, value, offset: position }: Record): void => {
       if (!isOfType(key, offsetCommitKey)) return;
@@ -96,7 +105,8 @@ export async function offsetHistory(scans: readonly PartitionScan[], options: Tr
       } else if (batch.isTransactional) {
         for (const record of found) getOrInsert(pending, batch.producerId, () => []).push(record);
       } else if (batch.baseOffset < partition.cutOffset) {
-        // A later commit may cover records whose output is not in the backup.
+        // Apply only the offset commits up to the cut. A later commit may cover input records whose output is not in
+        // the backup.
         found.forEach(apply);
       }
     };

@@ -18,18 +18,21 @@ import { type TransferOptions, transferEach } from './transfer.ts';
 export interface ListedBackup {
   readonly id: string;
   readonly time: string;
-  /** These are null if the backup's object is damaged. `bytes` includes the segments that it shares with others. */
+  /**
+   * `topics`, `groups` and `bytes` are null if the backup's metadata object is damaged. `bytes` includes segments that
+   * are shared with other backups.
+   */
   readonly topics: number | null;
   readonly groups: number | null;
   readonly bytes: number | null;
 }
 
 export interface Verification {
-  /** Empty for a tiered storage bucket. */
+  /** The IDs of the backups that were verified. Empty when verifying a tiered storage bucket. */
   readonly backups: readonly string[];
   readonly segments: number;
   readonly bytes: number;
-  /** `backups` lists the backups that cannot be fully restored. */
+  /** The damaged objects. For each one, `backups` lists the backups that cannot be fully restored because of it. */
   readonly damaged: readonly { readonly key: string; readonly fault: string; readonly backups: readonly string[] }[];
   readonly warnings: readonly string[];
 }
@@ -132,7 +135,7 @@ async function verifyTier(store: Store, options: TransferOptions): Promise<Verif
 export interface PruneOptions extends TransferOptions {
   /** Keeps this many of the newest backups; at least one. */
   readonly keep: number;
-  /** Also keeps the backups that a restore to this time or later needs. */
+  /** Also keeps every backup that is needed to restore to this time or to any later time. */
   readonly keepSinceMs?: number | undefined;
   readonly dryRun?: boolean | undefined;
 }
@@ -169,7 +172,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   );
   const warnings = await lastCopies(archive, deleted, topicIds);
   if (options.dryRun !== true) {
-    // With this order of steps, neither an interruption nor a concurrent backup leaves a backup without its segments.
+    // The order of the following steps ensures that no backup is left without its segments, even if pruning is
+    // interrupted or a backup runs concurrently.
     await archive.beginPruning([...unneeded.keys()]);
     const remaining = (await archive.contents()).ids.filter((id) => !deleted.includes(id));
     for (const id of remaining.filter((each) => !kept.includes(each))) {
@@ -195,7 +199,10 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
   return { kept, deleted, deletedSegments: unneeded.size, freedBytes: totalBytes(unneeded.values()), warnings };
 }
 
-/** A warning for each topic that is in one of the backups, but not among `keptTopicIds`. */
+/**
+ * Returns a warning for each topic whose last copy is about to be deleted: it is in one of the backups `ids`, but not
+ * in `keptTopicIds`.
+ */
 async function lastCopies(archive: Archive, ids: readonly string[], keptTopicIds: ReadonlySet<string>) {
   const warnings = new Map<string, string>();
   for (const id of ids) {

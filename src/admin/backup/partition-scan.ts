@@ -1,4 +1,4 @@
-/** Finds where a point in time lies in one partition, and then selects the batches before it. */
+/** Locates the restore's point in time within one partition, and then selects the batches that precede it. */
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
@@ -7,10 +7,10 @@ import type { SourcePartition } from './restore-source.ts';
 /** The end of a transaction in one partition. */
 export interface Marker {
   readonly offset: number;
-  /** Set by the broker, unlike the timestamps of records. */
+  /** The marker's timestamp. It is set by the broker, whereas record timestamps may be set by producers. */
   readonly timestampMs: number;
   readonly epoch: number;
-  /** Undefined if the transaction has no records in this partition. */
+  /** The transaction's records in this partition, or undefined if it has none here. */
   readonly data: OpenTransaction | undefined;
 }
 
@@ -22,7 +22,7 @@ interface OpenTransaction {
   readonly appendedAfterMs: number;
 }
 
-/** One transactional producer in one partition. */
+/** The scan state for one transactional producer in one partition. */
 export class ProducerScan {
   open: OpenTransaction | undefined;
   /** The last marker before the point in time. */
@@ -48,7 +48,10 @@ export class PartitionScan {
   #lastMarkerMs: number | undefined;
   #lastBatchMs = Number.NEGATIVE_INFINITY;
 
-  /** @param timeMs the point in time, which may be earlier for the transactions of a producer */
+  /**
+   * @param timeMs returns the point in time to restore to. Given a producer ID, it may return an earlier time that
+   * applies to that producer's transactions
+   */
   constructor(source: SourcePartition, timeMs: (producerId?: number) => number) {
     this.source = source;
     this.#timeMs = timeMs;
@@ -99,8 +102,8 @@ export class PartitionScan {
   }
 
   /**
-   * All batches that were appended up to this time have been added. A marker has the broker's time, so it is preferred
-   * to a producer's timestamp.
+   * The time up to which the scan has seen every appended batch. It is based on the last marker if there is one,
+   * because markers carry the broker's time, which is more reliable than a producer's timestamp.
    */
   get completeUntilMs(): number {
     return (this.#lastMarkerMs ?? this.#lastBatchMs) - 1;

@@ -1,4 +1,4 @@
-/** What a restore reads, and how it is assembled from the backups of an archive. */
+/** Defines the data that a restore reads, and assembles it from the backups in an archive. */
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { count } from '../health/finding.ts';
@@ -36,17 +36,20 @@ export interface SourceTopic extends Omit<ArchivedTopic, 'partitions'> {
   readonly partitions: readonly SourcePartition[];
   /** Known damage, which prevents a restore of this topic. */
   readonly damaged: readonly DamagedObject[];
-  /** Shown if this topic is restored. */
+  /** Warnings to show if this topic is restored. */
   readonly warnings: readonly string[];
 }
 
 export interface RestoreSource {
-  /** Null for a tiered storage bucket. */
+  /** The ID of the backup being restored, or null when restoring from a tiered storage bucket. */
   readonly backupId: string | null;
   readonly clusterId: string | null;
   /** If a name was reused, the topic that is restored by default comes last. */
   readonly topics: readonly SourceTopic[];
-  /** The state as of the last backup before the point in time, or else the first one after it. */
+  /**
+   * The cluster state from the last backup before the restore's point in time or, if there is none, from the first
+   * backup after it.
+   */
   readonly state: ClusterState;
   /** The group offsets that were read before the point in time, and those read after it. */
   readonly earlierOffsets: ClusterState['offsets'];
@@ -77,8 +80,8 @@ export async function* readBatches(
 }
 
 /**
- * Chooses the backup for a point in time: the first one after it, or else the latest. Its predecessor supplies the
- * records and topics that were deleted between the two.
+ * Chooses the backup to use for a point in time: the first backup taken after that time or, if there is none, the
+ * latest backup. The backup before the chosen one supplies any records and topics that were deleted between the two.
  */
 export async function backupSource(
   archive: Archive,
@@ -92,7 +95,7 @@ export async function backupSource(
   }
   if (backupId === undefined && damagedIndex !== undefined) {
     throw new BackupError(
-      `${damagedIndex.message}, so a backup may be missing. Choose one, such as with --backup ${ids.at(-1)}`,
+      `${damagedIndex.message}, so a backup may be missing. Choose a backup explicitly, for example with --backup ${ids.at(-1)}`,
     );
   }
   const isAfter = (id: string): boolean => atMs !== undefined && backupTimeMs(id) > atMs;
@@ -152,7 +155,9 @@ function mergeTopics(
       const lost = `offsets ${old.endOffset} to ${log.startOffset - 1} of ${partitionName(own)} were deleted before they were backed up`;
       const isEmpty = segments.length === 0;
       warnings.push(
-        isEmpty ? lost : `${lost}, so it ends there. For the records after them, add --backup ${backup.id}`,
+        isEmpty
+          ? lost
+          : `${lost}, so the restored partition ends there. For the records after them, add --backup ${backup.id}`,
       );
       return isEmpty ? own : { ...older, segments, earlierOffset: old.cutOffset };
     });

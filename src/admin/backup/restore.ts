@@ -1,6 +1,7 @@
 /**
- * Restores topics from an archive or a tiered storage bucket: verifies the source, appends its batches to mirror topics at
- * their original offsets, and promotes them (ADR 0095). The mirror topics hold the progress, so a rerun resumes.
+ * Restores topics from an archive or a tiered storage bucket. It verifies the source, appends its batches to mirror
+ * topics at their original offsets, and then promotes the mirror topics to regular topics (ADR 0095). The mirror topics
+ * also record the progress, so running an interrupted restore again resumes it.
  */
 import { createHash } from 'node:crypto';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -48,7 +49,7 @@ export interface RestoreOptions extends TransferOptions {
   /** Names, globs or topic IDs. Default: everything in the source. */
   readonly topics?: readonly string[] | undefined;
   readonly renames?: ReadonlyMap<string, string>;
-  /** Override the archived topic configs. */
+  /** Topic configs that override the archived ones. */
   readonly configs?: ReadonlyMap<string, string>;
   readonly replicationFactor?: number | undefined;
   /** If null, schemas are not restored. */
@@ -61,7 +62,7 @@ export interface RestoreOptions extends TransferOptions {
 }
 
 export interface RestoreResult {
-  /** Null for a tiered storage bucket. */
+  /** The ID of the restored backup, or null if the source was a tiered storage bucket. */
   readonly backupId: string | null;
   readonly topics: readonly {
     readonly topic: string;
@@ -119,7 +120,7 @@ export async function restore(cluster: Cluster, store: Store, options: RestoreOp
   if (options.dryRun !== true) {
     signal.throwIfAborted();
     if (!isPromoting) {
-      // ACLs come first, so that no record is ever readable without them.
+      // Create the ACLs first, so that the restored records are never readable without them.
       await addAcls(cluster, acls);
       for (const topic of missing) await createMirrorTopic(cluster, topic);
       await copyRecords(cluster, targets, cut, plan.endOf, options);
@@ -166,7 +167,8 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
     if (!isPortableConfig(key)) throw new BackupError(`a restore cannot set ${key}; use samsa topic alter afterwards`);
   }
   const selected = [...byName.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-  // Identifies the restored records, so that only a restore of the same records continues an unfinished topic.
+  // This digest identifies the records being restored. An unfinished topic can be resumed only by a restore of the same
+  // records.
   const ranges = selected.map(({ topicId, partitions }) => [topicId, partitions.map(({ endOffset }) => endOffset)]);
   const digest = createHash('sha256').update(JSON.stringify([ranges, options.partialTransactions === true]));
   const origin = source.backupId === null ? 'tiered storage' : `backup ${source.backupId}`;
@@ -204,7 +206,8 @@ async function findUnfinished(cluster: Cluster, targets: readonly Target[]) {
     );
   }
   const unfinished = new Set(restores.map(({ name }) => name));
-  // Promotion begins only after everything else is done, and may already have made some topics writable.
+  // Promotion is the last step of a restore. If it had already begun, some of the topics may now be regular, writable
+  // topics.
   const isPromoting = restores.some(({ isStopping }) => isStopping);
   const { topics } = await cluster.retrying(() => cluster.metadata([...sources.keys()]));
   const taken = topics.filter(({ name, errorCode }) => errorCode === ErrorCode.NONE && !unfinished.has(name!));
@@ -230,8 +233,8 @@ async function planRestore(
   const partitionsOf = (wanted: (topic: SourceTopic) => boolean) => source.topics.findLast(wanted)?.partitions ?? [];
   const historyOf = (topic: string) => partitionsOf(({ name, role }) => role === 'history' && name === topic);
   const schemasTopic = options.schemasTopic ?? SCHEMAS_TOPIC;
-  // When restoring into the original cluster, its registry is newer than the backup, and deleted schemas must stay
-  // deleted.
+  // When restoring into the original cluster, its schema registry is newer than the backup, and schemas that were
+  // deleted since then must stay deleted.
   const isSameCluster = (await cluster.retrying(() => cluster.metadata([]))).clusterId === source.clusterId;
   const skipsSchemas =
     options.schemasTopic === null || (isSameCluster && (await readSchemas(cluster, schemasTopic)).length > 0);
@@ -251,7 +254,7 @@ async function planRestore(
   for (const { source: from, topic } of targets) {
     if (hasExpiredRecords(topic, from.partitions.map(scanOf), cluster.ports.clock.now())) {
       warn(
-        `${topic.name} has records older than its retention, which will soon delete them. To keep them, restore with -c retention.ms=-1`,
+        `${topic.name} has records older than its retention period, so they will soon be deleted. To keep them, restore with -c retention.ms=-1`,
       );
     }
   }
@@ -299,8 +302,8 @@ function hasExpiredRecords({ configs }: NewMirrorTopic, scans: readonly Partitio
 }
 
 /**
- * Takes each offset from the best available source: the coordinator's log, the backup before the cut, or the one after
- * it.
+ * Determines each group offset at the restore point from the best available source. In order of preference, that is the
+ * group coordinator's log, the backup before the restore point, and the backup after it.
  */
 function offsetsAtCut(
   { earlierOffsets, laterOffsets }: RestoreSource,

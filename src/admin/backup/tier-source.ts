@@ -69,7 +69,7 @@ export async function tierSource(
     laterOffsets: [],
     warnings: [
       'a tiered storage bucket has only uploaded segments: the newest records, group offsets, ACLs and schemas are not in it',
-      'topic configs are unknown, so retention is off; without --partitions, a topic ends with the last partition that has a segment',
+      'topic configs are unknown, so retention is off; without --partitions, a topic is restored only up to its highest-numbered partition that has a segment',
     ],
   };
 }
@@ -141,8 +141,9 @@ function topicOf(store: Store, segments: readonly Found[], partitionCounts: Read
 }
 
 /**
- * The copies that make up the log, each with the offset at which it ends or diverges. After an unclean election, a
- * bucket also has records that were truncated: those of an epoch at offsets where a later epoch has begun.
+ * Returns the uploaded segments that make up the log, each with the offset at which it ends or diverges from the log.
+ * After an unclean leader election, the bucket also contains records that were later truncated. They can be recognized
+ * because a later leader epoch starts at or before their offsets.
  */
 function lineage(copies: readonly Copy[]): { copy: Copy; nextOffset: number }[] {
   const starts = new Map<number, number>();
@@ -182,7 +183,7 @@ function segmentOf(store: Store, copy: Copy, nextOffset: number, partition: stri
       let [end, wantedEnd] = [0, 0];
       try {
         for (const batch of verifiedBatches(bytes, partition, offset)) {
-          // The CRC does not cover the base offset.
+          // Check the offsets separately, because the CRC does not cover the base offset.
           if (batch.baseOffset < offset || batch.lastOffset > copy.endOffset) {
             throw corrupt(
               `a batch has offsets ${batch.baseOffset} to ${batch.lastOffset}, expected ${offset} to at most ${copy.endOffset}`,

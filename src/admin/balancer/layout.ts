@@ -3,7 +3,7 @@ import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 
 export interface BrokerLayout {
   readonly id: number;
-  /** A broker without a rack counts as its own rack. */
+  /** The broker's rack. A broker without a rack is treated as if it were alone in a rack of its own. */
   readonly rack: string | null;
   /** Only `up` brokers receive replicas. A `down` broker keeps its replicas; a `leaving` broker is drained. */
   readonly state: 'up' | 'down' | 'leaving';
@@ -22,7 +22,7 @@ export interface PartitionLayout extends TopicPartition {
   readonly isr: readonly number[];
   /** −1 if the partition has no leader. */
   readonly leader: number;
-  /** The size of one replica. */
+  /** The size of one replica of the partition, in bytes. */
   readonly bytes: number;
   /** Write rate of a single replica, in bytes per second. */
   readonly traffic: number;
@@ -52,8 +52,8 @@ export const REASONS: Readonly<Record<Reason, string>> = {
 export interface Move extends TopicPartition {
   readonly from: readonly number[];
   /**
-   * Target replicas, preferred leader first. Has the same length as `from`, and equals it if only an election is
-   * needed.
+   * The target replicas, with the preferred leader first. The list has the same length as `from`, and is identical to
+   * it if the move needs only a leader election.
    */
   readonly to: readonly number[];
   /** Total bytes that the new replicas must copy. */
@@ -62,7 +62,10 @@ export interface Move extends TopicPartition {
   readonly reason: Reason;
 }
 
-/** A plan computation. It yields after each step so that a broker can keep serving clients. */
+/**
+ * The computation of a plan, written as a generator. It yields after each step, so that the broker running it can keep
+ * serving clients.
+ */
 export type Search<T = Plan> = Generator<void, T>;
 
 export interface Plan {

@@ -35,8 +35,9 @@ export function prefer(placed: Placed, leader: number): void {
 }
 
 /**
- * Finds a chain of leadership transfers from one broker to another that leads at least two fewer partitions. The two
- * may have no partition in common, so this is a breadth-first search through other brokers. Empty if no chain exists.
+ * Finds a chain of leadership transfers that takes one leadership from a broker and gives one to a broker that leads at
+ * least two fewer partitions. The two brokers may have no partition in common, so this is a breadth-first search
+ * through intermediate brokers. Returns an empty list if no such chain exists.
  */
 function nextChain(leads: ReadonlyMap<number, number>, led: ReadonlyMap<number, ReadonlySet<Placed>>): Handover[] {
   const fewest = Math.min(...leads.values());

@@ -19,7 +19,10 @@ export interface Load {
   readonly replicasByTopic: Map<string, number>;
   bytes: number;
   traffic: number;
-  /** Available disk space. Replicas that are moving away still count as used space, since they may move last. */
+  /**
+   * The available disk space. Replicas that are moving off this broker still count as used space, because they may not
+   * leave until after the new replicas have arrived.
+   */
   availableBytes: number;
 }
 

@@ -1,7 +1,8 @@
 /**
- * The balancer: a pure function from a layout to moves. Its goals, in priority order: drain leaving brokers, spread
- * replicas across racks, then equalize replica counts, bytes, traffic, leader counts and leader traffic. No goal undoes
- * an earlier one, and each runs until it makes no more progress, so a balanced layout yields an empty plan (ADR 0057).
+ * The balancer is a pure function that computes replica moves from a cluster layout. In priority order, its goals are
+ * to drain leaving brokers, to spread replicas across racks, and to equalize replica counts, bytes, traffic, leader
+ * counts and leader traffic. A later goal never undoes an earlier one, and each goal runs until it makes no more
+ * progress, so a balanced layout yields an empty plan (ADR 0057).
  */
 import type { Layout, Move, Plan, Search } from './layout.ts';
 import { evenLeaders } from './leaders.ts';
@@ -51,8 +52,8 @@ function movesOf(partitions: readonly Placed[]): Move[] {
 }
 
 /**
- * Drains the leaving brokers. Each partition is moved off as many of them as possible, unless the controller would
- * reject the new assignment.
+ * Drains the leaving brokers. For each partition, it moves as many replicas off those brokers as it can, unless the
+ * controller would reject the resulting assignment.
  */
 function* emptyLeaving(placement: Placement): Search<Plan['stuck']> {
   const stuck: Plan['stuck'][number][] = [];

@@ -1,5 +1,6 @@
 /**
- * Balances bytes and traffic by swapping replicas or leaders between two brokers, which keeps their counts balanced.
+ * Balances disk usage and traffic by swapping replicas or leaderships between two brokers. A swap leaves each broker's
+ * replica and leader counts unchanged.
  */
 import { prefer } from './leaders.ts';
 import { type Load, type Placed, type Placement, unevenPairs } from './placement.ts';
@@ -34,7 +35,8 @@ export function evenBytesOnce(placement: Placement): boolean {
     let best: (Swap & { gain: number }) | undefined;
     let at = 0;
     for (const given of placement.movable(from, to).sort(bySize)) {
-      // Find the replica whose size is closest to `idealBytes`. That value only grows, so one pass suffices.
+      // Find the replica whose size is closest to `idealBytes`. `idealBytes` only increases from one iteration to the
+      // next, so a single pass over the candidates is enough.
       const idealBytes = bytesOf(given) - gap / 2;
       while (at + 1 < returns.length && bytesOf(returns[at + 1]!) <= idealBytes) at++;
       for (const returned of returns.slice(at, at + 2)) {
@@ -108,7 +110,8 @@ function bestForTraffic(
   { gap, tolerance, isAllowed }: { gap: number; tolerance: number; isAllowed: (swap: Swap) => boolean },
 ): Swap | undefined {
   const miss = ({ before }: Placed): number => Math.abs(before.traffic - gap / 2);
-  // Break ties by name, so that replanning the resulting layout tries the same partitions.
+  // Break ties by partition name, so that the order is deterministic and planning again on the resulting layout tries
+  // the same partitions.
   const byName = ({ before: a }: Placed, { before: b }: Placed): number =>
     a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1;
   const busy = givens.filter(({ before }) => before.traffic > 0).sort((a, b) => miss(a) - miss(b) || byName(a, b));
@@ -123,8 +126,9 @@ function bestForTraffic(
 }
 
 /**
- * How much closer a swap brings two brokers to their mean load, or 0 if the gain is negligible. The gain must exceed
- * either a tenth of the tolerance or half of the amount moved; the latter lets many small swaps add up.
+ * Returns how much closer a swap brings two brokers to their mean load, or 0 if the gain is negligible. To count, the
+ * gain must exceed either a tenth of the tolerance or half of the amount moved. The second condition allows many small
+ * swaps whose gains add up.
  */
 function gainOf(given: number, returned: number, gap: number, tolerance: number): number {
   const gain = Math.min(given - returned, gap - (given - returned));
@@ -142,7 +146,10 @@ function amountOf(placed: Placed | null, measure: Measure): number {
   return placed?.before[measure] ?? 0;
 }
 
-/** The partitions that `to` can give back in a swap, plus null (a one-way move) if `from` has more replicas. */
+/**
+ * Returns the partitions that broker `to` could give to broker `from` in a swap. If `from` has more replicas, the list
+ * also includes null, which stands for a one-way move.
+ */
 function returnsOf(placement: Placement, from: Load, to: Load): (Placed | null)[] {
   return [...(from.partitions.size > to.partitions.size ? [null] : []), ...placement.movable(to, from)];
 }

@@ -16,7 +16,10 @@ const ALL_ACLS = {
 
 const ACLS_PER_REQUEST = 1000;
 
-/** Null if the cluster has no authorizer, or if the user may not describe ACLs and `isPermissionRequired` is false. */
+/**
+ * Returns the cluster's ACLs. Returns null if the cluster has no authorizer, or if the user is not authorized to
+ * describe ACLs and `isPermissionRequired` is false.
+ */
 export function readAcls(cluster: Cluster, { isPermissionRequired = false } = {}): Promise<Acl[] | null> {
   return allAcls(cluster).catch((failure: unknown) => {
     const isUnavailable = (error: string) =>
@@ -26,11 +29,14 @@ export function readAcls(cluster: Cluster, { isPermissionRequired = false } = {}
   });
 }
 
-/** Creates the ACLs that the cluster lacks, and returns them. Rejects with SECURITY_DISABLED without an authorizer. */
+/**
+ * Creates those ACLs that the cluster does not have yet, and returns them. Rejects with SECURITY_DISABLED if the
+ * cluster has no authorizer.
+ */
 export async function addAcls(cluster: Cluster, acls: readonly Acl[]): Promise<Acl[]> {
   if (acls.length === 0) return [];
   const existing = new Set((await allAcls(cluster)).map(aclKey));
-  // DENY rules go first, so that an interruption never grants more than the source did.
+  // Create the DENY rules first, so that an interrupted copy never grants more access than the source did.
   const missing = acls.filter((acl) => !existing.has(aclKey(acl))).sort((a, b) => a.permissionType - b.permissionType);
   for (let at = 0; at < missing.length; at += ACLS_PER_REQUEST) {
     const creations = missing

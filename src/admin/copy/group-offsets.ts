@@ -32,9 +32,12 @@ const IN_USE: ReadonlySet<string> = new Set([
   'GROUP_ID_NOT_FOUND',
 ]);
 
-/** The offsets in these topics of all groups that the user may describe. Pending transactional commits are ignored. */
+/**
+ * Returns the committed offsets for these topics from every group that the user is authorized to describe. Offsets in
+ * pending transactions are ignored.
+ */
 export async function readGroupOffsets(cluster: Cluster, topics: ReadonlySet<string>): Promise<GroupOffset[]> {
-  // While a coordinator moves, two brokers may list a group.
+  // Remove duplicates, because two brokers may list the same group while its coordinator is moving.
   const types = new Map((await listGroups(cluster)).map(({ groupId, type }) => [groupId, type]));
   const found: GroupOffset[] = [];
   await inParallel([...types], PARALLEL_GROUPS, async ([group, type]) => {

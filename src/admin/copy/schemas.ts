@@ -16,9 +16,9 @@ export async function readSchemas(cluster: Cluster, topic = SCHEMAS_TOPIC): Prom
 }
 
 /**
- * Applies the changes in `source` that the cluster lacks, and returns their number. Settings that were changed in this
- * cluster are kept. Rejects with INVALID_REQUEST if an ID or a subject version refers to a different schema in this
- * cluster.
+ * Applies the schema registry records from `source` that this cluster does not have yet, and returns how many were
+ * applied. Registry settings that were changed in this cluster are kept. Rejects with INVALID_REQUEST if a schema ID or
+ * a subject version refers to a different schema in this cluster.
  */
 export function addSchemas(
   cluster: Cluster,
@@ -71,7 +71,8 @@ function missingRecords(source: readonly SchemaRecord[], destination: readonly S
   for (const [key, value] of latestValues(source)) {
     const current = local.get(key) ?? null;
     if (current === value) continue;
-    // A value that appears in the source's history was copied earlier, so it may be overwritten.
+    // If this cluster's current value appears in the source's history, it came from an earlier copy and may be
+    // overwritten.
     const isCopy = current === null || history.has(`${key}\n${current}`);
     const schema = schemaIn({ key, value });
     if (schema !== undefined) {
@@ -86,7 +87,10 @@ function missingRecords(source: readonly SchemaRecord[], destination: readonly S
   return missing;
 }
 
-/** Each key's last value, in the order of the last writes, as compaction would leave them. */
+/**
+ * Returns the latest value of each key, ordered by when that value was written. This is what compaction would leave in
+ * the topic.
+ */
 function latestValues(records: readonly SchemaRecord[]): Map<string, string | null> {
   const values = new Map<string, string | null>();
   for (const { key, value } of records) {
@@ -99,7 +103,7 @@ function latestValues(records: readonly SchemaRecord[]): Map<string, string | nu
 interface Schema {
   readonly subject: string;
   readonly version: number;
-  /** Qualified by the context, since each context has its own IDs. */
+  /** The schema ID, prefixed with its registry context, because each context has its own IDs. */
   readonly id: string;
   readonly content: string;
 }

@@ -13,7 +13,7 @@ export interface TopicDefinition {
   readonly name: string;
   readonly topicId: string;
   readonly partitions: number;
-  /** The topic's overrides, and the `INHERITED_KEYS` that its brokers have changed from the default. */
+  /** The topic's config overrides, plus those `INHERITED_KEYS` for which the brokers have a non-default value. */
   readonly configs: Readonly<Record<string, string>>;
 }
 
@@ -40,9 +40,10 @@ export function topicMatcher(patterns: readonly string[]): (name: string) => boo
 }
 
 /**
- * The matching topics that the user may describe, sorted by name. Rejects if the user may not describe their configs.
- * @param systemTopics the system topics to consider; all others are left out
- * @param withDefaults includes the `INHERITED_KEYS` that have Kafka's default, too
+ * Returns the matching topics that the user is authorized to describe, sorted by name. Rejects if the user is not
+ * authorized to describe their configs.
+ * @param systemTopics the system topics to consider; all other system topics are omitted
+ * @param withDefaults whether to also include the `INHERITED_KEYS` that still have Kafka's default value
  */
 export function readTopics(
   cluster: Cluster,
@@ -95,7 +96,8 @@ export function withSourceDefaults(
 function isCopied({ name, value, configSource }: DescribedConfig): boolean {
   if (configSource === ConfigSource.TOPIC_CONFIG) return true;
   if (!INHERITED_KEYS.has(name)) return false;
-  // Brokers report a value from `log.retention.hours` or `log.retention.minutes` as a default.
+  // Also compare the value, because brokers label a value derived from `log.retention.hours` or `log.retention.minutes`
+  // as a default.
   return configSource !== ConfigSource.DEFAULT_CONFIG || value !== findTopicKey(name)?.default;
 }
 

@@ -123,7 +123,8 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
     clusterId: response.clusterId,
     controllerId: isKnown && quorum.leaderId >= 0 ? quorum.leaderId : null,
     nodes,
-    // Metadata shows an unreachable broker as healthy until the controller fences it.
+    // If a broker is unreachable, omit the "ok" findings. They are based on cluster metadata, which shows that broker
+    // as healthy until the controller fences it.
     findings: unreachable.size === 0 ? findings : findings.filter(({ status }) => status !== 'ok'),
   };
 }

@@ -76,7 +76,10 @@ export function replicaOf(state: QuorumState['currentVoters'][number]): QuorumRe
   };
 }
 
-/** The role of a node that replicates the metadata log. A broker that does not respond is assumed to be broker-only. */
+/**
+ * Determines whether a node that replicates the metadata log is a controller or only a broker. A broker that does not
+ * respond is assumed to be only a broker.
+ */
 async function roleOf(
   cluster: Cluster,
   id: number,

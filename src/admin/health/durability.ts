@@ -1,11 +1,17 @@
-/** Whether a broker without replicas would keep acknowledged records through a power failure. */
+/**
+ * Checks whether a single broker, which has no replicas elsewhere, would keep acknowledged records after a power
+ * failure.
+ */
 import type { Cluster } from '../../client/cluster.ts';
 import { describeBroker, fromBrokers } from '../../client/reports.ts';
 import type { Finding } from './finding.ts';
 
 const FLUSH_MESSAGES = 'log.flush.interval.messages';
 
-/** For a cluster of one broker. Empty if the user may not describe broker configs. */
+/**
+ * Returns the durability findings for a single-broker cluster. Returns none if the user is not authorized to describe
+ * broker configs.
+ */
 export async function durabilityFindings(cluster: Cluster, brokerId: number, timeoutMs: number): Promise<Finding[]> {
   const [response] = await fromBrokers(cluster, { timeoutMs, brokers: [brokerId] }, () =>
     describeBroker(cluster, brokerId, [FLUSH_MESSAGES]),

@@ -9,7 +9,7 @@ import { roughly } from '../../common/config/units.ts';
 import { ALL_BROKERS, valueOnAnyBroker } from '../excluded-brokers.ts';
 import type { Finding } from './finding.ts';
 
-/** Does nothing on Apache Kafka. */
+/** Stores the time of the backup in the cluster's configs. Does nothing on Apache Kafka. */
 export async function recordBackup(cluster: Cluster, timeMs: number): Promise<void> {
   if ((await valueOnAnyBroker(cluster, REPORT_KEYS.dataSafety)) === undefined) return;
   await alterConfigs(cluster, ALL_BROKERS, [
@@ -26,7 +26,7 @@ export async function backupFindings(
   const [response] = await fromBrokers(cluster, { timeoutMs, brokers: brokerIds.slice(0, 1) }, (_, id) =>
     describeBroker(cluster, id, [LAST_BACKUP, MAX_BACKUP_AGE]),
   );
-  // Brokers describe Samsa's configs only if they are set.
+  // A broker's DescribeConfigs response includes a Samsa-specific config only if that config is set.
   const numberOf = (key: string, unset = -1) =>
     Number(response?.report?.find(({ name }) => name === key)?.value ?? unset);
   if (numberOf(LAST_BACKUP) < 0) return [];

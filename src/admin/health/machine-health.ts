@@ -35,10 +35,11 @@ export function machineFindings(
     ];
   });
   if (ofBrokers.size < ENOUGH_MACHINES) return outages;
-  // With fewer machines or replicas, a higher minimum would stop writes when one of them fails.
+  // Warn only if there are enough machines and replicas. With fewer, raising `min.insync.replicas` would block writes
+  // as soon as one of them fails.
   const unsafe = partitions.filter(({ topic, replicaNodes }) => minIsrs.get(topic) === '1' && replicaNodes.length > 2);
   const raise = ({ topic }: Partition): string =>
-    `Those writes are lost if its machine fails. Require a second copy: samsa config set topic ${topic} ${MIN_ISR}=2`;
+    `Those writes are lost if that broker's machine fails. Require a second copy: samsa config set topic ${topic} ${MIN_ISR}=2`;
   return [...outages, ...topicFinding(unsafe, `with ${MIN_ISR}=1, a single broker may acknowledge writes to`, raise)];
 }
 
@@ -69,6 +70,6 @@ function advise(partition: Partition, machineCount: number): string {
   const { length } = partition.replicaNodes;
   const canSpread = length - Math.ceil(length / machineCount) >= needed(partition);
   return canSpread
-    ? 'Spread the replicas: samsa cluster balance. This requires a distinct broker.rack per machine, shared by its brokers.'
+    ? 'Spread the replicas: samsa cluster balance. For this, set broker.rack so that each machine is a separate rack.'
     : `With min.insync.replicas=${partition.minIsr}, ${machineCount} machines are too few. Add one, then run samsa cluster balance.`;
 }

@@ -11,7 +11,10 @@ import { byRootCause, CAUSES, groupBy } from './root-causes.ts';
 
 export const MIN_ISR = 'min.insync.replicas';
 const MAX_PARTITIONS = 5;
-/** Maximum number of topics listed in a finding; high because each one needs action. JSON output lists them all. */
+/**
+ * The maximum number of topics listed in a finding. The limit is high because the operator has to act on each topic.
+ * JSON output always lists all of them.
+ */
 const MAX_TOPICS = 100;
 
 export type Partition = TopicMetadata['partitions'][number] & {
@@ -263,13 +266,16 @@ function fragileTopics(
         topicFinding(
           atRisk,
           'until the missing replicas are back, the loss of another broker would stop',
-          () => 'Bring them back before you stop or restart another broker.',
+          () => 'Restore the missing replicas before you stop or restart another broker.',
         ),
     ),
   ];
 }
 
-/** Builds a finding that lists the topics of these partitions. `advise` receives the first partition. */
+/**
+ * Builds a finding that lists the topics of these partitions. `advise` is called with the first partition and returns
+ * the advice text.
+ */
 export function topicFinding(
   partitions: readonly Partition[],
   consequence: string,

@@ -15,11 +15,17 @@ export interface QuorumHealth {
   readonly voters: readonly QuorumReplica[];
   /** Observers that have the controller role. Broker-only observers are normal and not listed. */
   readonly voteless: readonly QuorumReplica[];
-  /** The IDs of `voteless` nodes that are promoted to voters when needed (`samsa.auto.voters`). */
+  /**
+   * The IDs of the standby controllers: `voteless` nodes that are promoted to voters automatically when needed
+   * (`samsa.auto.voters`).
+   */
   readonly spares?: ReadonlySet<number>;
   /** Brokers that have stopped fetching metadata but are not yet fenced by the controller. */
   readonly hanging: readonly number[];
-  /** Brokers that are down. A voter appears here before the quorum state shows it as unresponsive. */
+  /**
+   * The brokers that are down. A voter that has failed appears here sooner than the quorum state shows it as
+   * unresponsive.
+   */
   readonly down: ReadonlySet<number>;
   readonly nodeCount: number;
 }
@@ -91,7 +97,10 @@ export function quorumFindings(health: QuorumHealth): Finding[] {
   return findings.length > 0 ? findings : [{ status: 'ok', text: `${count(voters.length, 'controller')} in sync` }];
 }
 
-/** Whether a replica has not caught up with the active controller's log end offset recently. */
+/**
+ * Whether a replica is unresponsive, meaning that it has not recently caught up with the active controller's log end
+ * offset.
+ */
 export function isSilent({ lastCaughtUpMs }: QuorumReplica, voters: readonly QuorumReplica[]): boolean {
   return lastCaughtUpMs < Math.max(...voters.map((voter) => voter.lastCaughtUpMs)) - SILENT_AFTER_MS;
 }

@@ -6,7 +6,10 @@ import type { Finding } from './finding.ts';
 
 const REPORTS = ['dataSafety', 'corruption', 'certificates'] as const;
 
-/** Lost or corrupt records, clock jumps and expiring certificates. Empty if the user may not describe broker configs. */
+/**
+ * Returns the brokers' findings about lost or corrupt records, clock jumps and expiring certificates. Returns none if
+ * the user is not authorized to describe broker configs.
+ */
 export async function reportedFindings(
   cluster: Cluster,
   brokerIds: readonly number[],

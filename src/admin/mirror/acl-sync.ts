@@ -1,4 +1,6 @@
-/** Copies the ACLs of a mirror's source, so that they cover only what is mirrored (ADR 0103). */
+/**
+ * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
+ */
 import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -7,7 +9,10 @@ import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
 import type { MirrorDefinition } from './definition.ts';
 
 const WILDCARD = '*';
-/** ACLs on the cluster, on users and on tokens are never copied: the source's administrators do not own this cluster. */
+/**
+ * The resource types whose ACLs are copied. ACLs for the cluster, for users and for delegation tokens are never copied,
+ * because the source's administrators must not gain control of this cluster.
+ */
 const CLIENT_TYPES: readonly number[] = [ResourceType.TOPIC, ResourceType.GROUP, ResourceType.TRANSACTIONAL_ID];
 
 export class AclSync {
@@ -58,7 +63,8 @@ export class AclSync {
     const acls = this.#sourceAcls?.filter((acl) => acl.resourceType === resourceType);
     if (acls === undefined) return;
     const previous = this.#copies.get(resourceType) ?? [];
-    // A group keeps its ACLs when its offsets expire in the source.
+    // Include previously mirrored resources, so that a group keeps its ACLs after its offsets have expired in the
+    // source.
     const names = new Set([...mirrored, ...previous.map(({ resourceName }) => resourceName)]);
     const copies = this.#scope === 'all' ? acls : acls.flatMap((acl) => narrow(acl, names));
     const kept = new Set(copies.map(aclKey));
@@ -77,7 +83,7 @@ function isPattern({ patternType, resourceName }: Acl): boolean {
 function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
   if (!isPattern(acl)) return names.has(acl.resourceName) ? [acl] : [];
   const prefix = acl.patternType === PatternType.PREFIXED ? acl.resourceName : '';
-  // A group can be named `*`, and its literal ACL would be the wildcard.
+  // Skip a group whose name is `*`, because a literal ACL for that name would act as a wildcard.
   return [...names]
     .filter((name) => name !== WILDCARD && name.startsWith(prefix))
     .map((resourceName) => ({ ...acl, resourceName, patternType: PatternType.LITERAL }));

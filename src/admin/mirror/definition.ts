@@ -12,7 +12,10 @@ export interface MirrorDefinition {
   /** Names or patterns. Empty selects all topics. */
   readonly topics: readonly string[];
   readonly excludedTopics: readonly string[];
-  /** `mirrored` limits the copies to the mirrored topics and groups; `all` keeps wildcards and prefixes. */
+  /**
+   * Which ACLs are copied. With `mirrored`, they are narrowed to the mirrored topics and groups. With `all`, wildcard
+   * and prefixed ACLs are copied unchanged.
+   */
   readonly acls: 'none' | 'mirrored' | 'all';
   /** The source's schema registry topic; null if schemas are not copied. */
   readonly schemasTopic: string | null;
@@ -47,9 +50,9 @@ export function selectsTopic({ topics, excludedTopics }: MirrorDefinition): (nam
 }
 
 /**
- * The client configuration for the source. Throws `ClientConfigError` if it refers to a file: brokers would read it from
- * their own disks, and send it to a server that the mirror's creator has chosen. For the same reason, tokens for the
- * brokers' own AWS identity go only to Amazon MSK.
+ * Returns the client configuration for connecting to the source. Throws `ClientConfigError` if the configuration refers
+ * to a file, because the brokers would read that file from their own disks and send it to a server chosen by the
+ * mirror's creator. For the same reason, tokens for the brokers' own AWS identity may be sent only to Amazon MSK.
  */
 export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
   const refuseFile = (setting: string): never => {
@@ -71,8 +74,9 @@ export function sourceConfig({ properties }: MirrorDefinition): ClientConfig {
 }
 
 /**
- * Throws `ClientConfigError` if the brokers would send HTTP requests or use their own AWS identity. Without an authorizer,
- * any client can define a mirror, and must not reach other systems through it.
+ * Throws `ClientConfigError` if the configuration would make the brokers send HTTP requests or use their own AWS
+ * identity. In a cluster without an authorizer, any client can define a mirror, so a mirror must not give that client
+ * access to other systems.
  */
 export function checkUnprivileged({ sasl }: ClientConfig): void {
   const token = sasl?.mechanism === 'OAUTHBEARER' ? sasl.token : '';

@@ -4,7 +4,10 @@ import type { Cluster } from '../../client/cluster.ts';
 import { scheduledCount } from '../../client/scheduling.ts';
 import { count } from '../health/finding.ts';
 
-/** Before Kafka 3.9, brokers look up an unknown special timestamp like any other, and return an offset. */
+/**
+ * The first ListOffsets version for which brokers reject an unknown special timestamp. Before Kafka 3.9, they treat it
+ * as an ordinary timestamp and return an offset.
+ */
 const FIRST_STRICT_LIST_OFFSETS_VERSION = 9;
 
 /** Like `scheduledCount`, for a cluster that may run any release of Apache Kafka. */

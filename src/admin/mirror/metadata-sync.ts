@@ -19,8 +19,8 @@ import { delayedMessageWarnings } from './delayed-messages.ts';
 import { createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
 
 /**
- * How long records or a topic must be missing from the source before they are considered lost. A broker with stale
- * metadata can report an unknown topic, an old topic ID or a shorter log.
+ * How long records or a topic must be missing from the source before the mirror concludes that they are gone. The delay
+ * is needed because a broker with stale metadata can report an unknown topic, an old topic ID or a shorter log.
  */
 export const DOUBT_MS = 30_000;
 
@@ -71,7 +71,7 @@ export class MetadataSync {
     const topics = await readTopics(source, selectsTopic(definition), [], { withDefaults: true });
     const names = (selected: readonly TopicDefinition[]) => selected.map(({ name }) => name);
     result.notes.push(...(await delayedMessageWarnings(source, names(topics))));
-    // ACLs and schemas go first, so that no record is readable without them.
+    // Copy ACLs and schemas first, so that no record becomes readable before its ACLs and schema are in place.
     const added = names(topics).filter((name) => localTopic(name) === undefined);
     await attempt('ACLs', this.#acls.read(result.notes));
     await attempt('ACLs', this.#acls.copy(ResourceType.TOPIC, [...this.#ownTopics(), ...added]));
@@ -91,7 +91,9 @@ export class MetadataSync {
       );
     }
     if (deleted.length > 0) {
-      result.notes.push(`the source has deleted ${count(deleted.length, 'topic')}, kept here: ${deleted.join(', ')}`);
+      result.notes.push(
+        `the source has deleted ${count(deleted.length, 'topic')} that this cluster still has: ${deleted.join(', ')}`,
+      );
     }
     return result;
   }
@@ -102,7 +104,10 @@ export class MetadataSync {
     return sinceMs !== undefined && this.#checkedAtMs - sinceMs >= DOUBT_MS;
   }
 
-  /** A topic that is only hidden by ACLs, or that any broker still knows, may have records that are not copied yet. */
+  /**
+   * Checks which of the topics missing from the source's listing have really been deleted. A topic that is merely
+   * hidden by ACLs, or that any source broker still knows, may have records that have not been copied yet.
+   */
   async #findDeleted(unlisted: readonly string[]): Promise<void> {
     const { source } = this.#options;
     const previous = this.#missingSinceMs;
@@ -155,8 +160,9 @@ export class MetadataSync {
   }
 
   /**
-   * An offset never points beyond the mirrored records. It moves backwards only when the source has changed it, so that
-   * a group that already consumes from this cluster is not rewound while it is empty.
+   * Copies group offsets from the source. A copied offset never points past the mirrored records. It moves backwards
+   * only if it has changed in the source. This keeps a group that already consumes from this cluster from being rewound
+   * while it has no members.
    * @returns the groups that belong to the mirror, excluding those that are also used for other purposes in this
    * cluster
    */
@@ -203,7 +209,7 @@ function offsetKey(offset: GroupOffset): string {
   return `${partitionName(offset)} ${offset.group}`;
 }
 
-/** A failure as one line for an operator, with the socket error if there is one. */
+/** Formats a failure as a single line for an operator, including the underlying socket error if there is one. */
 export function reasonOf(failure: unknown): string {
   if (!(failure instanceof Error)) return String(failure);
   const { message, cause } = failure;

@@ -25,7 +25,10 @@ export interface MirrorStatus {
   readonly name: string;
   /** The bootstrap servers. Null for a paused mirror, and for the topics of an unfinished restore. */
   readonly source: string | null;
-  /** `promoting` waits for the mirror to catch up; `stopping` can no longer be cancelled. */
+  /**
+   * In the `promoting` state, a promotion is waiting for the mirror to catch up. In the `stopping` state, the promotion
+   * can no longer be cancelled.
+   */
   readonly state: 'mirroring' | 'paused' | 'promoting' | 'stopping';
   readonly lag: number | null;
   readonly topics: readonly MirrorTopicStatus[];
@@ -37,7 +40,7 @@ export interface MirrorStatus {
   readonly waitingFor: string | null;
 }
 
-/** The fields that are set for each mirror. Their values are never returned. */
+/** Returns which config fields are set for each mirror. The brokers never reveal the values of these fields. */
 export async function readMirrorFields(cluster: Cluster): Promise<Map<string, ReadonlyMap<MirrorField, unknown>>> {
   const configs = await cluster.retrying(() => describeConfigs(cluster, CLUSTER_DEFAULTS));
   return mirrorFields(configs.map(({ name, value }) => [name, value]));

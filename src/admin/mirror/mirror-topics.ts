@@ -1,4 +1,7 @@
-/** Creates, lists and promotes mirror topics: read-only topics that are filled at a source's offsets (ADR 0093). */
+/**
+ * Creates, lists and promotes mirror topics. A mirror topic is a read-only topic that holds a source's records at their
+ * original offsets (ADR 0093).
+ */
 
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -26,7 +29,7 @@ export interface NewMirrorTopic {
   readonly mirror: string;
   /** Identifies what is being copied, such as the source's topic ID. */
   readonly source: string;
-  /** Default: the cluster's default. */
+  /** The replication factor. Defaults to the cluster's default replication factor. */
   readonly replicationFactor?: number | undefined;
 }
 
@@ -41,8 +44,8 @@ export function isPortableConfig(name: string): boolean {
 }
 
 /**
- * Rejects if a live broker does not support mirror topics, because it would accept writes to the partitions that it
- * leads.
+ * Rejects if any live broker lacks support for mirror topics. Such a broker would not treat them as read-only, and
+ * would accept client writes to the partitions that it leads.
  */
 export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
   await cluster.retrying(async () => {
@@ -119,7 +122,8 @@ export async function promoteTopics(cluster: Cluster, names: readonly string[]):
   for (const { name } of topics) {
     await alter(name, [{ name: MIRROR_TOPIC_KEYS.stopping, value: 'true', configOperation: SET }]).catch(
       async (failure) => {
-        // An earlier attempt has finished in the meantime.
+        // Ignore the failure if the topic is no longer a mirror topic, which means that an earlier promotion attempt
+        // has finished in the meantime.
         if ((await listMirrorTopics(cluster, [name])).length > 0) throw failure;
       },
     );

@@ -25,7 +25,10 @@ export const REPORT_TIMEOUT_MS = 5_000;
 const POLL_MS = 250;
 
 export interface StartOptions {
-  /** A client for the source, to check the definition with. Omit it if only the brokers can reach the source. */
+  /**
+   * A client for the source cluster, used to validate the mirror definition. Omit it if only the brokers can reach the
+   * source.
+   */
   readonly source?: Cluster | undefined;
   readonly dryRun?: boolean | undefined;
 }
@@ -60,7 +63,8 @@ export async function startMirror(
   }
   const { hasConfigDir, hasAuthorizer } = await readBrokerPolicy(cluster);
   if (!hasConfigDir && !hasAuthorizer) checkUnprivileged(config);
-  // Brokers with `samsa.mirror.config.dir` have their own credentials. The given ones only serve to check the source.
+  // If the brokers have `samsa.mirror.config.dir` set, they use their own credentials for the source. The given
+  // credentials are then used only to check the source, and are not stored.
   const { 'bootstrap.servers': servers = '', ...credentials } = definition.properties;
   const stored = hasConfigDir ? { ...definition, properties: { 'bootstrap.servers': servers } } : definition;
   const canCheck = source !== undefined && !(hasConfigDir && Object.keys(credentials).length === 0);
@@ -71,7 +75,10 @@ export async function startMirror(
   return { topics, warnings };
 }
 
-/** The brokers enforce these settings themselves. They are read here to fail early, and to store no unused credentials. */
+/**
+ * Reads the broker settings that restrict mirrors. The brokers enforce them anyway; reading them here lets the command
+ * fail early and avoid storing credentials that would not be used.
+ */
 function readBrokerPolicy(cluster: Cluster): Promise<{ hasConfigDir: boolean; hasAuthorizer: boolean }> {
   return cluster.retrying(async () => {
     const [configDir, authorizer] = ['samsa.mirror.config.dir', 'authorizer.class.name'];
@@ -120,7 +127,7 @@ export interface PromoteOptions {
   /** Promotes what has been copied so far, without contacting the source. */
   readonly force?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
-  /** Cancels the promotion, unless the mirror has caught up by then. */
+  /** Aborting this signal cancels the promotion, unless the mirror has already caught up. */
   readonly signal?: AbortSignal | undefined;
   /** Called before anything changes, and then while the promotion waits. */
   readonly onProgress?: (status: MirrorStatus) => void;
@@ -148,7 +155,7 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
     await setMirrorFields(cluster, name, { promoting: null });
     throw failure;
   }
-  // Brokers do not run a stopped mirror, so its topics are promoted from here.
+  // The brokers do no work for a stopped mirror, so in a forced promotion this client promotes the topics itself.
   if (force) await promoteTopics(cluster, [...topics]);
   else await checkPromoted(cluster, name, [...topics]);
   return [...topics].sort();

@@ -1,4 +1,6 @@
-/** Appends stored batches to a mirror partition at their original offsets, from outside the brokers (ADR 0093). */
+/**
+ * Lets a client outside the brokers append stored batches to a mirror partition at their original offsets (ADR 0093).
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { MIRROR_TRANSACTIONAL_IDS, type MirrorOperation, mirrorAppends } from '../../../protocol/mirror.ts';
 import { PRODUCE_BY_NAME_VERSION, produce } from '../../../protocol/produce.ts';
@@ -9,7 +11,10 @@ import { throwIfFailed } from '../../client/errors.ts';
 import { groupByLeader } from '../../client/offsets.ts';
 import { deleteRecords } from '../partitions.ts';
 
-/** Requires ALTER on the cluster. Wait for each call before making the next. */
+/**
+ * Writes to one mirror partition, which requires ALTER permission on the cluster. Calls must not overlap: wait for each
+ * one to finish before making the next.
+ */
 export class MirrorPartitionWriter {
   readonly #cluster: Cluster;
   readonly #partition: TopicPartition;
@@ -62,7 +67,8 @@ export class MirrorPartitionWriter {
           await sendMirrorOperation(this.#cluster, this.#partition, 'append', records);
         } catch (failure) {
           if (!isOutOfRange(failure)) throw failure;
-          // If a response was lost, the batches may have been appended: fully, or partly after a leader change.
+          // If the response to an earlier attempt was lost, the batches may already have been appended. After a leader
+          // change, only some of them may remain.
           await this.#complete(records, baseOffset, nextOffset, failure);
         }
       });

@@ -56,8 +56,8 @@ interface Addition {
   readonly address?: Address | undefined;
   readonly dryRun: boolean;
   /**
-   * Whether the node was a voter, under its old directory ID, when the caller last checked. The active controller may
-   * have removed that voter since.
+   * Whether the node was a voter under its old directory ID when the caller last checked. The active controller may
+   * since have removed that voter entry.
    */
   readonly hadVote?: boolean;
 }
@@ -95,7 +95,8 @@ export async function addController(
   if (listeners === undefined || listeners.some(({ port }) => port === 0)) {
     throw refuse('its controller listener address is unknown. Specify it as host:port.');
   }
-  // The active controller does not verify which node responds at the address.
+  // Check that the address does not belong to another node, because the active controller does not verify which node
+  // responds there.
   for (const { host, port } of listeners) {
     const owner = nodes.find((node) => node.listeners.some((own) => own.host === host && own.port === port))?.nodeId;
     if (owner !== undefined && owner !== id)

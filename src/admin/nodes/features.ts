@@ -20,15 +20,16 @@ const UPGRADE_TYPES = {
 const VOTERS_TIMEOUT_MS = 15_000;
 const VOTERS_POLL_MS = 250;
 /**
- * The message with which the controller rejects `kraft.version` 1 until all voters have reported their directory IDs.
- * As in Kafka, no error code marks this as transient.
+ * Part of the error message with which the controller rejects `kraft.version` 1 until all voters have reported their
+ * directory IDs. The text has to be matched because, as in Kafka, no error code identifies this failure as transient.
  */
 const VOTERS_UNKNOWN = 'not all of the voters support it';
 
 export interface FeatureRequest {
   readonly direction: keyof typeof UPGRADE_TYPES;
   /**
-   * The feature levels of a release. An upgrade never lowers a level to match them, and a downgrade never raises one.
+   * The feature levels of the target release. An upgrade skips any feature whose current level is higher, and a
+   * downgrade skips any feature whose current level is lower.
    */
   readonly release?: ReadonlyMap<string, number> | undefined;
   /** Levels of individual features. These override `release`. */

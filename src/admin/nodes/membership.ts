@@ -65,8 +65,8 @@ export async function choosesVoters(cluster: Cluster, leaderId: number): Promise
 }
 
 /**
- * Throws INVALID_REQUEST if the quorum depends on the voter's machine. Applies only to multi-machine clusters with
- * automatic voter management.
+ * Throws INVALID_REQUEST if the cluster would lose quorum without the machine that this voter runs on. The check
+ * applies only to clusters that span several machines and manage their voters automatically.
  */
 export async function checkMachineCanLeave(cluster: Cluster, id: number): Promise<void> {
   const { voterHosts, leaderId } = await cluster.retrying(() => quorumOf(cluster));
@@ -96,7 +96,10 @@ export function removeVoter(cluster: Cluster, voterId: number, voterDirectoryId:
   });
 }
 
-/** Unregisters a stopped node. Before `metadata.version` 4.4, its controller registration remains. */
+/**
+ * Unregisters a stopped node. If `metadata.version` is below 4.4, the node's controller registration cannot be removed
+ * and stays in place.
+ */
 export function unregister(cluster: Cluster, id: number): Promise<void> {
   return cluster.retrying(async () => {
     const link = await cluster.any();
@@ -112,7 +115,7 @@ export function unregister(cluster: Cluster, id: number): Promise<void> {
   });
 }
 
-/** Whether the current quorum keeps a majority while the node is down. */
+/** Whether a majority of the current voters would still be running while this node is down. */
 export function hasMajorityWithout({ otherVoters, otherRunningVoters }: Membership): boolean {
   return 2 * otherRunningVoters > otherVoters + 1;
 }

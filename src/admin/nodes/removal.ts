@@ -40,9 +40,10 @@ export async function planNodeRemoval(
 }
 
 /**
- * Drains a node, removes it from the quorum and unregisters it. Rejects with the errors of `planNodeRemoval` and
- * `executeReassignments`.
- * @param options with `wait`, waits until the node has stopped; otherwise resolves with `empty` if it is still running
+ * Moves all replicas off a node, removes the node from the quorum and unregisters it. Rejects with the errors of
+ * `planNodeRemoval` and `executeReassignments`.
+ * @param options if `wait` is set, waits until the node has stopped. Otherwise, resolves with `empty` if the node has
+ * been drained but is still running
  */
 export async function removeNode(
   cluster: Cluster,
@@ -71,7 +72,8 @@ export async function removeNode(
     } while (await isRunning());
   }
   if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
-  // Wait for the node's controller, which shuts down after its broker and would otherwise re-register.
+  // Wait for the node's controller to stop too. It shuts down after the node's broker, and would otherwise register
+  // again.
   for (let ms = 0; ms < STOP_TIMEOUT_MS && (await followsQuorum(cluster, id)); ms += POLL_MS) {
     await sleep(cluster.ports.clock, POLL_MS, signal);
   }
@@ -91,7 +93,8 @@ export function someOf(names: readonly string[]): string {
 
 async function checkedNode(cluster: Cluster, id: number) {
   const node = await membershipOf(cluster, id);
-  // Only brokers expose their configs, so assume that a controller-only node may rejoin.
+  // Assume that a controller-only node may rejoin the quorum automatically. Its configs cannot be checked, because only
+  // brokers expose them.
   const mayRejoin = node.vote !== null && node.isRunning && (!node.isBroker || (await joinsByItself(cluster, id)));
   const keepsVoteWhileRunning = mayRejoin && (node.isBroker || hasMajorityWithout(node));
   if (mayRejoin) await checkMachineCanLeave(cluster, id);
@@ -121,7 +124,8 @@ async function planEmptying(cluster: Cluster, id: number): Promise<Preview> {
 
 async function empty(cluster: Cluster, id: number, options: RunOptions): Promise<void> {
   for (;;) {
-    // A reassignment to this broker is pointless, and would never complete if the broker is down.
+    // Cancel reassignments that would add replicas to this broker. They are pointless now, and would never complete if
+    // the broker is down.
     for (const each of await cancelReassignments(
       cluster,
       ({ origin, target }) => target.includes(id) && !origin.includes(id),

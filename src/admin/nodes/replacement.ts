@@ -25,7 +25,10 @@ const POLL_MS = 1_000;
 
 export interface Replacement {
   readonly isRunning: boolean;
-  /** Whether the voter set lists the node under a directory ID that no longer fetches from the active controller. */
+  /**
+   * Whether the node must be added as a voter again, because the voter set lists it under an old directory ID that no
+   * longer fetches from the active controller.
+   */
   readonly needsVote: boolean;
   /** The number and total size of the replicas that the node must copy from other brokers. */
   readonly replicas: number;
@@ -47,7 +50,7 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
   const leaderless = own.filter(({ leader }) => leader < 0);
   const shared = leaderless.filter(({ replicas }) => replicas.length > 1);
   if (!isRunning && shared.length > 0) {
-    const danger = `An empty node ${id} could become their leader, and the other replicas would then delete their records.`;
+    const danger = `With its empty disk, node ${id} could become their leader, and the other replicas would then delete their records.`;
     const advice =
       'First start their other brokers. If no leader is elected then, run `samsa cluster elect --unclean`.';
     throw new KafkaError(
@@ -59,7 +62,8 @@ export async function planReplacement(cluster: Cluster, id: number): Promise<Rep
   const lost: Finding = {
     status: 'warning',
     text: `no other broker has the records of ${namesOf(leaderless)}`,
-    advice: 'They will restart empty. If they have no leader once the node is up, run `samsa cluster elect --unclean`.',
+    advice:
+      'These partitions will come back empty. If they have no leader once the node is up, run `samsa cluster elect --unclean`.',
   };
   return {
     isRunning,
@@ -115,8 +119,8 @@ async function replaceVoter(
 }
 
 /**
- * Whether the node's voter entry is stale: its directory ID has stopped fetching, or the node has fetched more recently
- * under another one.
+ * Whether the node's voter entry is stale: either the replica with that entry's directory ID has stopped fetching, or
+ * the node has fetched more recently with a different directory ID.
  */
 async function hasDeadVote(cluster: Cluster, id: number): Promise<boolean> {
   const { currentVoters, observers, leaderId } = await cluster.retrying(() => quorumOf(cluster));

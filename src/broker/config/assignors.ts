@@ -1,7 +1,7 @@
 import { ConfigError } from '../../common/config/config-error.ts';
 import type { Settings } from '../../common/config/settings.ts';
 
-/** Kafka's built-in assignors can also be specified by class name. */
+/** Maps the class names of Kafka's built-in assignors to their short names. The config accepts either form. */
 const NAMES: Readonly<Record<string, string>> = {
   'org.apache.kafka.coordinator.group.assignor.RangeAssignor': 'range',
   'org.apache.kafka.coordinator.group.assignor.SimpleAssignor': 'simple',

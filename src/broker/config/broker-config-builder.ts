@@ -18,8 +18,8 @@ const structuredKeys: ReadonlySet<string> = new Set(STRUCTURED);
 const PLAIN_FIELDS = ACTED_ON.filter((key) => !structuredKeys.has(key)).map((key) => [camelCase(key), key] as const);
 
 /**
- * Throws `ConfigError` for the first invalid setting.
- * @param authenticates false only for a `StorageConfig`
+ * Builds and validates the broker config. Throws `ConfigError` for the first invalid setting.
+ * @param authenticates whether to load authentication settings; false only when building a `StorageConfig`
  */
 export function buildBrokerConfig(settings: Settings, clusterId: string | null, authenticates = true): BrokerConfig {
   const plain = plainFields(settings);
@@ -66,7 +66,7 @@ function camelCase(key: string): string {
   return key.replace(/\.([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-/** `*` means all log directories. */
+/** Resolves `cordoned.log.dirs`, in which `*` means all log directories. */
 function cordonedLogDirectories(settings: Settings, logDirs: readonly string[]): readonly string[] {
   const entries = splitList(settings.text('cordoned.log.dirs') ?? '');
   if (entries.length === 1 && entries[0] === '*') return logDirs;

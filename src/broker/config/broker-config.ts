@@ -58,7 +58,7 @@ export interface StructuredFields extends QuorumConfig {
    */
   readonly advertisedListeners: readonly Endpoint[];
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>;
-  /** Empty on a controller-only node. */
+  /** The name of the listener used for traffic between brokers. Empty on a controller-only node. */
   readonly interBrokerListenerName: string;
   /**
    * The endpoints at which other nodes reach this controller, in `controller.listener.names` order. Empty without a
@@ -73,7 +73,7 @@ export interface StructuredFields extends QuorumConfig {
   readonly schemaRegistryListeners: readonly HttpEndpoint[];
   /** The users that may log in over HTTP; null if no login is required. */
   readonly httpAuthentication: HttpAuthentication | null;
-  /** Absolute paths. A controller-only node has just `metadataLogDir`. */
+  /** The absolute paths of the log directories. On a controller-only node, the list contains only `metadataLogDir`. */
   readonly logDirs: readonly string[];
   /** Log directories that accept no new replicas (KIP-1066). */
   readonly cordonedLogDirs: readonly string[];

@@ -26,7 +26,7 @@ export interface ClientMetricsSubscription {
   readonly intervalMs: number;
   /** Prefixes of metric names. `*` becomes '', which matches all names. */
   readonly metrics: readonly string[];
-  /** Java patterns, each of which must match the whole value. */
+  /** Java regular expressions, keyed by client attribute. Each must match the attribute's entire value. */
   readonly match: ReadonlyMap<ClientSelector, string>;
 }
 
@@ -34,7 +34,10 @@ export function clientMetricsCatalogue(): ReadonlyMap<string, ConfigKey> {
   return catalogue;
 }
 
-/** Applies defaults. Throws `KafkaError` for a malformed `match`, but does not compile its patterns. */
+/**
+ * Parses a subscription's configs and fills in the defaults. Throws `KafkaError` if `match` is malformed, but does not
+ * compile the patterns in it.
+ */
 export function clientMetricsSubscription(configs: ReadonlyMap<string, string>): ClientMetricsSubscription {
   const text = (name: keyof typeof clientMetricsKeys): string => configs.get(name) ?? clientMetricsKeys[name].default;
   const metrics = splitList(text('metrics'));

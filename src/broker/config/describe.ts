@@ -1,4 +1,4 @@
-/** DescribeConfigs: every key with its value, the source of the value, and its synonyms. */
+/** Builds DescribeConfigs results, which list every key with its value, the source of that value, and its synonyms. */
 
 import { ConfigSource } from '../../../protocol/constants.ts';
 import { brokerSynonyms, listenerBaseName } from '../../common/config/broker-synonyms.ts';
@@ -24,7 +24,7 @@ export interface ConfigSynonym {
 
 export interface ConfigEntry {
   readonly name: string;
-  /** Null for sensitive values and unset keys. */
+  /** The config value, or null if the key is sensitive or not set. */
   readonly value: string | null;
   readonly configSource: number;
   readonly isSensitive: boolean;
@@ -33,7 +33,7 @@ export interface ConfigEntry {
   readonly configType: number;
   /** Generated from the catalogue; null for unknown keys, '' for loggers. */
   readonly documentation: string | null;
-  /** All sources that have a value, the effective one first. */
+  /** Every config source that sets a value for this key, starting with the one in effect. */
   readonly synonyms: readonly ConfigSynonym[];
 }
 
@@ -88,7 +88,10 @@ export function describeBrokerConfigs(broker: BrokerConfig, dynamic = NO_DYNAMIC
   return entries;
 }
 
-/** Dynamic cluster-wide defaults: DescribeConfigs for a broker resource with an empty name. */
+/**
+ * Returns the dynamic cluster-wide defaults, which is the DescribeConfigs result for a broker resource with an empty
+ * name.
+ */
 export function describeClusterConfigs(dynamic: DynamicConfigs): ConfigEntry[] {
   return [...dynamic.clusterDefault.keys()].sort().map((name) => {
     const key = typeOf(name);
@@ -137,7 +140,7 @@ export function describeLoggers(levels: ReadonlyMap<string, string>): ConfigEntr
     readOnly: false,
     isDefault: false,
     configType: 0,
-    // Kafka returns an empty string for loggers, not null.
+    // For loggers, Kafka returns an empty string as the documentation instead of null.
     documentation: '',
     synonyms: [],
   }));

@@ -65,7 +65,8 @@ export function validateBrokerConfigs(current: Settings, brokerId: string, confi
   validateDynamicConfigs(brokerId, configs);
   for (const [name, value] of configs) {
     if (THREADS.has(name)) checkThreads(name, Number(current.value(name)), Number(value));
-    // Ignore unchanged values: an Apache Kafka broker may have stored a class that it could load.
+    // Check only the values that changed. An existing value may name a Java class that was accepted earlier by an
+    // Apache Kafka broker.
     if (current.originals.get(name) !== value) checkClasses(listenerOwnName(name) ?? name, value);
   }
 }

@@ -34,7 +34,10 @@ const LIMITED = [
   'streams.num.warmup.replicas',
 ] as const satisfies readonly (keyof typeof keys)[];
 
-/** Broker limit keys that do not follow the pattern `group.<kind>.min.<rest>` or `group.<kind>.max.<rest>`. */
+/**
+ * The names of the broker configs that limit a group config, where they do not follow the pattern
+ * `group.<kind>.min.<rest>` or `group.<kind>.max.<rest>`.
+ */
 const LIMIT_NAMES: Readonly<Record<string, string>> = {
   'group.share.max.release.backoff.max.ms': 'group.share.max.release.backoff.ms',
   'group.streams.max.num.standby.replicas': 'group.streams.max.standby.replicas',

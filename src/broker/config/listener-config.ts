@@ -8,7 +8,7 @@ import { type SaslConfig, saslConfig } from './security/sasl-config.ts';
 
 export interface ListenerConfig extends Endpoint {
   readonly securityProtocol: SecurityProtocol;
-  /** Set for SASL_PLAINTEXT and SASL_SSL. */
+  /** The SASL settings. Present only for SASL_PLAINTEXT and SASL_SSL listeners. */
   readonly sasl?: SaslConfig;
 }
 
@@ -140,7 +140,7 @@ function checkMechanism(
   const enabled = sasl.mechanisms.map((mechanism) => mechanism.name);
   if (enabled.some((mechanism) => mechanism === given)) return;
   throw new ConfigError(
-    `${key}=${given} must be one of sasl.enabled.mechanisms of the listener ${name}, which are ${enabled.join(', ')}.`,
+    `${key}=${given} must be one of the mechanisms in sasl.enabled.mechanisms for listener ${name}: ${enabled.join(', ')}.`,
   );
 }
 
@@ -157,7 +157,7 @@ function checkControllerListeners(
     const stray = names.find(isThere);
     if (stray === undefined) return;
     throw new ConfigError(
-      `${given} has ${stray}, which is a controller listener (controller.listener.names). This node is only a ` +
+      `${given} includes ${stray}, which is a controller listener (controller.listener.names). This node is only a ` +
         'broker: remove it from listeners.',
     );
   }
@@ -165,7 +165,7 @@ function checkControllerListeners(
   if (missing.length === 0) return;
   if (settings.originals.has('controller.listener.names')) {
     throw new ConfigError(
-      `controller.listener.names=${names} names ${missing}, which is not in ${given}. Add it there, or leave ` +
+      `controller.listener.names=${names} includes ${missing}, which is not in ${given}. Add it there, or leave ` +
         'controller.listener.names unset: a single broker reaches its controller in-process.',
     );
   }
@@ -200,12 +200,11 @@ function advertised(
   if (stray !== undefined) {
     throw new ConfigError(
       `advertised.listeners has ${stray.name}, which is not in listeners=${settings.text('listeners')}. Every advertised ` +
-        'listener needs a listener of the same name.',
+        'listener must match a listener of the same name.',
     );
   }
   const forClients = all.filter(({ name }) => !controllerNames.includes(name));
-  if (forClients.length === 0)
-    throw new ConfigError(`${key} advertises no listener to clients; at least one is needed.`);
+  if (forClients.length === 0) throw new ConfigError(`${key} contains no client listener; at least one is required.`);
   const meta = forClients.find(({ host }) => host === '0.0.0.0' || host === '::');
   if (meta !== undefined) {
     throw new ConfigError(
@@ -264,6 +263,6 @@ function interBrokerName(
   if (candidates.length === 1) return candidates[0]!.name;
   throw new ConfigError(
     `inter.broker.listener.name must specify which of ${candidates.map((endpoint) => endpoint.name).join(', ')} brokers use; ` +
-      'none of them is called PLAINTEXT.',
+      'there is no default because none of them is named PLAINTEXT.',
   );
 }

@@ -24,7 +24,7 @@ import { requireKnownKey, warningsAbout } from './warnings.ts';
 export interface ConfigSources {
   /** `key=value` entries that apply only if no other source sets the key. */
   readonly defaults?: readonly string[];
-  /** Paths of .properties files. Later files win. */
+  /** Paths of .properties files. Later files override earlier ones. */
   readonly files?: readonly string[];
   /** `key=value` entries from `--set`. */
   readonly set?: readonly string[];
@@ -50,8 +50,8 @@ export function loadBrokerConfig(sources: ConfigSources): LoadedConfig {
 }
 
 /**
- * Loads the config for `samsa format` and `samsa info`. Like `kafka-storage`, they need no users or secrets, which an
- * init container may lack.
+ * Loads the config for `samsa format` and `samsa info`. Like `kafka-storage`, these commands do not load users or
+ * secrets, so they can run in an init container that has no access to them.
  */
 export function loadStorageConfig(sources: ConfigSources): StorageConfig {
   return load(sources, false).config;
@@ -97,7 +97,7 @@ function load(sources: ConfigSources, authenticates: boolean): LoadedConfig {
   return { config, warnings: [...warnings, ...warningsAbout(settings)] };
 }
 
-/** Properties from environment variables, following the start scripts of Kafka's Docker images. */
+/** Derives properties from environment variables in the same way as the startup scripts of Kafka's Docker images. */
 function fromImages(
   env: NodeJS.ProcessEnv,
   given: ReadonlyMap<string, string>,
@@ -134,8 +134,8 @@ function readFile(file: string): Buffer {
 }
 
 /**
- * `./data` was the default log directory before `./samsa-data`. Many projects have an unrelated folder of that name
- * (ADR 0068).
+ * The previous default log directory. It was replaced by `./samsa-data` because many projects have an unrelated
+ * `./data` directory (ADR 0068).
  */
 
 const EARLIER_LOG_DIR = './data';
@@ -157,7 +157,8 @@ function nodeDirectories(): string[] {
 }
 
 /**
- * Whether Samsa has used or formatted the directory. A directory named `./data` could also be an Apache Kafka volume.
+ * Whether Samsa has used or formatted the directory. The name alone is not enough, because `./data` could also be an
+ * Apache Kafka volume.
  */
 function isSamsaDirectory(directory: string): boolean {
   const has = (...names: string[]): boolean => existsSync(join(directory, ...names));

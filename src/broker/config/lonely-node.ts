@@ -11,7 +11,9 @@ const REPLICATION_FACTORS = [
   'share.coordinator.state.topic.replication.factor',
   'default.replication.factor',
 ];
-/** Typical IDs of the first node; examples count from either 0 or 1. */
+/**
+ * The IDs typically given to the first node of a cluster. Example configurations number their nodes from either 0 or 1.
+ */
 const FIRST_IDS: ReadonlySet<number> = new Set([0, 1]);
 /** Matches numbered hostnames such as kafka1 or kafka-0.example.com. */
 const NUMBERED = /^[a-z][^.]*\d(?:\.|$)/i;
@@ -32,9 +34,10 @@ export function standaloneBootstrapError(
   >,
 ): string | undefined {
   const { nodeId, original, advertisedListeners, controllerEndpoints, quorumBootstrapServers, quorumVoters } = config;
-  // The caller has found no other controllers, so a configured controller must be this node, which may then bootstrap.
+  // The caller has already established that there are no other controllers. If any controller is configured, it must
+  // therefore be this node, which is allowed to bootstrap the cluster.
   if (quorumBootstrapServers.length + quorumVoters.length > 0) return undefined;
-  // Single-broker Compose files set this replication factor to 1, because Kafka images default to 3.
+  // A value of 1 suggests a single-broker setup: such Compose files have to override the Kafka images' default of 3.
   const isSingle = original('offsets.topic.replication.factor') === '1';
   const factor = isSingle ? undefined : REPLICATION_FACTORS.find((key) => Number(original(key)) > 1);
   if (factor !== undefined && controllerEndpoints.length === 0) {
@@ -48,7 +51,7 @@ export function standaloneBootstrapError(
   if (zooKeeper && isMultiNode && !isSingle) {
     return (
       'zookeeper.connect is set, but brokers no longer discover each other through ZooKeeper. If this is the ' +
-      `only broker, remove it (in containers KAFKA_ZOOKEEPER_CONNECT). ${MULTI_NODE_HINT}`
+      `only broker, remove that setting (KAFKA_ZOOKEEPER_CONNECT in containers). ${MULTI_NODE_HINT}`
     );
   }
   if (!FIRST_IDS.has(nodeId) && advertisedListeners.some(({ host }) => !THIS_MACHINE.test(host))) {

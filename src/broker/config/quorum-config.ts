@@ -21,7 +21,10 @@ export interface StaticVoter extends ControllerAddress {
 
 export interface QuorumConfig {
   readonly roles: Roles;
-  /** `controller.quorum.voters`. Empty if the voters are in the metadata log. */
+  /**
+   * The voters listed in `controller.quorum.voters`. Empty for a dynamic quorum, whose voters are stored in the
+   * metadata log.
+   */
   readonly quorumVoters: readonly StaticVoter[];
   /** `controller.quorum.bootstrap.servers`. May include this node. */
   readonly quorumBootstrapServers: readonly ControllerAddress[];

@@ -16,7 +16,10 @@ export interface ShareGroupSettings {
   readonly maxRecordLocks: number;
   readonly isReadCommitted: boolean;
   readonly mayRenew: boolean;
-  /** Where to start in a partition without a stored offset. A number is a `by_duration` lookback in milliseconds. */
+  /**
+   * Where to start consuming a partition that has no stored offset. A number represents `by_duration`: how far back in
+   * time to start, in milliseconds.
+   */
   readonly offsetReset: 'earliest' | 'latest' | number;
   /** The redelivery backoff (KIP-1395). Undefined if disabled. */
   readonly backoff: { readonly firstMs: number; readonly maxMs: number; readonly grows: boolean } | undefined;

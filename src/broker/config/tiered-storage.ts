@@ -11,8 +11,9 @@ import type { BrokerConfig } from './broker-config.ts';
 
 export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
 /**
- * The stored value of `remote.storage.enable` when it comes from the broker default rather than the user. Kafka parses
- * booleans case-insensitively, so it reads this as `true` (ADR 0073).
+ * The value stored for `remote.storage.enable` when it comes from the broker default rather than from the user. The
+ * unusual capitalization marks it as a default. Kafka parses booleans case-insensitively, so it reads this as `true`
+ * (ADR 0073).
  */
 export const TIERED_BY_DEFAULT = 'tRuE';
 
@@ -95,12 +96,12 @@ export function validateTiering(
 }
 
 const TIERED_BY_BROKER =
-  'The topic is tiered because the broker has samsa.remote.storage. To disable tiering and delete its remote data, set ' +
+  'The topic is tiered because samsa.remote.storage is set on the broker. To disable tiering and delete its remote data, set ' +
   '`remote.storage.enable=false,remote.log.delete.on.disable=true`.';
 
 /**
- * Ignores the broker's local retention and copy lag defaults. A topic that is tiered by default may have a shorter
- * total retention, which takes precedence.
+ * Returns a config lookup that ignores the broker's defaults for local retention and copy lag. A topic that is tiered
+ * by default may have a total retention shorter than those defaults, and the total retention takes precedence.
  */
 function withoutBrokerLimits(text: TopicText, overrides: ReadonlyMap<string, string>): TopicText {
   return (name) => {

@@ -50,7 +50,8 @@ export function logConfigFor(broker: BrokerConfig, overrides: ReadonlyMap<string
   const text = (name: ActedOnTopicKey): string => topicValue(settings, overrides, name).text;
   const internalSegmentBytes = topicValue(settings, overrides, 'internal.segment.bytes').value;
   const tiering = tieringOf(topicTexts(settings, overrides));
-  // A tiered topic can get `compact` only by inheriting a changed broker default, which must not disable its tiering.
+  // The cleanup policy of a tiered topic can include `compact` only if the broker default was changed later. Ignore
+  // `compact` in that case, so that the topic stays tiered.
   const policies = text('cleanup.policy')
     .split(',')
     .filter((policy) => tiering === null || policy !== 'compact');

@@ -40,7 +40,10 @@ const DYNAMIC_ONLY_KEYS: ReadonlySet<string> = new Set([
   'replica.alter.log.dirs.io.max.bytes.per.second',
 ]);
 
-/** Samsa's keys for those of Aiven's tiered storage plugin, which start with `rsm.config.storage.`. */
+/**
+ * Maps the config keys of Aiven's tiered storage plugin (without their `rsm.config.storage.` prefix) to the equivalent
+ * Samsa keys.
+ */
 const AIVEN_KEYS: Readonly<Record<string, string>> = {
   's3.region': 'samsa.remote.storage.s3.region',
   's3.endpoint.url': 'samsa.remote.storage.s3.endpoint',
@@ -126,7 +129,10 @@ function noEffectWarning(keys: readonly string[]): string {
   return `Samsa recognizes ${[...keys].sort().join(', ')}, but does not use ${pronoun} yet.`;
 }
 
-/** Names the settings that replace those of a remote storage plugin. Shows no value that may be a secret. */
+/**
+ * Builds a warning that lists the Samsa settings to use instead of a remote storage plugin's settings. Values that may
+ * be secrets are left out.
+ */
 function storagePluginWarning(keys: readonly string[], { originals }: Settings): string {
   const stored = (name: string) => originals.get(`rsm.config.storage.${name}`)?.trim();
   const [bucket, root] = [stored('s3.bucket.name'), stored('root')];
@@ -138,7 +144,7 @@ function storagePluginWarning(keys: readonly string[], { originals }: Settings):
     ...Object.entries(AIVEN_KEYS).flatMap(([theirs, ours]) => (stored(theirs) && !originals.has(ours) ? [ours] : [])),
   ];
   const advice = replacements.length > 0 ? `Set ${replacements.join(', ')} instead` : 'samsa.remote.storage applies';
-  return `Samsa loads no remote storage plugin, and ignores ${[...keys].sort().join(', ')}. ${advice}; see docs/tiered-storage.md.`;
+  return `Samsa does not load remote storage plugins, so it ignores ${[...keys].sort().join(', ')}. ${advice}; see docs/tiered-storage.md.`;
 }
 
 function isAuthorizerKey(key: string): boolean {

@@ -36,8 +36,8 @@ export interface Coordinator {
   /** Updates the coordinator's state after topics are created, changed or deleted. Never rejects. */
   topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void>;
   /**
-   * Call before shutdown. Fails current and future requests that wait for other group members. All other requests are
-   * served until `shutdown`.
+   * Call before shutdown. Fails all current and future requests that would wait for other group members. Other requests
+   * continue to be served until `shutdown` is called.
    */
   stopWaiting(): void;
   /**
@@ -47,7 +47,9 @@ export interface Coordinator {
 }
 
 export interface RegisteredCoordinator {
-  /** Null if clients cannot look up this coordinator. */
+  /**
+   * The key type that identifies this coordinator in FindCoordinator requests, or null if clients cannot look it up.
+   */
   readonly keyType: number | null;
   readonly topic: CoordinatorTopic;
   readonly coordinator: Coordinator;

@@ -33,8 +33,8 @@ import {
 
 const ALL_IN_SYNC = -1;
 /**
- * The purgatory key for Produce requests that wait for followers. Parking only handles timeouts and shutdown; partition
- * leaders complete these requests through callbacks.
+ * The purgatory key for Produce requests that are waiting for followers. The purgatory is used only to handle timeouts
+ * and shutdown; normally, the partition leader completes these requests through a callback.
  */
 const FOLLOWERS = ['followers'];
 const FIRST_SERVED_VERSION = 3;
@@ -104,9 +104,9 @@ export const produce = handler({
 });
 
 /**
- * Whether another broker is writing messages that were already authorized and charged to a client's quota: scheduled
- * messages and dead letters. Without an authorizer, every client has ClusterAction, so a broker identifies itself by its
- * incarnation ID (see `sendBatch`).
+ * Whether the request comes from another broker that is writing scheduled messages or dead letters. Those messages have
+ * already been authorized and counted against a client's quota. Without an authorizer, every client has the
+ * ClusterAction permission, so a broker proves its identity with its incarnation ID (see `sendBatch`).
  */
 function isBroker({ transactionalId }: Request, context: RequestContext, broker: BrokerContext): boolean {
   const id = BROKER_CLIENT_ID.exec(context.clientId)?.[1];
@@ -198,8 +198,9 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   }
 
   /**
-   * Makes the producer resend this request and all later ones. An error response is not enough: librdkafka considers a
-   * batch written once a later batch of the partition has been acknowledged.
+   * Closes the connection, so that the producer resends this request and all later ones. An error response is not
+   * enough, because librdkafka considers a batch written once a later batch for the same partition has been
+   * acknowledged.
    */
   disconnect(cause: KafkaError): void {
     this.#closing = new CloseConnection(`scheduled records may not have been stored: ${cause.message}`, { cause });
@@ -229,12 +230,14 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   readonly #index: number;
   #partition: Partition | undefined;
   #reachedLog = false;
-  /** Set for idempotent batches outside transactions. */
+  /**
+   * The batch's sequence numbers. Set only for batches from an idempotent producer that are not part of a transaction.
+   */
   #sequences: SequenceRange | undefined;
   /** The leader that reports when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
-  /** The scheduled records that the log removed from the batch. */
+  /** The records scheduled for later delivery, which were removed from the batch before it was appended to the log. */
   #scheduled: Buffer | undefined;
   #isScheduling = false;
 
@@ -367,8 +370,9 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   abortWait(error: KafkaError): void {
     if (this.#appended === undefined || this.response !== undefined || this.#isScheduling) return;
     this.#leader?.forget(this);
-    // After a timeout the appended records stay in the log, so store the scheduled ones too, despite the error
-    // response. For an idempotent producer, its retry stores them once the batch is committed.
+    // The appended records stay in the log after a timeout, so store the scheduled records too, even though the
+    // response is an error. This is unnecessary for an idempotent producer: its retry stores them once the batch is
+    // committed.
     if (this.#scheduled !== undefined && new BatchView(this.#scheduled).producerId < 0) {
       this.#store(this.#scheduled).catch(() => {});
     }

@@ -39,7 +39,8 @@ export const fetch = handler({
     {
       entries: ['topics', 'partitions'],
       responses: ['responses', 'partitions'],
-      // No real broker has this many partitions. A fetch this large gets an immediate response and no fetch session.
+      // The threshold is far above the number of partitions on any real broker. A fetch this large is answered
+      // immediately, without a fetch session.
       fromElements: 20_000,
       prepare: (request, share) => ({
         ...request,
@@ -60,7 +61,7 @@ export const fetch = handler({
     const quota = replicaId >= 0 && context.quota !== null && mayActAsNode(broker, context) ? null : context.quota;
     const maxBytes = Math.min(request.maxBytes, config.fetchMaxBytes, quota?.maxFetchBytes ?? config.fetchMaxBytes);
     const options = {
-      // `find` rejects unauthorized followers before anything is read.
+      // The replica ID can be trusted here, because `find` rejects unauthorized followers before any records are read.
       client: replicaId < 0 ? poolClientOf(context) : FOLLOWERS,
       maxWaitMs: replicaId < 0 ? Math.min(request.maxWaitMs, config.samsaFetchMaxWaitMs) : request.maxWaitMs,
       minBytes: quota === null ? request.minBytes : Math.min(request.minBytes, maxBytes),
@@ -96,8 +97,8 @@ function bytesOf(reads: readonly PartitionRead[]): number {
 }
 
 /**
- * Returns the replica selector, or undefined if the consumer must fetch from the leader. Versions before 11 carry no
- * rack ID.
+ * Returns the function that selects the replica closest to the consumer, or undefined if the consumer must fetch from
+ * the leader. Fetch versions before 11 carry no rack ID.
  */
 function closestReplicaTo({ rackId: rack }: Request, { listenerName }: RequestContext, broker: BrokerContext) {
   if (rack === '' || !broker.config.replicaSelectorClass) return undefined;

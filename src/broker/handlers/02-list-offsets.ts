@@ -142,7 +142,7 @@ function duplicatePartitions(
   return duplicated;
 }
 
-/** Followers read up to the log end offset. */
+/** Returns the isolation level for the request. Followers can see everything up to the log end offset. */
 function isolationOf({ replicaId, isolationLevel }: Decoded<typeof listOffsetsRequest>): Isolation {
   if (replicaId !== CONSUMER_REPLICA_ID) return 'logEnd';
   return isolationLevel === IsolationLevel.READ_COMMITTED ? 'lastStable' : 'highWatermark';

@@ -30,7 +30,8 @@ export const metadata = handler({
     {
       entries: ['topics'],
       responses: ['topics'],
-      // No legitimate client needs thousands of topics auto-created in one request.
+      // Disable auto-creation for very large requests. No legitimate client needs to create thousands of topics in one
+      // request.
       prepare: (request) => ({ ...request, allowAutoTopicCreation: false }),
     },
   ],
@@ -89,7 +90,8 @@ async function topicsWanted(
   );
   const refused = new Map<string, KafkaError>();
   if (missing.length > 0 && allowAutoTopicCreation && broker.config.autoCreateTopicsEnable) {
-    // Some clients, such as kafkajs, fail if the topic is missing, so delay the response until it exists.
+    // Some clients, such as kafkajs, fail if the topic is missing from the response, so wait until it has been
+    // auto-created.
     const mayCreateAll = mayDoToCluster(broker, context, AclOperation.CREATE);
     const mayCreate = (name: string): boolean =>
       mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name);

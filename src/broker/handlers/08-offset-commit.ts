@@ -8,7 +8,10 @@ import { poolClientOf } from './request-context.ts';
 import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
-/** Older clients support neither GROUP_ID_NOT_FOUND nor the consumer group protocol. */
+/**
+ * The first version that supports member epochs. Clients that use an earlier version understand neither
+ * GROUP_ID_NOT_FOUND nor the consumer group protocol.
+ */
 const FIRST_VERSION_WITH_MEMBER_EPOCHS = 9;
 const NO_RETENTION_TIME = -1;
 

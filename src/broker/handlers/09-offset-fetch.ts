@@ -117,11 +117,11 @@ async function fetchOffsets(
   try {
     return await fetch().catch(async (failure: unknown) => {
       if (toKafkaError(failure).error !== 'NOT_COORDINATOR') throw failure;
-      // Another broker may have named this broker as the coordinator before this broker received the metadata update.
-      // librdkafka does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
+      // Another broker may have directed the client here before this broker received the metadata update that makes it
+      // the coordinator. librdkafka does not retry on NOT_COORDINATOR, so a consumer using assign() would never start.
       const { brokers, topicsByName } = broker.image();
-      // With a single broker, metadata cannot lag: the offsets topic was deleted with all its groups, so the member
-      // must rejoin.
+      // In a single-broker cluster, the metadata cannot be lagging. The offsets topic must have been deleted along with
+      // all its groups, so the member has to rejoin.
       if (brokers.size === 1 && !topicsByName.has(GROUP_METADATA_TOPIC)) throw failure;
       await broker.topics.ensureInternal(GROUP_METADATA_TOPIC);
       return fetch();

@@ -1,4 +1,4 @@
-/** SyncGroup: the leader sends the group assignment, and each member receives its own. */
+/** SyncGroup: the group leader sends the assignments for all members, and each member receives its own assignment. */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { SYNC_GROUP } from '../../../protocol/schema/14-sync-group.ts';

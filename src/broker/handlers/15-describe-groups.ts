@@ -1,4 +1,4 @@
-/** DescribeGroups: classic groups with their members. */
+/** DescribeGroups: returns classic groups and their members. */
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { toKafkaError } from '../../../protocol/errors.ts';

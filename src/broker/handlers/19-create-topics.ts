@@ -11,7 +11,10 @@ import { mayDoToCluster, mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 
 const FIRST_VERSION_WITH_CONFIGS = 5;
-/** Requests in earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
+/**
+ * The first version in which a request that exceeds `controller_mutation_rate` is rejected. Earlier versions are only
+ * throttled.
+ */
 const FIRST_STRICT_VERSION = 6;
 
 export const createTopics = handler({

@@ -12,7 +12,10 @@ import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
-/** Requests in earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
+/**
+ * The first version in which a request that exceeds `controller_mutation_rate` is rejected. Earlier versions are only
+ * throttled.
+ */
 const FIRST_STRICT_VERSION = 5;
 
 type Reference = { readonly name: string | null; readonly topicId: string };

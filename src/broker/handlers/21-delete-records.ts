@@ -58,7 +58,7 @@ interface Deletion {
   readonly partitionIndex: number;
   errorCode: number;
   lowWatermark: number;
-  /** Set until every replica's log start offset has reached `offset`. */
+  /** The partition being waited on. Cleared once every replica's log start offset has reached `offset`. */
   partition: Partition | undefined;
   readonly offset: number;
 }
@@ -71,8 +71,8 @@ function begin(
 ): Deletion {
   try {
     checkTopicAccess(broker, context, AclOperation.DELETE, topic);
-    // Apache Kafka allows deleting records from the remote log metadata topic, and then loses track of the remote
-    // segments.
+    // Also protect the remote log metadata topic. Apache Kafka allows its records to be deleted, which makes it lose
+    // track of remote segments.
     if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
     }

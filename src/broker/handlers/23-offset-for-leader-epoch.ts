@@ -1,4 +1,4 @@
-/** OffsetForLeaderEpoch (KIP-101, KIP-320): the end offset of an epoch in the leader's log. */
+/** OffsetForLeaderEpoch (KIP-101, KIP-320): returns the offset at which a leader epoch ends in the leader's log. */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';

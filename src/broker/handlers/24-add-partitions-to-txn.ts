@@ -28,7 +28,7 @@ const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
 export const addPartitionsToTxn = handler({
   api: ADD_PARTITIONS_TO_TXN,
   access: 'byHandler',
-  // Split large requests only between transactions, because a transaction's partitions are added atomically.
+  // When splitting a large request, never split a single transaction, because its partitions must be added atomically.
   pieces: [{ entries: ['transactions'], responses: ['resultsByTransaction'] }],
 
   async handle(request, context, broker) {

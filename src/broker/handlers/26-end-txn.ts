@@ -10,7 +10,10 @@ import { handler } from './handler.ts';
 import { fencingErrorCode } from './shared/fencing-error.ts';
 
 const FIRST_VERSION_WITH_PRODUCER_FENCED = 2;
-/** Clients choose this version if the cluster has transaction.version 2. */
+/**
+ * The first version whose response carries a bumped producer epoch. Clients use it if the cluster has
+ * transaction.version 2.
+ */
 const FIRST_VERSION_WITH_EPOCH_BUMP = 5;
 
 export const endTxn = handler({

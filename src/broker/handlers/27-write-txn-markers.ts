@@ -22,8 +22,8 @@ type Marker = Decoded<typeof writeTxnMarkersRequest>['markers'][number];
 export const writeTxnMarkers = handler({
   api: WRITE_TXN_MARKERS,
   access: 'byHandler',
-  // Split only very large requests, because each piece waits for its markers to be committed before the next one
-  // starts.
+  // Split only very large requests, because splitting is slow: each piece waits for its markers to be committed before
+  // the next one starts.
   pieces: [
     {
       entries: ['markers', 'topics', 'partitionIndexes'],
@@ -96,8 +96,8 @@ async function write(marker: Marker, { topic, partition }: TopicPartition, broke
     await broker.messageScheduler.endTransaction(partition, { ...end, committed, transactionVersion });
     return;
   }
-  // A local transaction cannot have written to a mirror partition, and its marker would occupy an offset that belongs
-  // to the source.
+  // Write no marker to a mirror partition. A transaction in this cluster cannot have written to it, and the marker
+  // would take up an offset that belongs to a record from the source cluster.
   if (found.log.config.mirror !== null) {
     found.checkLeader(-1);
     return;

@@ -39,7 +39,10 @@ export const describeLogDirs = handler({
   failed: (_request, { errorCode }) => ({ errorCode, results: [] }),
 });
 
-/** `wantedEnd` is the log end offset of a fully caught-up replica. */
+/**
+ * Describes one replica's log. Its lag is measured against `wantedEnd`, the log end offset that a fully caught-up
+ * replica would have.
+ */
 function described({ topicPartition, sizeInBytes, logEndOffset }: Log, isFutureKey: boolean, wantedEnd: number) {
   const { topic, partition: partitionIndex } = topicPartition;
   const offsetLag = Math.max(wantedEnd - logEndOffset, 0);

@@ -7,7 +7,10 @@ import { createPartitions as decide } from '../metadata/control/topic-control.ts
 import { mayDoToTopic } from './access/access.ts';
 import { handler } from './handler.ts';
 
-/** Requests in earlier versions are throttled rather than rejected when they exceed `controller_mutation_rate`. */
+/**
+ * The first version in which a request that exceeds `controller_mutation_rate` is rejected. Earlier versions are only
+ * throttled.
+ */
 const FIRST_STRICT_VERSION = 3;
 
 export const createPartitions = handler({

@@ -1,4 +1,4 @@
-/** AlterPartitionReassignments (KIP-455, KIP-860 replication factor guard). */
+/** AlterPartitionReassignments (KIP-455). A request can forbid changes to the replication factor (KIP-860). */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ALTER_PARTITION_REASSIGNMENTS } from '../../../protocol/schema/45-alter-partition-reassignments.ts';
 import { alterReassignments as decide } from '../metadata/control/reassignment-control.ts';

@@ -1,4 +1,4 @@
-/** ListPartitionReassignments (KIP-455): the ongoing reassignments. */
+/** ListPartitionReassignments (KIP-455): lists the reassignments that are in progress. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { LIST_PARTITION_REASSIGNMENTS } from '../../../protocol/schema/46-list-partition-reassignments.ts';
 import { ongoingReassignments } from '../metadata/control/reassignment-control.ts';

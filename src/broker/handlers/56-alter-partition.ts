@@ -1,4 +1,4 @@
-/** AlterPartition (KIP-497, KIP-903): a leader proposes an ISR to the controller. */
+/** AlterPartition (KIP-497, KIP-903): a partition leader asks the controller to change the ISR. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ALTER_PARTITION } from '../../../protocol/schema/56-alter-partition.ts';
 import { alterPartitions as decide } from '../metadata/control/alter-partition.ts';

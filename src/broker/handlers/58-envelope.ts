@@ -1,4 +1,4 @@
-/** Envelope (KIP-590): a request that a broker forwards for its client. */
+/** Envelope (KIP-590): wraps a request that a broker forwards on behalf of a client. */
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { ENVELOPE } from '../../../protocol/schema/58-envelope.ts';
 import { inMemory } from '../../../protocol/wire/message-part.ts';
@@ -28,8 +28,8 @@ export const envelope = handler({
 });
 
 /**
- * Brokers use envelopes to forward HTTP users' requests to each other. Apache Kafka accepts envelopes only on
- * controllers, so this API is advertised only to Samsa.
+ * Samsa brokers use envelopes to forward requests from HTTP users to each other. Apache Kafka accepts envelopes only on
+ * controllers, so broker listeners advertise this API only to clients that identify themselves as Samsa.
  */
 export const envelopeOfUser = handler({
   api: ENVELOPE,

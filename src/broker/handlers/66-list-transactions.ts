@@ -19,12 +19,13 @@ export const listTransactions = handler({
       producerIds: producerIdFilters,
       longerThanMs: durationFilter,
     });
-    // Drop unauthorized IDs before matching the pattern, so that timing cannot leak them.
+    // Remove the IDs that the client may not see before matching the pattern. Otherwise, the time taken by the match
+    // could reveal information about them.
     const visible = transactions.filter(({ transactionalId }) =>
       isAllowed(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID, transactionalId),
     );
-    // Skip pattern matching for clients without any DESCRIBE permission, so that they cannot tie up the sandbox. For
-    // all other clients, validate the pattern even if no transactions are visible.
+    // Skip pattern matching for clients without any DESCRIBE permission, so that they cannot keep the regular
+    // expression sandbox busy. For all other clients, validate the pattern even if no transactions are visible.
     const mayMatch = () =>
       visible.length > 0 || isAllowedSomewhere(broker, context, AclOperation.DESCRIBE, ResourceType.TRANSACTIONAL_ID);
     const transactionStates =

@@ -1,6 +1,7 @@
 /**
- * ShareFetch (KIP-932). Version 2 adds acquire modes (KIP-1206) and lock renewal (KIP-1222). Acknowledgements are
- * persisted before fetching, so that the fetch can use the capacity they free.
+ * ShareFetch (KIP-932). Version 2 adds acquire modes (KIP-1206) and lock renewal (KIP-1222). The request's
+ * acknowledgements are persisted first, because they release record locks and so allow the fetch to acquire more
+ * records.
  */
 import { FINAL_EPOCH, INITIAL_EPOCH, ShareAcquireMode } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -57,7 +58,7 @@ export const shareFetch = handler({
     try {
       session = sessionOf(request, member, requested, context, broker);
     } catch (error) {
-      // Delay the error, because clients retry immediately.
+      // Delay the error response, because clients retry immediately and would otherwise spin in a tight loop.
       if (toKafkaError(error).error === 'SHARE_SESSION_LIMIT_REACHED') await pause(waitMs, context, broker);
       throw error;
     }
@@ -143,13 +144,13 @@ async function fetchAll(
     } catch (thrown) {
       const error = toKafkaError(thrown);
       fetched.set(each, error);
-      // Respond immediately so that the client can find the new leader. Other errors are long-lived, so an early
-      // response would cause a tight retry loop.
+      // Respond immediately so that the client can find the new leader. Other errors tend to persist, so responding
+      // early to those would cause a tight retry loop.
       if (error.error === 'NOT_LEADER_OR_FOLLOWER') deadlineMs = 0;
     }
   }
   if (wanted.size === 0) return fetched;
-  // Rotate the starting partition on each request to avoid starvation.
+  // Start with a different partition on each request, so that no partition is starved.
   const shares = [...wanted.keys()];
   const first = shareSessionEpoch % shares.length;
   const options = {
@@ -193,7 +194,10 @@ async function fetchAll(
   return fetched;
 }
 
-/** @param fetched undefined if the request fetched nothing */
+/**
+ * Builds the ShareFetch response.
+ * @param fetched the fetch results, or undefined if the request did not fetch any records
+ */
 function responseOf(
   session: ShareSession,
   fetched: Fetched | undefined,

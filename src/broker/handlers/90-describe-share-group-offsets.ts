@@ -87,7 +87,7 @@ async function describeLed(
       return response(partitionIndex, toKafkaError(failure));
     }
   };
-  // Deduplicate partitions, since describing one scans its in-flight window.
+  // Remove duplicate partitions, because describing a partition requires a scan of its in-flight records.
   const byName = new Map(requested.map(({ topicName, partitions }) => [topicName, [...new Set(partitions)]]));
   return Promise.all(
     [...byName].map(async ([topicName, partitions]) => ({

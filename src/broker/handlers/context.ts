@@ -112,9 +112,12 @@ export interface FailedCreation {
   readonly message: string;
 }
 
-/** Creates topics with the permissions of a client. */
+/** Creates topics on behalf of a client, subject to that client's permissions. */
 export interface ClientTopicCreation {
-  /** Starts creating the topics without waiting. Returns earlier failures, which are cached for `retryAfterMs`. */
+  /**
+   * Starts creating the topics in the background. Returns the failures of earlier attempts, which are remembered for
+   * `retryAfterMs`.
+   */
   create(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): FailedCreation[];
 }
 
@@ -126,16 +129,16 @@ export interface ListenerConfigChanges {
 }
 
 /**
- * The components available to handlers on a controller listener, where there may be no broker. A handler translates the
- * request, calls one of these components and translates the result.
+ * The components available to handlers on a controller listener, whose node may not run a broker. A handler translates
+ * the request, calls one of these components and translates the result.
  */
 export interface ControllerContext {
   readonly listenerType: ListenerType;
   /** Null if `authorizer.class.name` is unset, which means that everything is allowed. */
   readonly authorizer: Authorizer | null;
-  /** Client quotas; null for the node's own requests. */
+  /** The client quotas, or null when the node is handling a request from itself. */
   readonly quotas: Pick<Quotas, 'begin'> | null;
-  /** The audit log (`AuditLog`); null for the node's own requests. */
+  /** The audit log (`AuditLog`), or null when the node is handling a request from itself. */
   readonly audit: {
     responded(
       api: { readonly request: Message },
@@ -154,7 +157,7 @@ export interface ControllerContext {
   readonly logger: Logger;
   readonly warnings: RepeatedWarnings;
   readonly loggers: Pick<LoggerLevels, 'has' | 'setLevel'>;
-  /** The pool for large frames and cached batches. */
+  /** The buffer pool used for large network frames and cached record batches. */
   readonly buffers: BufferPool;
   readonly controller: Controller;
   readonly quorum: KRaftNode;
@@ -171,9 +174,12 @@ export interface ControllerContext {
   checkListenerConfigs(changes: ListenerConfigChanges): Promise<void>;
   /** The rules this node uses to validate config changes. */
   readonly configRules: ControllerConfig;
-  /** Throws `KafkaError` for an unknown resource or type. */
+  /** Returns the configs of a resource. Throws `KafkaError` if the resource or its type is unknown. */
   describeConfigs(resourceType: number, resourceName: string): ConfigEntry[];
-  /** Returns the broker reports with these keys as pseudo-configs (ADR 0054). */
+  /**
+   * Returns the requested broker status reports as read-only config entries, so that they can be fetched with
+   * DescribeConfigs (ADR 0054).
+   */
   describeReports(keys: readonly string[]): ConfigEntry[];
   /** The configs of a new topic, for the CreateTopics response. */
   describeNewTopic(

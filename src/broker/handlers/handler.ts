@@ -30,7 +30,10 @@ export interface Handler<
   /** Defaults to the listeners in Kafka's message definition. */
   readonly listeners?: readonly ListenerType[];
   readonly access: Access;
-  /** If unset, the receiving broker handles the request, and also accepts it in an envelope from another broker. */
+  /**
+   * Whether the request is forwarded to the controller. If unset, the receiving broker handles the request itself, and
+   * also accepts it in an envelope from another broker.
+   */
   readonly forwarding?: Forwarding;
   /** Whether the request changes topics, groups, configs or permissions. Such requests are audit-logged. */
   readonly isAdministrative?: true;
@@ -42,8 +45,8 @@ export interface Handler<
    */
   readonly releasesFrame?: true;
   /**
-   * How to split a large request, with one entry per splittable array. If unset, requests are handled whole, up to a
-   * size limit.
+   * Describes how to split a large request, with one entry for each array that can be split. If unset, requests are
+   * never split and are subject to a size limit.
    */
   readonly pieces?: readonly Pieces<Req>[];
   /** Throws to reject the request. Brokers also call this before forwarding. */
@@ -63,13 +66,19 @@ export interface Pieces<Req extends Message = Message> {
   readonly entries: readonly string[];
   /** The path of nested arrays to the response's entries. */
   readonly responses: readonly string[];
-  /** Requests with fewer array elements are not split, even if they are large. */
+  /**
+   * The minimum number of array elements for splitting. A request with fewer elements is not split, regardless of its
+   * size in bytes.
+   */
   readonly fromElements?: number;
-  /** Adjusts the request for one piece. `share` is the piece's fraction of all entries. */
+  /**
+   * Adjusts the request before one piece is handled. `share` is the fraction of the request's entries that this piece
+   * contains.
+   */
   prepare?(request: Decoded<Req>, share: number): Decoded<Req>;
 }
 
-/** Closes the connection instead of responding. */
+/** A handler throws this to close the connection instead of sending a response. */
 export class CloseConnection extends Error {
   override readonly name = 'CloseConnection';
   readonly code = 'CLOSE_CONNECTION';

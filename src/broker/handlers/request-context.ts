@@ -32,21 +32,25 @@ export interface RequestContext {
   readonly isForwarded: boolean;
   /** Charges the request to its client's quotas; null if no quotas are configured. */
   readonly quota: RequestQuota | null;
-  /** Authorization decisions for the audit log. For non-administrative requests, null until the first denial. */
+  /**
+   * The authorization decisions to write to the audit log. For non-administrative requests, this stays null until
+   * access is denied.
+   */
   decisions: AccessDecision[] | null;
   /** The request's start time on the monotonic clock; NaN if timing is disabled. */
   readonly startedMs: number;
-  /** When a fetch stopped waiting for records; `startedMs` for requests that did not wait. */
+  /** The time at which a fetch stopped waiting for records. For requests that did not wait, this equals `startedMs`. */
   readonly workedSinceMs: number;
   /** Used by fetches; see `FetchOutcome.waitEnded`. */
   waitEnded(): void;
   /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
   /**
-   * See `ResponseTurn.comes`. Large responses wait for their turn, so that a connection buffers at most one at a time.
+   * Waits until this response is the next one due on the connection (see `ResponseTurn.comes`). Large responses wait
+   * for their turn, so that a connection buffers at most one of them at a time.
    */
   responseTurn(): boolean | Promise<boolean>;
-  /** Whether the response may contain file regions. */
+  /** Whether the response may refer to regions of log files instead of holding their bytes in memory. */
   readonly acceptsFileRegions: boolean;
   /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
@@ -65,7 +69,7 @@ export function contextWithin(outer: RequestContext, changes: Partial<RequestCon
     ...outer,
     acceptsFileRegions: false,
     decisions: null,
-    // These methods may be on the prototype, so the spread would drop them.
+    // Forward these methods explicitly, because object spread does not copy methods from the prototype.
     onDisconnect: (callback) => outer.onDisconnect(callback),
     responseTurn: () => outer.responseTurn(),
     onResponseSent: (callback) => outer.onResponseSent(callback),

@@ -25,9 +25,9 @@ function servedOn(listener: ListenerType): Handler[] {
 }
 
 /**
- * Whether a request may arrive in an envelope; undefined for an unknown API key. Brokers accept only requests that the
- * sending broker cannot handle itself. Without an authorizer, any client can send envelopes, so forwarded requests must
- * never expose another user's credentials.
+ * Whether a request may arrive in an envelope, or undefined if the API key is unknown. A broker accepts only those
+ * requests that the forwarding broker could not have handled itself. Without an authorizer, any client can send
+ * envelopes, so a forwarded request must never expose another user's credentials.
  */
 export function isForwardable(apiKey: number, to: ListenerType): boolean | undefined {
   const handler = handlers.find(({ request }) => request.apiKey === apiKey);

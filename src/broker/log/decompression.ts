@@ -8,14 +8,14 @@ import { KafkaError } from '../../../protocol/errors.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES, DecompressedTooLargeError } from '../../../protocol/records/compression.ts';
 import type { Executor, Job } from '../../common/platform/workers/executor.ts';
 
-/** Decompressing this many bytes blocks the event loop for at most 1 ms. */
+/** The limit on decompressed size for work done on the event loop. Decompressing this many bytes takes at most 1 ms. */
 const LOOP_BYTES = 256 * 1024;
 /** Batches above this size are expected to decompress to more than `LOOP_BYTES`. */
 const COMPRESSED_LOOP_BYTES = 32 * 1024;
 const SHARED_THREAD_BYTES = 16 * 1024 ** 2;
 
 interface WithRecords {
-  /** Complete record batches. */
+  /** The bytes of one or more complete record batches. */
   readonly records: Uint8Array;
 }
 

@@ -1,4 +1,7 @@
-/** Saves the records that a follower truncates to files in the partition directory, and tracks those files (ADR 0085). */
+/**
+ * When a follower truncates its log, saves the removed records to files in the partition directory, and keeps track of
+ * those files (ADR 0085).
+ */
 import { DiskFullError, isOutOfSpace } from './directories/disk-space.ts';
 import { offsetOfKept } from './directories/file-names.ts';
 import { expiryNow, type LogOptions } from './log-options.ts';
@@ -10,7 +13,10 @@ import type { Segment } from './segments/segment.ts';
 export interface Discard {
   /** Completes the sentence "truncating the log because". */
   readonly reason: string;
-  /** Whether the records may have been committed and be missing on the leader. They are then never dropped. */
+  /**
+   * Whether the records may have been committed even though the leader does not have them. Such records are never
+   * truncated without first being saved.
+   */
   readonly isLoss: boolean;
 }
 
@@ -27,7 +33,7 @@ const MAX_TRUNCATED_AGE_MS = 7 * 24 * 60 * 60 * 1000;
 export class DiscardedRecords {
   readonly #log: LogState;
   readonly #options: LogOptions;
-  /** File names rather than paths, because the directory may be renamed. */
+  /** The names of the saved files. Names are stored instead of paths because the directory may be renamed. */
   readonly #names: Set<string>;
 
   constructor(log: LogState, options: LogOptions, names: Iterable<string>) {
@@ -42,8 +48,10 @@ export class DiscardedRecords {
   }
 
   /**
-   * Durably copies the records at and above `offset`, and logs the truncation that follows. Runs in the log's queue.
-   * @returns rejects with a `DiskFullError` if a loss cannot be saved; the log must then stay as it is
+   * Saves a durable copy of the records at and above `offset`, and logs a message about the upcoming truncation. Runs
+   * in the log's queue.
+   * @returns a promise that rejects with a `DiskFullError` if records that may have been committed cannot be saved; in
+   * that case, the log must not be truncated
    */
   async save(offset: number, { reason, isLoss }: Discard): Promise<void> {
     const { name, logEndOffset, highWatermark, storage } = this.#log;
@@ -111,7 +119,8 @@ export class DiscardedRecords {
     if (tails.length === 0) return [];
     const { storage } = this.#log;
     const { diskSpace } = this.#options;
-    // A precautionary copy must leave space for replication.
+    // Unless the records may have been committed, the copy is only a precaution. Make it only if twice its size is
+    // free, to leave space for replication.
     if (diskSpace?.hasSpaceFor(isLoss ? bytes : 2 * bytes) === false) return undefined;
     diskSpace?.spend(bytes);
     const suffix = isLoss ? '.lost' : '.truncated';

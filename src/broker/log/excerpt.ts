@@ -1,6 +1,6 @@
 /**
- * Extracts the records that an in-process reader requested from a batch, since the whole batch may decompress to a
- * gigabyte.
+ * Extracts from a batch only the records that an in-process reader has requested, because the whole batch may
+ * decompress to a gigabyte.
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';

@@ -1,7 +1,7 @@
 /**
- * The time that decides what has expired. It is the wall-clock time, except after a forward jump: then it continues from
- * the time before the jump for a grace period, so that an operator can correct the clock before data is deleted
- * (ADR 0085).
+ * The clock used to decide whether data has expired. It normally follows the system clock. If the system clock jumps
+ * forward, this clock ignores the jump for a grace period, so that an operator can correct the time before data is
+ * deleted (ADR 0085).
  */
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
 import { Mutex } from '../../common/async/mutex.ts';
@@ -32,9 +32,15 @@ export interface ClockJump {
 const CLOCK_CHECKPOINT = '.samsa-clock';
 
 const MINUTE_MS = 60_000;
-/** Smaller steps, such as NTP corrections, apply immediately. */
+/**
+ * The largest forward step of the system clock that is accepted immediately, such as an NTP correction. Larger steps
+ * start a grace period.
+ */
 const MAX_STEP_MS = 10 * MINUTE_MS;
-/** A longer downtime cannot be distinguished from a machine that booted with a wrong clock. */
+/**
+ * If the broker appears to have been down for longer than this, the gap is treated as a clock jump, because it cannot
+ * be distinguished from a machine that booted with the wrong time.
+ */
 const MAX_DOWNTIME_MS = 24 * 60 * MINUTE_MS;
 const CHECK_INTERVAL_MS = MINUTE_MS;
 const CHECKPOINT_INTERVAL_MS = 10 * MINUTE_MS;
@@ -73,7 +79,8 @@ export class ExpiryClock {
     }
     this.#tasks.every(CHECK_INTERVAL_MS, 'the clock checkpoint', async () => {
       await this.#checkpointIfDue();
-      // Short suspensions must not add up and excuse a later jump.
+      // Account for time spent suspended at every check. Otherwise, many short suspensions could add up and hide a
+      // later clock jump.
       this.#countSuspension();
     });
   }
@@ -83,12 +90,15 @@ export class ExpiryClock {
     await this.#tasks.settled();
   }
 
-  /** Checks for a jump on every call, so that no deletion can precede its detection. */
+  /**
+   * Returns the current time for expiry decisions. Checks for a clock jump on every call, so that nothing is deleted
+   * before a jump is detected.
+   */
   now(): number {
     return this.#options.clock.now() - this.#lagMs();
   }
 
-  /** Undefined unless a grace period is running. */
+  /** The clock jump whose grace period is running, or undefined if there is none. */
   get jump(): ClockJump | undefined {
     const aheadMs = this.#lagMs();
     return this.#held && { aheadMs, remainingMs: this.#options.graceMs() - this.#heldMs };
@@ -120,7 +130,10 @@ export class ExpiryClock {
       this.#nextCheckpointMs = 0;
       if (aheadMs <= MAX_STEP_MS) logger.info({}, 'the system clock was corrected');
       else
-        logger.warn({ aheadMs: Math.round(aheadMs) }, 'accepting the system clock: data now expires by the new time');
+        logger.warn(
+          { aheadMs: Math.round(aheadMs) },
+          'accepting the new system clock time; data expiration is now based on it',
+        );
     }
     this.#originMs += aheadMs;
     return 0;

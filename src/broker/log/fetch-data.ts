@@ -11,7 +11,10 @@ export interface FetchData {
   readonly sizeInBytes: number;
   /** The offset after the last batch, or the read's start offset if there are no batches. */
   readonly nextOffset: number;
-  /** Transactions whose records a `lastStable` reader must skip; `null` for other readers. */
+  /**
+   * The aborted transactions whose records a read_committed (`lastStable`) reader must skip. Null at other isolation
+   * levels.
+   */
   readonly abortedTransactions: { producerId: number; firstOffset: number }[] | null;
 }
 
@@ -21,6 +24,6 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
-  /** The client that a remote read is charged to. */
+  /** The client whose share of resources is used if the records must be read from remote storage. */
   readonly client?: string;
 }

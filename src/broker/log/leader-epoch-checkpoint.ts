@@ -33,7 +33,10 @@ export class LeaderEpochCheckpoint {
     return undefined;
   }
 
-  /** @param replace writes the file; the default is a durable write */
+  /**
+   * Writes the checkpoint file if it is out of date.
+   * @param replace the function that writes the file; by default, the write is flushed to disk
+   */
   async write(
     logEndOffset: number,
     replace = (path: string, text: string) => this.#storage.fs.replaceFile(path, text),

@@ -57,13 +57,16 @@ export interface LogConfig {
   readonly minInsyncReplicas: number;
   /** `leader.replication.throttled.replicas` and its follower counterpart: `*`, or `partition:broker` pairs. */
   readonly throttledReplicas: Readonly<Record<'leader' | 'follower', readonly string[]>>;
-  /** Null unless `remote.storage.enable` is set. */
+  /** The tiered storage settings, or null if `remote.storage.enable` is not set. */
   readonly tiering: TieringConfig | null;
   /** Null unless the topic is a mirror topic, which producers cannot write to. */
   readonly mirror: MirrorTopicState | null;
 }
 
-/** Tiered storage settings (KIP-405). Values that defer to another config are already resolved. −1 means no limit. */
+/**
+ * Tiered storage settings (KIP-405). Special values that mean "same as another config" have already been resolved. −1
+ * means no limit.
+ */
 export interface TieringConfig {
   /** The inverse of `remote.log.copy.disable`. */
   readonly isCopying: boolean;
@@ -76,11 +79,16 @@ export interface TieringConfig {
    * first.
    */
   readonly copyLagMs: number;
-  /** `remote.copy.lag.bytes`: a segment is copied once this many bytes follow it. */
+  /**
+   * `remote.copy.lag.bytes`: a segment is copied to remote storage once this many bytes have been appended after it.
+   */
   readonly copyLagBytes: number;
 }
 
-/** 2^63 − 1, rounded to a double. Means no limit, even for timestamps in nanoseconds. */
+/**
+ * Java's `Long.MAX_VALUE` (2^63 − 1), rounded to a double. It is large enough to mean "no limit" even for timestamps in
+ * nanoseconds.
+ */
 const LONG_MAX = 2 ** 63;
 
 const WEEK_MS = 7 * 24 * 60 * 60 * 1000;

@@ -39,8 +39,8 @@ export interface LoadedLog {
   /** Whether the leader epochs differ from the file. */
   readonly areEpochsDirty: boolean;
   /**
-   * The first offset that was lost to corruption and has not been restored from another replica; undefined if there is
-   * none.
+   * The first offset that was lost to corruption and has not been restored from another replica, or undefined if no
+   * records are missing.
    */
   readonly damagedFrom: number | undefined;
   /** Whether this startup found corruption or truncated the log, so that acknowledged records may be missing. */
@@ -53,7 +53,9 @@ export async function loadLog(options: LogOptions): Promise<LoadedLog> {
   return new LogLoader(options).load();
 }
 
-/** Reused for synchronous reads of log tails, to avoid garbage at startup. */
+/**
+ * A shared buffer for synchronously reading the end of each log. Reusing it avoids an allocation per log at startup.
+ */
 const tailChunk = Buffer.alloc(4096);
 const INDEX_SUFFIXES = ['.index', '.timeindex', '.txnindex'] as const;
 
@@ -73,7 +75,7 @@ class LogLoader {
   readonly #damagedOffsets: number[] = [];
   #hasLostRecords = false;
   /**
-   * False if the leader epochs must be rebuilt from the batches, which a power failure can make necessary even after a
+   * False if the leader epochs must be rebuilt from the batches. A power failure can make this necessary even after a
    * clean shutdown.
    */
   #areEpochsWhole = true;
@@ -93,7 +95,7 @@ class LogLoader {
     this.#producers = new ProducerState(topicPartition);
   }
 
-  /** If loading fails, closes all files. */
+  /** Loads the log. If loading fails, any files that were opened are closed again. */
   async load(): Promise<LoadedLog> {
     try {
       return await this.#load();
@@ -238,7 +240,7 @@ class LogLoader {
     }
   }
 
-  /** A missing index means that the log was not closed cleanly. */
+  /** Whether every non-empty segment has its index files. A missing index means that the log was not closed cleanly. */
   #hasAllIndexes(): boolean {
     for (const segment of this.#segments.values()) {
       if (segment.sizeInBytes > 0 && !this.#indexed.has(segment.baseOffset)) return false;
@@ -314,7 +316,7 @@ class LogLoader {
           const where = `a file is missing before ${segment.path('.log')}`;
           throw damaged(nextOffset, where, `records up to ${committedOffset} were committed`);
         }
-        // The end of a segment did not reach the disk before the power failed, but the next segment did.
+        // The power failed after the next segment had reached the disk but before the end of this segment had.
         this.#logger.warn(
           { nextOffset, next: segment.baseOffset },
           'the end of a segment is missing; truncating the log there',
@@ -349,9 +351,10 @@ class LogLoader {
   }
 
   /**
-   * Handles an invalid batch. If no writes were lost, the batch is corrupt and any valid batches after it are kept.
-   * After a power failure, writes may be missing in the middle, so the log ends at the gap, as in Apache Kafka. Returns
-   * true if the segment was repaired, and false if it must be truncated at the batch.
+   * Handles an invalid batch. If no writes can have been lost, the batch must be corrupt, and any valid batches after
+   * it are kept. After a power failure, however, writes may be missing from the middle of the segment, so the log is
+   * truncated at the gap, as in Apache Kafka. Returns true if the segment was repaired, and false if it must be
+   * truncated at the batch.
    */
   async #repair(segment: Segment, at: DamageAt, limit: number | undefined): Promise<boolean> {
     const { wasCleanlyClosed, keptWrites, committedOffset = -1, refusesDamage } = this.#options;
@@ -419,7 +422,8 @@ class LogLoader {
 
   /** Removes the segments past the log end offset, saving their records to `.cut` files. */
   async #cutSegmentsFrom(offset: number): Promise<void> {
-    // Even a torn write counts, because it looks the same as an acknowledged batch that has lost its end.
+    // Assume that records were lost even if this looks like an interrupted write, which cannot be distinguished from an
+    // acknowledged batch whose last bytes were lost.
     this.#hasLostRecords = true;
     for (const segment of this.#segments.values(offset)) {
       await this.#keep(segment, { position: 0, end: segment.sizeInBytes, offset: segment.baseOffset });

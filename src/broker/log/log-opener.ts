@@ -85,7 +85,7 @@ export class LogOpener {
       if (!(await fs.exists(path)) || contentOf(fs, path) !== 'foreign') return;
     } catch (error) {
       if (!isFileSystemError(error)) throw error;
-      // The next write will detect a failed disk.
+      // Ignore the error. If the disk has failed, the next write will detect it.
       return;
     }
     throw new KafkaError(
@@ -150,11 +150,14 @@ export class LogOpener {
     return log;
   }
 
-  /** The journal has no file until a log with `flush.messages=1` is written. */
+  /**
+   * Returns the journal of a log directory. Its file is not created until the first append to a log with
+   * `flush.messages=1`.
+   */
   journalOf(home: LogDirectory): Journal {
     const { fs, random, diskSpaces, onStorageFailure } = this.#options;
     const onFailure = (cause: unknown): void => {
-      const message = `cannot write or free the journal of ${home.path}: ${cause instanceof Error ? cause.message : cause}`;
+      const message = `cannot write to the journal of ${home.path}, or free space in it: ${cause instanceof Error ? cause.message : cause}`;
       onStorageFailure(home, new KafkaError('KAFKA_STORAGE_ERROR', message, { cause }));
     };
     const options = { directory: home.path, fs, random, diskSpace: diskSpaces?.get(home.path), onFailure };

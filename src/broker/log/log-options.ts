@@ -20,7 +20,7 @@ export interface LogOptions {
   readonly config: LogConfig;
   readonly fs: FileSystem;
   readonly clock: Clock;
-  /** See `expiryNow`. */
+  /** The clock used to decide whether data has expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'> | undefined;
   readonly logger: Logger;
   readonly random?: Random;
@@ -39,25 +39,31 @@ export interface LogOptions {
   readonly wasCleanlyClosed?: boolean;
   /** Whether all earlier writes to the log are known to have survived (no power or disk failure occurred). */
   readonly keptWrites?: boolean;
-  /** Whether loading fails if a corrupt batch precedes valid ones. Otherwise the valid batches are served. */
+  /**
+   * If true, loading fails when a corrupt batch is followed by valid ones. If false, the log loads and the valid
+   * batches are served.
+   */
   readonly refusesDamage?: boolean;
   /** Whether the log was ever compacted. Its offsets may then have gaps, regardless of the current cleanup policy. */
   readonly wasCompacted?: boolean;
   /**
-   * Called before a truncation. Resolves once the checkpointed cleaner offset, recovery point and log start offset are
-   * no higher than the arguments.
+   * Called before a truncation. Must resolve only after the checkpointed cleaner offset, recovery point and log start
+   * offset have each been lowered to at most the corresponding argument.
    */
   readonly onTruncation?: (lastSegmentOffset: number, recoveryPoint: number, logStartOffset: number) => Promise<void>;
-  /** The directory was just created. */
+  /** True if the log's directory has just been created. */
   readonly isNew?: boolean;
   /** `producer.id.expiration.ms` */
   readonly producerIdExpirationMs?: number;
-  /** Shared by all logs of a broker. */
+  /** These resources are shared by all of a broker's logs. */
   readonly tailBudget?: TailBudget;
   readonly indexCache?: IndexCache;
   readonly openFiles?: OpenFiles;
   readonly writes?: DiskWrites;
-  /** Shares the flushes of `flush.messages=1` with other logs. Default: each append flushes its segment. */
+  /**
+   * The journal that lets logs with `flush.messages=1` share a single flush. Without it, each append flushes its own
+   * segment.
+   */
   readonly journal?: Journal;
   /** Rejects appends when the disk is nearly full. Default: the log may fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
@@ -69,7 +75,7 @@ export interface LogOptions {
 
 export const DEFAULT_PRODUCER_ID_EXPIRATION_MS = 24 * 60 * 60 * 1000;
 
-/** The time that decides what has expired: see `ExpiryClock`. */
+/** Returns the current time for deciding whether data has expired (see `ExpiryClock`). */
 export function expiryNow({ clock, expiryClock = clock }: Pick<LogOptions, 'clock' | 'expiryClock'>): number {
   return expiryClock.now();
 }

@@ -19,7 +19,10 @@ export interface OffsetAtTimestamp extends FoundRecord {
   readonly leaderEpoch: number;
 }
 
-/** Smaller reads are copied into a buffer, which is faster than locating and sending a file region. */
+/**
+ * The smallest read that is returned as a file region. For smaller reads, copying into a buffer is faster than locating
+ * and sending a region.
+ */
 const MIN_REGION_BYTES = 128 * 1024;
 
 export class LogReader {
@@ -183,7 +186,8 @@ export class LogReader {
   async #searchMaxTimestamp(): Promise<OffsetAtTimestamp | null> {
     const { logStartOffset } = this.#log;
     let holder: SearchedSegment | undefined;
-    // Records without a timestamp count as −1, and match only if no record has a timestamp.
+    // A record without a timestamp is treated as having timestamp −1, so it is returned only if no record has a
+    // timestamp.
     let max = Number.NEGATIVE_INFINITY;
     for (const segment of this.#eachSegment()) {
       const { timestamp } = await segment.largestTimestamp();
@@ -255,7 +259,10 @@ export class LogReader {
   }
 }
 
-/** A lower bound for `timestamp`. Indexes and batches round to the nearest double, which is inexact beyond 2^53. */
+/**
+ * Converts `timestamp` to a number that is not greater than it. Indexes and batches round timestamps to the nearest
+ * double, which is inexact above 2^53.
+ */
 function notAfter(timestamp: number | bigint): number {
   const nearest = Number(timestamp);
   return Number.isSafeInteger(nearest) ? nearest : nearest - Math.abs(nearest) * Number.EPSILON;

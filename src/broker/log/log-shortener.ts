@@ -27,7 +27,7 @@ interface Truncation {
 export class LogShortener {
   readonly #log: LogState;
   readonly #options: LogOptions;
-  /** The `start` of the truncation in progress. */
+  /** The `Truncation.start` value of the truncation in progress, or infinity if there is none. */
   #nextStart = Number.POSITIVE_INFINITY;
 
   constructor(log: LogState, options: LogOptions) {
@@ -44,8 +44,8 @@ export class LogShortener {
       return;
     }
     if (offset < log.segments.first()![0]) {
-      // The producer state at a tiered offset is not known locally. The leader will redirect this follower past the
-      // tiered records.
+      // The producer state for an offset in remote storage is not available locally, so restart with an empty log. The
+      // leader will then tell this follower to skip the records in remote storage.
       await this.startAnew(Math.min(offset, log.logStartOffset));
       return;
     }

@@ -1,6 +1,6 @@
 /**
- * The state shared by a log's appender, reader and shortener: offsets, segments, producers and epochs. This class also
- * persists it. Only `Log` and those components use it, and they change it only through its methods.
+ * The state shared by a log's appender, reader and `LogShortener`: offsets, segments, producers and epochs. This class
+ * also persists that state. Only `Log` and those components use it, and they modify it only through its methods.
  */
 import { setMaxListeners } from 'node:events';
 import { basename, dirname } from 'node:path';
@@ -110,7 +110,10 @@ export class LogState {
     return this.#active;
   }
 
-  /** Incremented at the start and at the end of each truncation. */
+  /**
+   * A counter that is incremented at the start and at the end of each truncation, so that concurrent operations can
+   * detect one.
+   */
   get truncations(): number {
     return this.#truncations;
   }
@@ -259,7 +262,8 @@ export class LogState {
       rollJitterMs: segmentJitterMs > 0 ? Math.floor(random.float() * Math.min(segmentJitterMs, segmentMs)) : 0,
     });
     await this.leaveJournal();
-    // Flush now. After a crash, a lost tail of this segment would be indistinguishable from a gap left by compaction.
+    // Flush a compacted log before rolling. Otherwise, if a crash lost the end of this segment, the missing records
+    // could not be distinguished from a gap left by compaction.
     if (this.#config.cleanupPolicy.has('compact') || this.#options.wasCompacted === true)
       await this.flushTo(baseOffset);
     // A non-empty file may be left over from a truncation that a crash interrupted.
@@ -268,8 +272,9 @@ export class LogState {
     });
     await created.activate(this.#preallocateBytes);
     if (!old.isActive) await old.activate();
-    // Trim before any later append is acknowledged: recovery treats trailing zeros in a sealed segment as corruption.
-    // If its records are already flushed, no later flush would cover the new size.
+    // Trim the old segment's preallocated space before any later append is acknowledged, because recovery treats
+    // trailing zeros in a sealed segment as corruption. If its records are already flushed, flush the new file size
+    // too, because no later flush would do so.
     await old.trim(this.#recoveryPoint >= this.#logEndOffset);
     old.seal();
     this.#sealing.add(old);
@@ -433,13 +438,13 @@ export class LogState {
   }
 
   flushTo(offset: number): Promise<void> {
-    // The log may be truncated before the flush starts.
+    // Clamp the offset when the flush actually starts, because the log may have been truncated in the meantime.
     return this.#flushes.run(() => this.#flushNow(Math.min(offset, this.#logEndOffset)));
   }
 
   /**
    * Makes the staged batches durable, through the journal if possible.
-   * @param writing their write to the active segment, unless it has completed
+   * @param writing the pending write of these batches to the active segment, or undefined if it has already completed
    */
   persistStaged(buffers: readonly Buffer[], writing?: Promise<void>): Promise<void> {
     const journaled = this.#config.flushMessages === 1 ? this.#journaled : undefined;
@@ -447,8 +452,8 @@ export class LogState {
   }
 
   /**
-   * A segment starts using the journal only after a direct flush, because replay needs its earlier bytes, its name and
-   * the topic ID on disk.
+   * Flushes the segment directly. A segment can use the journal only after one such flush, because journal replay
+   * requires the segment's earlier bytes, its directory entry and the topic ID to be on disk.
    */
   async #flushStaged(writing: Promise<void> | undefined): Promise<void> {
     await writing;
@@ -470,18 +475,25 @@ export class LogState {
     this.#journaled = journaled;
   }
 
-  /** A checkpoint of the journal may run during shutdown, after this log was closed without a flush. */
+  /**
+   * Flushes a segment for a journal checkpoint. This may happen during shutdown, after the log has been closed without
+   * a flush.
+   */
   async #syncForJournal(segment: Segment): Promise<void> {
     const end = this.#logEndOffset;
     await segment.sync().catch((error: unknown) => {
       throw this.fail(error, 'flush');
     });
-    // Above the recovery point, recovery would mistake a corrupt batch for a lost write and truncate the log there.
+    // Advance the recovery point. Recovery treats a corrupt batch above that point as a lost write and truncates the
+    // log there.
     this.#recoveryPoint = Math.max(this.#recoveryPoint, end);
     if (this.#isReleased) await segment.close();
   }
 
-  /** Call this before any change to the active segment or its path, other than an append. */
+  /**
+   * Flushes the active segment and cancels its journal entries. Call this before making any change to the segment or
+   * its path, other than an append.
+   */
   async leaveJournal(): Promise<void> {
     const journaled = this.#journaled;
     if (journaled === undefined) return;
@@ -550,11 +562,14 @@ export class LogState {
     return this.#life === 'open' || this.#life === 'deleted';
   }
 
-  /** Aborted by `leave`. Cancels the preparation of appends. */
+  /**
+   * A signal that is aborted when the log is closed or fails (see `leave`). It cancels any batch preparation that is
+   * still running.
+   */
   get closeSignal(): AbortSignal {
     if (this.#closeController === undefined) {
       this.#closeController = new AbortController();
-      // Each waiting append adds a listener.
+      // Disable the listener limit, because every waiting append adds an abort listener.
       setMaxListeners(0, this.#closeController.signal);
     }
     return this.#closeController.signal;

@@ -51,15 +51,15 @@ export class Log {
   readonly #reader: LogReader;
   readonly #shortener: LogShortener;
   readonly #queue: WorkQueue<PendingAppend>;
-  /** The log that has replaced this one. */
+  /** The log that replaced this one when the partition moved to another log directory. */
   #successor: Log | undefined;
   #repairs = 0;
 
   /** Loads the log in an existing directory. Creates no files before the first append. */
   static async open(options: LogOptions): Promise<Log> {
     const log = new Log(options, await loadLog(options));
-    // The last records survived the process exit, but may not have been flushed. If `flush.messages` requires it, flush
-    // them before serving them. If that fails, the returned log is offline.
+    // The last records survived the previous process's exit, but may still be only in the page cache. If
+    // `flush.messages` requires it, flush them before serving them. If the flush fails, the returned log is offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
     return log;
   }
@@ -123,7 +123,10 @@ export class Log {
     return this.#state.lastStableOffset;
   }
 
-  /** All records below this offset are flushed to their segments. Later ones may be durable in the journal. */
+  /**
+   * All records below this offset have been flushed to their segment files. Later records may also be durable, if they
+   * are in the journal.
+   */
   get recoveryPoint(): number {
     return this.#state.recoveryPoint;
   }
@@ -144,7 +147,10 @@ export class Log {
     return this.#shortener.logStartCheckpoint;
   }
 
-  /** Incremented at the start and at the end of each truncation. */
+  /**
+   * A counter that is incremented at the start and at the end of each truncation, so that concurrent operations can
+   * detect one.
+   */
   get truncations(): number {
     return this.#state.truncations;
   }
@@ -157,7 +163,10 @@ export class Log {
     return this.#state.damagedFrom;
   }
 
-  /** Whether startup found corruption. The replica is then not in sync, even after a clean shutdown. */
+  /**
+   * Whether corruption was found at startup. If so, the replica cannot be considered in sync, even after a clean
+   * shutdown.
+   */
   get hasLostRecords(): boolean {
     return this.#state.hasLostRecords;
   }
@@ -235,9 +244,10 @@ export class Log {
   }
 
   /**
-   * As the leader of a mirror partition, appends a source's batches at their own offsets, or aborts the open
-   * transactions for promotion. The log takes ownership of `records`.
-   * @param listener receives the errors of `mirrorBatches`
+   * Used by the leader of a mirror partition. Either appends batches from the source cluster at their original offsets,
+   * or aborts the open transactions so that the mirror can be promoted to a regular topic. The log takes ownership of
+   * `records`.
+   * @param listener receives the result, including any error thrown by `mirrorBatches`
    */
   startMirrorOperation(
     operation: MirrorOperation,
@@ -366,7 +376,7 @@ export class Log {
 
   /**
    * Removes all records at or above `offset`, including the whole batch that contains it.
-   * @param discard saves the records to a file first, see `DiscardedRecords.save`
+   * @param discard if given, the records are first saved to a file (see `DiscardedRecords.save`)
    */
   truncateTo(offset: number, discard?: Discard): Promise<void> {
     return this.#alone('truncate', async () => {
@@ -415,8 +425,8 @@ export class Log {
   }
 
   /**
-   * Durably overwrites a corrupt range of a sealed segment with its original bytes. Writes nothing and returns false
-   * unless `isCurrent` still holds, which is checked in the log's queue.
+   * Repairs a corrupt range of a sealed segment by overwriting it with the correct bytes and flushing them. `isCurrent`
+   * is checked first, in the log's queue; if it returns false, nothing is written and the result is false.
    */
   overwrite(segment: Segment, position: number, bytes: Buffer, isCurrent: () => boolean): Promise<boolean> {
     return this.#alone('repair', async () => {
@@ -448,9 +458,9 @@ export class Log {
   }
 
   /**
-   * Closes the log cleanly: persists all in-memory state, flushes, and closes the files. Idempotent. A failed log only
-   * closes its files.
-   * @param batch defers flushing, to flush many logs together
+   * Closes the log cleanly: persists all in-memory state, flushes, and closes the files. Idempotent. If the log has
+   * failed, its files are closed without writing anything.
+   * @param batch if given, flushing is deferred so that many logs can be flushed together
    */
   async close(batch?: WriteBatch): Promise<void> {
     const { life } = this.#state;
@@ -500,7 +510,7 @@ export class Log {
       try {
         this.#successor = await replace();
       } catch (error) {
-        // The error may come from another disk, so it must not fail this log.
+        // Catch the error so that it does not take this log offline. It may have come from a different disk.
         failure = { error };
       }
     });

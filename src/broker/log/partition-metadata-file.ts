@@ -32,8 +32,8 @@ export class PartitionMetadataFile {
   }
 
   /**
-   * The topic ID must be durable before the first record, so that records of a deleted topic are never attributed to a
-   * new topic with the same name.
+   * Flushes the topic ID file. It must be durable before the first record is written, so that the records of a deleted
+   * topic are never attributed to a new topic with the same name.
    */
   async sync(): Promise<void> {
     if (this.#isSynced) return;

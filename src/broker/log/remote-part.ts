@@ -18,15 +18,18 @@ export interface PendingRead {
   /** Whether the read has started. */
   readonly hasBegun: boolean;
   /**
-   * Whether these records were read before but never delivered. If so, the fetch waits for them even if it has other
-   * records to return.
+   * Whether these records were already read once but never delivered to the client. If so, the fetch waits for them
+   * even if it has other records to return.
    */
   readonly isRepeated: boolean;
   /** `remote.fetch.max.wait.ms` */
   readonly maxWaitMs: number;
 }
 
-/** The leader's log, for a follower that starts replicating after the tiered records. */
+/**
+ * Information about the leader's log, used by a follower that skips the records in remote storage and starts
+ * replicating after them.
+ */
 export interface TieredLeader {
   readonly logStartOffset: number;
   /** The earliest offset at which the follower may start. */
@@ -35,7 +38,7 @@ export interface TieredLeader {
   readonly endOfEpoch: (epoch: number) => Promise<{ readonly leaderEpoch: number; readonly endOffset: number }>;
 }
 
-/** The state that a log needs in place of the records before its first local segment. */
+/** The state that a log needs in order to start at its first local segment without reading the earlier records. */
 export interface LocalStart {
   /** The base offset of the first segment. */
   readonly offset: number;
@@ -46,8 +49,8 @@ export interface LocalStart {
 }
 
 /**
- * Reads fail with REPLICA_NOT_AVAILABLE until the partition's metadata is loaded, and can also fail with
- * KAFKA_STORAGE_ERROR.
+ * The part of a log that is in remote storage. Reads fail with REPLICA_NOT_AVAILABLE until the partition's remote log
+ * metadata is loaded, and can also fail with KAFKA_STORAGE_ERROR.
  */
 export interface RemotePart {
   /** The highest offset in remote storage; −1 if there is none, or if it is not known yet. */

@@ -1,20 +1,24 @@
 /**
- * Caches the newest batches of each log in memory, so that caught-up consumers need no file reads. Bounded per log and
- * in total. When memory runs out, the tail of the least recently written log is evicted first.
+ * Caches the newest batches of each log in memory, so that caught-up consumers can be served without reading files. The
+ * cache size is limited both per log and in total. When the total limit is reached, the batches of the least recently
+ * written log are evicted first.
  */
 import { BufferPool, MIN_POOLED_BYTES } from '../../common/collections/buffer-pool.ts';
 import { Ring } from '../../common/collections/ring.ts';
 import { cutBatches } from './segments/batch-walk.ts';
 
-/** The object overhead per append. For small appends it exceeds the size of the records. */
+/**
+ * The memory overhead of the JavaScript objects for each cached append. For small appends, it is larger than the
+ * records themselves.
+ */
 const OVERHEAD_BYTES_PER_APPEND = 256;
 /** A read that spans more buffers than this is copied into one, which is faster than a vectored write. */
 const MAX_BUFFERS = 16;
 /** The maximum size of the slab that small appends are copied into. Slabs start small and grow with the cache. */
 const MAX_SLAB_BYTES = 4096;
 /**
- * The maximum number of unread coordinator appends cached per log. Only followers read these appends, so on a broker
- * without followers, the 150 coordinator partitions would slowly fill the whole budget.
+ * The maximum number of unread coordinator appends cached per log. Only followers read these appends, so without this
+ * limit, the 150 coordinator partitions on a broker with no followers would slowly fill the whole cache.
  */
 const MAX_UNREAD_COORDINATOR_APPENDS = 64;
 const NO_SLAB = Buffer.alloc(0);
@@ -114,7 +118,10 @@ export class TailCache {
     this.#budget.book(this, sizeOf(records) - dropped);
   }
 
-  /** Copies small appends into a per-log slab. In Node's own buffer pool, each copy could keep 64 KiB alive. */
+  /**
+   * Copies an append for caching. Small appends go into a per-log slab instead of Node's own buffer pool, where each
+   * small copy could keep a 64 KiB chunk from being garbage collected.
+   */
   #copyOf(records: Buffer): Buffer {
     const { length } = records;
     if (length >= MIN_POOLED_BYTES) {

@@ -1,7 +1,7 @@
-/** Limits the combined average rate of several callers. */
+/** A rate limiter shared by several callers, which limits their combined average throughput. */
 import type { Clock } from '../../common/platform/clock.ts';
 
-/** The maximum idle time that can be saved up for a burst, as in Kafka's `Throttler`. */
+/** The maximum amount of idle time that counts as credit towards a later burst, as in Kafka's `Throttler`. */
 const PERIOD_MS = 300;
 
 export class Throttle {

@@ -62,7 +62,10 @@ export class TieredLog {
     return this.#state.epochs;
   }
 
-  /** Segments below this offset may be copied: they are sealed, committed, and have no open transaction. */
+  /**
+   * Segments below this offset may be copied to remote storage: they are sealed, their records are committed, and they
+   * contain no open transactions.
+   */
   get copyableEnd(): number {
     const { segments, lastStableOffset, localStartOffset } = this.#state;
     return segments.floor(lastStableOffset)?.[0] ?? localStartOffset;
@@ -140,7 +143,7 @@ export class TieredLog {
     return encodeProducerSnapshot(producers.entries());
   }
 
-  /** The state that a copy of this log needs in order to start at the same segment. */
+  /** Returns the state that a copy of this log needs in order to start at the same first local segment. */
   localStart(): Promise<LocalStart> {
     return this.#mutex.run(async () => {
       const offset = this.#state.segments.first()![0];
@@ -177,8 +180,8 @@ export class TieredLog {
   }
 
   /**
-   * Deletes local segments that were copied to remote storage. Only the roll and the deletion run in the log's queue,
-   * so that producers do not wait for a whole segment to be flushed.
+   * Deletes local segments that have been copied to remote storage. Only rolling the active segment and the deletion
+   * itself run in the log's queue, so that producers do not have to wait while a whole segment is flushed.
    */
   async #deleteCopied(mayRoll: boolean): Promise<number> {
     const state = this.#state;

@@ -7,7 +7,7 @@ import { checkRecordSizes } from './record-sizes.ts';
 
 export interface FoundRecord {
   readonly offset: number;
-  /** A bigint if it exceeds 2^53. */
+  /** The record's timestamp. It is a bigint if it exceeds 2^53. */
   readonly timestamp: number | bigint;
 }
 

@@ -32,7 +32,10 @@ export class WorkQueue<A> {
     this.#schedule = schedule;
   }
 
-  /** @param preparation must complete before the append is dispatched; must not reject */
+  /**
+   * Queues an append.
+   * @param preparation work that must complete before the append is dispatched; it must not reject
+   */
   append(append: A, preparation?: Promise<void>): void {
     const item: Append<A> = { kind: 'append', append, preparation };
     if (preparation !== undefined) {

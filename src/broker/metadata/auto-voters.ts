@@ -14,7 +14,10 @@ export interface AutoVotersOptions {
   readonly metadata: MetadataNode;
   /** `samsa.auto.voters.lost.ms` */
   readonly lostMs: number;
-  /** `controller.quorum.fetch.timeout.ms`. A replica counts as ready if it was caught up within this time. */
+  /**
+   * `controller.quorum.fetch.timeout.ms`. A replica is considered ready to be a voter if it was caught up with the
+   * leader at some point within this period.
+   */
   readonly fetchTimeoutMs: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -25,7 +28,10 @@ interface Seat extends QuorumSeat {
 }
 
 const CHECK_MS = 1000;
-/** A new leader waits this many fetch timeouts, so that observers have time to discover it. */
+/**
+ * A new leader waits for this many fetch timeout periods before changing the voters, so that observers have time to
+ * discover it.
+ */
 const SETTLING_TIMEOUTS = 2;
 
 export class AutoVoters {
@@ -50,7 +56,10 @@ export class AutoVoters {
     this.#tasks.stop();
   }
 
-  /** Applies changes back to back, because the intermediate voter sets tolerate fewer failures. */
+  /**
+   * Applies voter changes one after another without pausing, because the intermediate voter sets tolerate fewer
+   * failures than the final one.
+   */
   async #check(): Promise<void> {
     const { metadata, clock, fetchTimeoutMs } = this.#options;
     const { quorum } = metadata;

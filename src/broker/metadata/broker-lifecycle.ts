@@ -22,8 +22,8 @@ type HeartbeatResult = Pick<BrokerHeartbeatReply, 'isFenced' | 'shouldShutDown'>
 export interface BrokerLifecycleOptions {
   readonly metadata: MetadataNode;
   /**
-   * The connection to the active controller. Slow requests must not block it, because a broker that misses heartbeats
-   * is fenced.
+   * The connection to the active controller. It must not be shared with slow requests, because a broker whose
+   * heartbeats are delayed gets fenced.
    */
   readonly controller: Pick<Controller, 'registerBroker'> & {
     brokerHeartbeat(request: BrokerHeartbeatRequest): Promise<HeartbeatResult>;
@@ -45,7 +45,7 @@ export interface BrokerIdentity {
   readonly rack: string | null;
   /** The online log directories. */
   readonly logDirs: readonly string[];
-  /** Returns the ends of the logs whose partitions have no leader, for each heartbeat. */
+  /** Returns the log end positions of the partitions that have no leader. They are sent with each heartbeat. */
   readonly logEnds?: () => readonly LogEnd[];
 }
 
@@ -54,14 +54,14 @@ const CONTROLLED_SHUTDOWN_MS = 300_000;
 const RETRIABLE_ERRORS: readonly ErrorName[] = [
   'DUPLICATE_BROKER_REGISTRATION',
   'REQUEST_TIMED_OUT',
-  // Returned while the controller is still loading the ACLs.
+  // The controller returns this error while it is still loading the ACLs.
   'UNKNOWN_SERVER_ERROR',
 ];
 /** The heartbeat interval while the broker waits to be unfenced or to finish a controlled shutdown. */
 const FAST_HEARTBEAT_MS = 50;
 
 export class BrokerLifecycle {
-  /** Called for each heartbeat. Returns the leaders that this broker cannot reach. */
+  /** Returns the IDs of the partition leaders that this broker cannot reach. Called for each heartbeat. */
   unreachableBrokers: () => readonly number[] = () => [];
   readonly #options: BrokerLifecycleOptions;
   #epoch = -1;
@@ -95,9 +95,9 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Call this before `register`, with the outcome of log recovery. A kill that lost nothing is reported as a clean
-   * shutdown, so that the replicas stay eligible. Lost records are reported as an unclean one, so that the replicas
-   * cannot lead until they catch up (ADR 0089).
+   * Call this with the outcome of log recovery, before `register`. If the previous process was killed but no records
+   * were lost, the broker reports a clean shutdown, so that its replicas stay eligible for leadership. If records were
+   * lost, it reports an unclean shutdown, so that its replicas cannot become leaders until they catch up (ADR 0089).
    */
   recovered(logs: { readonly haveLostRecords: boolean; readonly epochBeforeKill: number }): void {
     if (logs.haveLostRecords) this.#previousEpoch = NO_BROKER_EPOCH;
@@ -150,7 +150,10 @@ export class BrokerLifecycle {
     await this.#heartbeatWithRetry();
   }
 
-  /** Sends a heartbeat now. Resolves to true if it reported no unreachable leader. */
+  /**
+   * Sends a heartbeat immediately. Resolves to true if the broker could reach all of its partition leaders when it sent
+   * the heartbeat.
+   */
   async renewSession(): Promise<boolean> {
     const reachesAll = this.unreachableBrokers().length === 0;
     await this.#heartbeatWithRetry();
@@ -196,7 +199,10 @@ export class BrokerLifecycle {
     }
   }
 
-  /** Retries, because there may be no controller yet, or the previous incarnation's session may not have expired. */
+  /**
+   * Registers the broker, retrying on failure. There may be no active controller yet, or the session of this broker's
+   * previous process may not have expired.
+   */
   #register(registration: BrokerRegistrationRequest): Promise<number> {
     const { controller, clock, logger, heartbeatIntervalMs, registrationTimeoutMs } = this.#options;
     const deadlineMs = clock.monotonic() + registrationTimeoutMs;
@@ -217,9 +223,9 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Re-registers the broker with its log directories if metadata.version has gained support for them since the first
-   * registration. Otherwise the controller could not identify a failed directory. Kafka does this in
-   * `BrokerRegistrationTracker`.
+   * Registers the broker again, this time with its log directories, if metadata.version has been upgraded to a level
+   * that supports them since the first registration. Without them, the controller could not identify a failed
+   * directory. Kafka does this in `BrokerRegistrationTracker`.
    */
   #registerDirectories({ brokers, features }: MetadataImage): void {
     const { metadata, controller, logger } = this.#options;

@@ -11,7 +11,7 @@ import type { MetadataImage } from './image/image.ts';
 
 /** The connection on which a broker sends heartbeats. */
 export interface BrokerConnection {
-  /** Identifies the connection: the same object for all of its requests. */
+  /** An object that identifies the connection. All requests on the same connection share it. */
   readonly session: object;
   /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
@@ -36,7 +36,7 @@ interface Session {
   registrationOffset?: number;
   /** Set during a controlled shutdown: the offset of the records that moved leadership off the broker. */
   shutdownOffset?: number;
-  /** Set while the connection is open. */
+  /** The connection on which the broker sends heartbeats, or undefined once it has closed. */
   connection?: { readonly session: object; readonly forget: () => void } | undefined;
 }
 
@@ -60,7 +60,10 @@ export class BrokerSessions {
     }
   }
 
-  /** A restarted broker has no session before its first heartbeat. */
+  /**
+   * Records a broker's registration. If the broker has restarted, its old session ends, and it has no new session until
+   * its first heartbeat.
+   */
   registered(brokerId: number, registrationOffset: number, isNewIncarnation: boolean): void {
     if (isNewIncarnation) this.end(brokerId);
     this.#of(brokerId).registrationOffset = registrationOffset;
@@ -83,7 +86,10 @@ export class BrokerSessions {
     return brokerId === this.#options.localBrokerId || this.#sessions.get(brokerId)?.connection !== undefined;
   }
 
-  /** @param lastOffset the offset of the last record that the heartbeat generated */
+  /**
+   * Updates the broker's session after a heartbeat.
+   * @param lastOffset the offset of the last metadata record that the heartbeat generated
+   */
   recordHeartbeat(request: BrokerHeartbeatRequest, reply: BrokerHeartbeatReply, lastOffset: number): void {
     const session = this.#of(request.brokerId);
     session.lastContactMs = this.#options.clock.monotonic();
@@ -119,7 +125,10 @@ export class BrokerSessions {
     return this.#sessions.get(brokerId)?.metadataOffset ?? -1;
   }
 
-  /** The latest reports of unfenced brokers, except for those about an earlier incarnation of a broker. */
+  /**
+   * For each unfenced broker, returns the brokers that it last reported as unreachable. Reports about a broker that has
+   * since restarted are ignored.
+   */
   unreachableReports({ brokers }: MetadataImage): UnreachableReports {
     const reports = new Map<number, number[]>();
     for (const [reporter, { unreachableBrokers, metadataOffset }] of this.#sessions) {

@@ -33,8 +33,8 @@ export interface ControllerConfig {
   /** The static `min.insync.replicas`. */
   readonly minInsyncReplicas: number;
   /**
-   * The `min.insync.replicas` to store for a new topic that has more replicas than this and would otherwise get less.
-   * Undefined to store none.
+   * A safer `min.insync.replicas` for new topics. It is stored in a new topic's configs if the topic's replication
+   * factor is higher than this value and its minimum ISR would otherwise be lower. If undefined, nothing is stored.
    */
   readonly safeMinInsyncReplicas?: number | undefined;
   /** The static `unclean.leader.election.enable`. */

@@ -108,7 +108,10 @@ export interface BrokerRegistrationRequest {
   readonly rack: string | null;
   readonly directories: readonly string[];
   readonly features: readonly SupportedFeature[];
-  /** The previous incarnation's broker epoch if it shut down cleanly or lost no writes, otherwise −1. */
+  /**
+   * The broker epoch from the broker's previous run, if that run ended in a clean shutdown or lost no writes. Otherwise
+   * −1.
+   */
   readonly previousBrokerEpoch: number;
 }
 
@@ -133,7 +136,10 @@ export interface BrokerHeartbeatRequest {
   readonly cordonedDirectories: readonly string[] | null;
   /** The leaders that the broker cannot reach (ADR 0084). */
   readonly unreachableBrokers?: readonly number[];
-  /** The broker's logs of leaderless partitions. Undefined if the broker never reports them, like Apache Kafka. */
+  /**
+   * Where the broker's logs end, for partitions that have no leader. Undefined for a broker that never reports this,
+   * such as an Apache Kafka broker.
+   */
   readonly logEnds?: readonly LogEnd[] | undefined;
 }
 

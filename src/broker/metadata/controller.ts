@@ -1,7 +1,9 @@
 /**
- * The active controller. Methods resolve when their records are committed. Brokers receive the records through the
- * metadata log, so a broker waits for its own image before responding to a client. Per-item errors are part of the
- * response; a rejection is a `KafkaError` for the whole request (NOT_CONTROLLER, KAFKA_STORAGE_ERROR …).
+ * The interface of the active controller. Each method resolves once its metadata records are committed. Brokers receive
+ * those records through the metadata log, so a broker must wait until its own metadata image includes them before it
+ * responds to a client.
+ * Errors for individual items are returned in the response. If the whole request fails, the method rejects with a
+ * `KafkaError` such as NOT_CONTROLLER or KAFKA_STORAGE_ERROR.
  */
 import type { BrokerConnection } from './broker-sessions.ts';
 import type { Decision, DecisionPorts } from './control/decision.ts';

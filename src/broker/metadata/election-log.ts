@@ -1,4 +1,7 @@
-/** Logs the active controller's changes of leaders and replicas, so that they can be reconstructed later (ADR 0085). */
+/**
+ * Logs the leader and replica changes that the active controller makes, so that operators can reconstruct what happened
+ * later (ADR 0085).
+ */
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Clock } from '../../common/platform/clock.ts';
@@ -12,7 +15,7 @@ interface Changed {
   readonly after: PartitionRegistration;
 }
 
-/** One instance per term of the active controller. */
+/** A new instance is created each time this node becomes the active controller. */
 export class ElectionLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -36,7 +39,8 @@ export class ElectionLog {
         else if (before !== null) changes.push({ name, before, after });
       }
     }
-    // A single broker's partitions lose and regain their leader on every restart, which its own log shows.
+    // Do not log leader changes in a single-broker cluster. There, every partition loses and regains its leader on each
+    // restart, and the broker already logs the restart.
     if (from.brokers.size > 1) this.#logLeaders(changes.filter(({ before, after }) => before.leader !== after.leader));
     const reassigned = changes.filter(({ before, after }) => String(before.replicas) !== String(after.replicas));
     this.#summarize(
@@ -76,7 +80,7 @@ export class ElectionLog {
     );
   }
 
-  /** Returns the duration of the outage, as far as this controller has seen it. */
+  /** Marks a partition as having a leader again, and returns how long this controller saw it without one. */
   #endOutage(name: string): string {
     const sinceMs = this.#leaderlessSinceMs.get(name);
     this.#leaderlessSinceMs.delete(name);

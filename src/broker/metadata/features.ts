@@ -84,7 +84,9 @@ export function isLosslessDowngrade(from: number, to: number): boolean {
   return !METADATA_CHANGES.some((level) => level > to && level <= from);
 }
 
-/** Why this node does not support a finalized feature; undefined if it does. */
+/**
+ * Returns the reason why this node cannot support a finalized feature level, or undefined if it supports that level.
+ */
 export function unsupportedFeature(name: string, level: number): string | undefined {
   const supported = supportedFeatures.find((feature) => feature.name === name);
   if (supported === undefined)

@@ -1,6 +1,6 @@
 /**
- * Where a broker's logs end, for partitions without a leader. Brokers send this in a tagged field of BrokerHeartbeat,
- * which Apache Kafka ignores (ADR 0089).
+ * Encodes and decodes the end offsets of a broker's logs for partitions that have no leader. Brokers send them in a
+ * tagged field of BrokerHeartbeat, which Apache Kafka ignores (ADR 0089).
  */
 import { NO_LEADER } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -17,13 +17,19 @@ export interface LogEnd {
   /** The leader epoch of the last record; −1 if the log is empty. */
   readonly lastEpoch: number;
   readonly endOffset: number;
-  /** The latest epochs that have records, in ascending order. */
+  /** The most recent leader epochs in which records were written, in ascending order. */
   readonly epochs: readonly EpochEntry[];
 }
 
-/** Far above Kafka's tags, which are numbered from 0. Tag 10000 holds the unreachable brokers. */
+/**
+ * The tag number of this field. It is far above Kafka's own tags, which start at 0, to avoid collisions. Tag 10000 is
+ * already used for the list of unreachable brokers.
+ */
 const TAG = 10_001;
-/** The fields of `LogEnd` in order: a UUID, three int32, an int64, and the number of epochs in one byte. */
+/**
+ * The encoded size of a `LogEnd` without its epochs: a UUID, three int32 values, an int64, and one byte for the number
+ * of epochs.
+ */
 const ENTRY_BYTES = 37;
 /** The size of an epoch entry: an int32 and an int64. */
 const EPOCH_BYTES = 12;
@@ -67,7 +73,8 @@ export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEn
   const ends: LogEnd[] = [];
   while (data.length > 0) {
     const size = ENTRY_BYTES + (data[36] ?? 0) * EPOCH_BYTES;
-    if (data.length < size) throw new KafkaError('INVALID_REQUEST', `tagged field ${TAG} ends within an entry`);
+    if (data.length < size)
+      throw new KafkaError('INVALID_REQUEST', `tagged field ${TAG} is truncated in the middle of an entry`);
     const epochs: EpochEntry[] = [];
     for (let at = ENTRY_BYTES; at < size; at += EPOCH_BYTES) {
       epochs.push({ epoch: data.readInt32BE(at), startOffset: Number(data.readBigInt64BE(at + 4)) });

@@ -137,8 +137,8 @@ export class MetadataLoader {
   }
 
   /**
-   * Resolves when every listener has handled an image for which `isAwaited` returns true. Listeners must not await
-   * this.
+   * Resolves once every listener has handled an image for which `isAwaited` returns true. Awaiting this from inside a
+   * listener would deadlock.
    */
   until(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);

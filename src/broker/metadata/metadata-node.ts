@@ -87,7 +87,10 @@ interface Parts {
   readonly closeNetwork: () => void;
 }
 
-/** How long startup may wait before the node logs the reason. Longer than a normal election. */
+/**
+ * If startup is still waiting for a quorum leader after this long, the node logs the reason. The value is longer than a
+ * normal election takes.
+ */
 const TIMEOUT_MS = 5000;
 
 export class MetadataNode {
@@ -120,8 +123,8 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves when this node participates in the quorum. From then on it accepts requests from other nodes, which it may
-   * need to do before `ready` can resolve.
+   * Opens the metadata subsystem and resolves once this node is taking part in the quorum. From then on the node
+   * accepts requests from other nodes; `ready` may be unable to resolve until it has handled some of them.
    */
   static async open(options: MetadataNodeOptions): Promise<MetadataNode> {
     const { nodeId, fs, clock, random, logger, config, metadataLogDir, quorum } = options;
@@ -133,7 +136,8 @@ export class MetadataNode {
     const previousEpoch = previousBrokerEpoch(fs, options.logDirs);
     const snapshots = await SnapshotFiles.open(fs, directory, random);
     let staticVoters = quorum?.staticVoters ?? [];
-    // Without a configured quorum, a node with static voters may run alone only if it was the sole voter before.
+    // If the voters are static but none are configured, the node may run on its own only if it was the sole voter in
+    // its previous run.
     if (staticVoters.length === 0 && rememberedVoters(fs, directory)?.join() === String(nodeId)) {
       staticVoters = [voterAt({ id: nodeId, directoryId: NO_DIRECTORY }, endpoint)];
     }
@@ -285,16 +289,16 @@ export class MetadataNode {
   }
 
   /**
-   * Resolves when this node's listeners have handled an image for which `isAwaited` returns true. Listeners must not
-   * await this.
+   * Resolves once this node's listeners have handled an image for which `isAwaited` returns true. Awaiting this from
+   * inside a listener would deadlock.
    */
   applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     return this.#loader.until(isAwaited);
   }
 
   /**
-   * Resolves when the listeners have handled every record that this node knows to be committed. Listeners must not
-   * await this.
+   * Resolves once the listeners have handled every record that this node knows to be committed. Awaiting this from
+   * inside a listener would deadlock.
    */
   caughtUp(): Promise<void> {
     const endOffset = this.quorum.highWatermark ?? 0;
@@ -330,7 +334,10 @@ function requireOnlyVoter({ voters, isOnlyVoter }: KRaftNode, local: ReplicaKey,
   );
 }
 
-/** Such a node could never be elected, so a rolling restart with this configuration would end without a quorum. */
+/**
+ * The error for a static voter that is started without `controller.quorum.voters`. Such a node could never be elected,
+ * so a rolling restart with this configuration would leave the cluster without a quorum.
+ */
 function stillStatic(directory: string): DirectoryError {
   return new DirectoryError(
     `this node is a static voter of the metadata log in ${directory}, but controller.quorum.voters is not set: set it ` +
@@ -339,7 +346,10 @@ function stillStatic(directory: string): DirectoryError {
   );
 }
 
-/** Explains why there is no leader. Undefined for a new static voter, which logs its own explanation. */
+/**
+ * Returns an explanation of why the quorum has no leader. Returns undefined if this node is a new static voter, because
+ * that case is logged elsewhere.
+ */
 function whyNoLeader({ voters, nextOffset, kraftVersion }: KRaftNode, bootstrap: readonly Peer[]): string | undefined {
   if (voters.length > 0) {
     if (nextOffset === 0 && kraftVersion === 0) return undefined;

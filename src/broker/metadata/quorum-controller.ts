@@ -1,7 +1,9 @@
 /**
- * The active controller. It decides based on its in-memory state, appends and replays the resulting records in the same
- * event loop turn, and responds once they are committed. Each decision therefore sees all earlier ones, committed or
- * not. The controller never waits for image listeners. If an append fails, it reverts to the committed image and stops.
+ * The active controller. For each operation, it computes records from its in-memory state, appends and replays them in
+ * the same event loop turn, and responds once they are committed. Each operation therefore sees the effects of all
+ * earlier ones, whether or not they are committed yet.
+ * The controller never waits for image listeners. If an append fails, the controller reverts to the last committed
+ * image and stops.
  */
 import { ConfigResourceType, LeaderRecoveryState } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -118,7 +120,8 @@ export class QuorumController implements Controller {
     if (!this.#state.features.has(METADATA_VERSION)) this.#bootstrap(bootstrap.map(decodeRecord));
     this.#register();
     this.#sessions.begin([...this.#state.brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id));
-    // The previous controller's process may also have hosted a broker.
+    // The previous controller's process may also have been running a broker, so check whether any voter's process has
+    // exited.
     for (const { voterId } of this.#raft.voters) this.#checkProcess(voterId);
     const { epoch } = this.#raft;
     await this.#raft.committed();
@@ -188,7 +191,8 @@ export class QuorumController implements Controller {
     const silent = [...this.#state.brokers.values()].filter(
       ({ id, fenced }) => !fenced && id !== this.#raft.nodeId && !this.#sessions.isValid(id),
     );
-    // Fence brokers one at a time, so that no partition ends up with a fenced leader.
+    // Fence brokers one at a time, so that leadership is never moved to another broker that is being fenced in the same
+    // step.
     const fencing = silent.map(({ id, epoch }) =>
       this.write((state) => {
         this.#options.logger.warn({ brokerId: id, brokerEpoch: epoch }, 'fencing a broker: its session timed out');
@@ -222,7 +226,10 @@ export class QuorumController implements Controller {
     });
   }
 
-  /** Each round is a separate decision, so that other operations are not blocked. */
+  /**
+   * Runs leader elections in rounds. Each round is a separate write, so that other controller operations can run in
+   * between.
+   */
   async #electInRounds(round: typeof electUncleanLeaders): Promise<void> {
     while (await this.write((state, { config }) => round(state, config)));
   }
@@ -271,13 +278,14 @@ export class QuorumController implements Controller {
     return this.write((state) => {
       let { nextOffset } = this.#raft;
       const existing = state.brokers.get(brokerId);
-      // Log directories are locked while in use, so if a new process registers them, the previous process has exited.
+      // A process locks its log directories while it uses them. If a new process registers the same directories, the
+      // previous one must therefore have exited.
       const hasPassed = existing?.directories.some((id) => request.directories.includes(id)) === true;
       const hasSession = this.#sessions.isValid(brokerId) && (this.#sessions.isConnected(brokerId) || !hasPassed);
       const isNewIncarnation = existing?.incarnationId !== incarnationId;
       if (existing !== undefined && isNewIncarnation && !existing.fenced) {
-        // Without a session, the previous process is known to have exited, so fence it now. Kafka would wait for the
-        // session to expire.
+        // If the broker has no session here, its previous process is known to have exited, so fence the old
+        // registration now. Kafka would wait for the session to expire.
         checkRegistration(state, request, hasSession);
         this.#append(fenceBroker(state, config, brokerId), NON_ATOMIC);
         state = this.#state;
@@ -305,7 +313,8 @@ export class QuorumController implements Controller {
         this.#sessions.recordHeartbeat(request, response, nextOffset + records.length - 1);
         if (connection !== undefined) this.#sessions.connected(brokerId, connection);
       }
-      // The heartbeat may unfence the broker, which can then be elected.
+      // Append the heartbeat's records first. They may unfence the broker, which unclean recovery can then elect as a
+      // leader.
       this.#append(records, NON_ATOMIC);
       return { ...decision, records: this.#recovery.heartbeat(this.#state, this.#options.config, request) };
     });
@@ -387,7 +396,7 @@ export class QuorumController implements Controller {
   #logOnCommit(delta: MetadataDelta): void {
     if (delta.topics.size === 0) return;
     const electionLog = this.#electionLog;
-    // The caller of the operation reports a failed commit.
+    // Ignore a failed commit here, because the operation's caller reports it.
     this.#raft.committed().then(
       () => electionLog?.committed(delta),
       () => {},

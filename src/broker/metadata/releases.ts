@@ -17,7 +17,7 @@ const FIRST_LEVEL = 7;
  */
 export const NEW_CLUSTER_VERSION = FIRST_LEVEL + VERSIONS.length - 1;
 
-/** Default feature levels, each with the metadata.version from which it applies. */
+/** The default feature levels. Each entry includes the first metadata.version for which that level is the default. */
 const DEFAULTS: readonly (readonly [name: string, level: number, from: number])[] = [
   ['eligible.leader.replicas.version', 1, 26],
   ['group.version', 1, 22],
@@ -41,7 +41,7 @@ export function metadataVersionLevel(release: string): number | undefined {
 
 export const supportedReleases = `${VERSIONS[0]} to ${VERSIONS.at(-1)}`;
 
-/** An invalid feature level. The message is user-facing. */
+/** Thrown for an invalid feature level. The error message is shown to the user. */
 export class FeatureLevelError extends Error {
   override readonly name = 'FeatureLevelError';
   readonly code = 'INVALID_FEATURE_LEVEL';

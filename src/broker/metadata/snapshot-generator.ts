@@ -105,12 +105,13 @@ export class SnapshotGenerator {
     this.#bytes = 0;
     this.#running = this.#write(image, this.#timestamp, reason)
       .catch((failure: unknown) => {
-        // The log still has all records. The snapshot is retried after more records arrive.
+        // No data is lost, because the log still has all records. The snapshot is attempted again after more records
+        // arrive.
         this.#options.logger.error({ err: failure }, 'failed to write a metadata snapshot');
       })
       .finally(() => {
         this.#running = undefined;
-        // A snapshot of a later image may be due by now.
+        // While this snapshot was being written, enough records may have arrived to require another one.
         if (this.#image !== undefined) this.published(this.#image);
       });
   }
@@ -160,8 +161,9 @@ export class SnapshotGenerator {
   }
 
   /**
-   * Deletes the oldest snapshots, but never the latest, and the log before the oldest remaining snapshot. Concurrent
-   * calls share one run.
+   * Deletes the oldest snapshots, always keeping the latest one, and then deletes the part of the log that precedes the
+   * oldest remaining snapshot. A call made while a cleanup is running waits for that cleanup instead of starting
+   * another.
    */
   #clean(): Promise<void> {
     this.#cleaning ??= this.#cleanOnce().finally(() => {

@@ -18,8 +18,8 @@ export interface ConnectionPorts {
   readonly buffers: BufferPool;
   readonly scheduler: Scheduler;
   /**
-   * The read buffer shared by all connections, except while reading the rest of a large frame. Data is copied out
-   * before the next read.
+   * The read buffer that all connections share. Its contents are copied out before the next read. The remainder of a
+   * large frame bypasses this buffer and is read directly into the frame's own buffer.
    */
   readonly readBuffer: Buffer;
   readonly clock: Clock;

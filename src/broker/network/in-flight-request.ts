@@ -1,14 +1,17 @@
 import type { FrameResponse, ResponseTurn } from '../../common/net/connection.ts';
 
-/** The connection as seen by its in-flight requests. */
+/** The operations that an in-flight request can call on its connection. */
 export interface InFlightRequests {
-  /** Whether responses may contain file regions. */
+  /** Throttles the connection for `ms` milliseconds on behalf of `request`. */
   readonly acceptsFileRegions: boolean;
-  /** Whether all earlier requests have completed and the client has read enough of their responses. */
+  /**
+   * Whether it is this request's turn to respond: all earlier requests have completed, and the client has read enough
+   * of their responses.
+   */
   hasTurn(request: InFlightRequest): boolean;
   /** Called when a request starts waiting for its turn to respond. `InFlightRequest.notifyTurn` ends the wait. */
   awaited(): void;
-  /** Whether responses may contain file regions. */
+  /** Throttles the connection for `ms` milliseconds on behalf of `request`. */
   pause(request: InFlightRequest, ms: number): void;
   /** The handler produced a response. */
   responded(request: InFlightRequest, response: FrameResponse): void;

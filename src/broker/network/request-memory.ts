@@ -5,16 +5,22 @@ import type { Clock } from '../../common/platform/clock.ts';
 export interface MemoryWaiter {
   /** See `poolClient`. */
   readonly client: string;
-  /** Bytes still missing from its partially received request; 0 if there is none. */
+  /**
+   * The number of bytes still needed to complete the connection's partially received request, or 0 if there is no such
+   * request.
+   */
   readonly missingBytes: number;
   /**
-   * Resumes reading. If granted an overdraft beyond the memory limit, the connection may only finish its partial
-   * request.
+   * Tells the connection to resume reading. If `overdraftBytes` is positive, the memory exceeds the limit, and the
+   * connection may use it only to finish receiving its partial request.
    */
   memoryGranted(overdraftBytes: number): void;
 }
 
-/** The maximum size of one read. Only large frames, which are read into their own buffers, reach it. */
+/**
+ * The maximum number of bytes read from a socket at once. Reads are this big only for large frames, which are read into
+ * their own buffers.
+ */
 export const READ_BYTES = 512 * 1024;
 
 /** Requests up to this size may use an extra memory reserve. Kafka producers send at most 1 MiB by default. */
@@ -24,8 +30,8 @@ const ORDINARY_OVERDRAFT_BYTES = 16 * 1024 * 1024;
 export interface RequestMemoryOptions {
   readonly limitBytes: number;
   /**
-   * The most that may be read beyond the limit. It equals the maximum request size, so any request can be received in
-   * full.
+   * The maximum number of bytes that may be read beyond the memory limit. It equals the maximum request size, so that
+   * any single request can be received in full.
    */
   readonly overdraftLimitBytes: number;
   readonly clock: Clock;
@@ -66,7 +72,9 @@ export class RequestMemory {
     this.#pool.take(client, bytes);
   }
 
-  /** Releases memory, and the overdraft that was granted for it. */
+  /**
+   * Releases a request's memory, together with any overdraft (memory beyond the limit) that was granted to the request.
+   */
   release(client: string, bytes: number, overdraftBytes: number): void {
     this.#pool.release(client, bytes);
     this.#overdraftBytes -= overdraftBytes;

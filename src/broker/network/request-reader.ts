@@ -150,7 +150,10 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#memory.release(this.#client, bytes, overdraftBytes);
   }
 
-  /** After authentication, lets the client send large requests and use the authenticated clients' memory pool. */
+  /**
+   * Called once the client has authenticated. Allows it to send large requests, and moves it to the memory pool for
+   * authenticated clients.
+   */
   admit(principal: string | undefined): void {
     if (this.#state === 'stopped') return;
     this.#authenticationTimer?.cancel();
@@ -165,7 +168,10 @@ export class RequestReader implements Receiver, MemoryWaiter {
     this.#become(state);
   }
 
-  /** Called when all complete requests have started. Resumes reading, or waits for memory. */
+  /**
+   * Called once all fully received requests have been dispatched. Resumes reading from the socket, or waits if no
+   * request memory is available.
+   */
   resume(): void {
     if (!this.#memory.isFull(this.#client) || (this.#overdraftBytes > 0 && this.missingBytes > 0))
       this.#become('reading');
@@ -192,8 +198,9 @@ export class RequestReader implements Receiver, MemoryWaiter {
   }
 
   /**
-   * Waits for memory, unless this connection holds very little. Unauthenticated clients are disconnected instead of
-   * waiting, because the broker would not notice if they closed a paused socket.
+   * Waits for request memory to become available, unless this connection is using very little of it. An unauthenticated
+   * client is disconnected instead, because the broker would not notice if that client closed its socket while reading
+   * was paused.
    */
   #awaitMemory(): void {
     const isAuthenticated = this.#memory !== this.#ports.unauthenticatedMemory;

@@ -5,15 +5,18 @@ import { Ring } from '../../common/collections/ring.ts';
 import type { FrameResponse } from '../../common/net/connection.ts';
 import type { InFlightRequest } from './in-flight-request.ts';
 
-/** Smaller buffers are coalesced, which is cheaper than adding entries to the vectored write. */
+/**
+ * Buffers smaller than this are copied into one combined buffer, which is cheaper than giving each its own entry in the
+ * vectored write.
+ */
 const COPY_BELOW_BYTES = 4096;
 const MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 
 /** Keeps a connection's responses in request order, and prepares them for the socket. */
 export class ResponseQueue {
   /**
-   * The in-flight requests. A ring buffer is used because, in a linked list, a finished request in V8's old generation
-   * would keep all later ones alive.
+   * The in-flight requests. They are kept in a ring buffer rather than a linked list, because a finished list node that
+   * had been promoted to V8's old generation would keep all later nodes from being garbage collected.
    */
   readonly #requests = new Ring<InFlightRequest>();
   /** Responses that are ready to send. */
@@ -40,7 +43,10 @@ export class ResponseQueue {
   get next(): InFlightRequest | undefined {
     return this.#requests.at(0);
   }
-  /** Whether new requests are blocked: a request has failed, or the latest one must complete first. */
+  /**
+   * Whether the connection must hold back new requests, either because a request has failed or because the most recent
+   * request must complete first.
+   */
   get isHeld(): boolean {
     const last = this.#requests.at(this.#requests.length - 1);
     return this.#hasFailed || (last?.holdsNext === true && last.outcome === null);
@@ -99,7 +105,10 @@ export class ResponseQueue {
     if (request.isWatched) this.#watched.push(request);
   }
 
-  /** Returns all ready responses with their size prefixes, coalesced into few parts. */
+  /**
+   * Removes and returns all responses that are ready to send, each with its size prefix. Small buffers are combined to
+   * reduce the number of parts.
+   */
   takeReady(): MessagePart[] {
     let smallBytes = 0;
     for (const response of this.#ready) {

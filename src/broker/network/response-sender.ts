@@ -11,11 +11,11 @@ export interface ResponseSenderListener {
   /** Called when the request's memory is no longer in use. */
   released(request: InFlightRequest): void;
   /**
-   * Called when a request completes while responses are not corked. If no other request is in flight, the response has
-   * already been sent.
+   * Called when a request completes, unless responses are being buffered by `cork`. If no other request is in flight,
+   * the response has already been sent by this point.
    */
   responded(): void;
-  /** Schedules a turn, because waiting requests may now be able to proceed. */
+  /** Schedules another processing turn for the connection, because waiting requests may now be able to proceed. */
   scheduleTurn(): void;
   /** Called when the client has read all responses. */
   drained(): void;
@@ -126,7 +126,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     return this.#queue.bytes + this.#writer.unsentBytes;
   }
 
-  // Requests
+  // Callbacks from in-flight requests
 
   hasTurn(request: InFlightRequest): boolean {
     return this.#queue.next === request && this.#unsentBytes() <= this.#highWaterBytes;
@@ -164,7 +164,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#listener.released(request);
   }
 
-  // Writing
+  // Callbacks from the response writer
 
   drained(): void {
     this.#listener.drained();
@@ -176,9 +176,9 @@ export class ResponseSender implements InFlightRequests, WriterListener {
 }
 
 /**
- * Stops a connection from starting requests while its client exceeds a quota, like muting the channel in Kafka. The
- * response is sent immediately, so the pause also throttles clients that ignore `throttle_time_ms`. Overlapping pauses
- * last until the latest one ends.
+ * Stops a connection from starting new requests while its client exceeds a quota, like muting the channel in Kafka. The
+ * response is still sent immediately; the pause ensures that even clients that ignore `throttle_time_ms` are throttled.
+ * If several pauses overlap, the connection resumes when the last one ends.
  */
 class QuotaPause {
   readonly #clock: Clock;

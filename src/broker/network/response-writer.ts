@@ -11,11 +11,20 @@ import { PIECE_BYTES } from '../../common/platform/files/file-system.ts';
 import type { Socket } from '../../common/platform/network/network.ts';
 import { descriptorOf } from '../../common/platform/network/node-internals.ts';
 
-/** The maximum file bytes sent per connection per turn. A higher limit is no faster and delays small responses. */
+/**
+ * The maximum number of bytes sent from files on one connection in one event loop turn. A higher limit does not
+ * increase throughput, and it delays small responses.
+ */
 const TURN_BYTES = 512 * 1024;
-/** The maximum bytes of an in-memory part sent per turn. The kernel copies them, which takes 1.4 ms for 4 MB. */
+/**
+ * The maximum number of bytes sent from an in-memory buffer in one event loop turn. The kernel has to copy these bytes,
+ * which takes 1.4 ms for 4 MB.
+ */
 const COPIED_BYTES = 256 * 1024;
-/** The size of the chunk written once the socket is full. Its write callback signals when sending can resume. */
+/**
+ * When the socket's send buffer is full, a chunk of this size is written through the normal stream API. Its write
+ * callback signals that sending can resume.
+ */
 const NEXT_BYTES = 64 * 1024;
 
 export interface WriterListener {
@@ -97,7 +106,7 @@ export class ResponseWriter {
 
   /** Sends data until it must wait for the client, the disk or the next turn. */
   readonly #send = (): void => {
-    // Node never sends data written to a destroyed socket, and a close event will follow.
+    // Stop if the socket has been destroyed. Node would never send the data, and a close event is about to follow.
     if (this.#isClosed || this.#socket.destroyed) return;
     let leftBytes = TURN_BYTES;
     for (let region = this.#nextRegion(); region !== undefined; region = this.#nextRegion()) {

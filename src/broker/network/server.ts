@@ -40,22 +40,25 @@ export interface SocketServerOptions {
   readonly whereHttpIs?: string;
 }
 
-/** A listener's address cannot be bound. */
+/** Thrown when a listener cannot bind to its address. */
 export class ListenError extends Error {
   override readonly name = 'ListenError';
   readonly code = 'LISTEN_FAILED';
 }
 
 /**
- * The maximum size of one read, except for the rest of a large frame. It holds several 64 KB batches, so that they take
- * a single system call.
+ * The size of the shared read buffer, which limits every socket read except those for the remainder of a large frame.
+ * It is big enough to read several 64 KB batches in a single system call.
  */
 const READ_BUFFER_BYTES = 512 * 1024;
 /** The minimum interval between checks for idle connections. */
 const MIN_IDLE_CHECK_MS = 10;
 /** The maximum number of attempts to find a port that is free on all addresses of `localhost`. */
 const PORT_ATTEMPTS = 10;
-/** Bind errors for an address that no interface has, such as `::1` in a container without IPv6. */
+/**
+ * Error codes that `bind` returns when no network interface has the address, for example `::1` in a container without
+ * IPv6.
+ */
 const ABSENT_ADDRESS: ReadonlySet<string | undefined> = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT']);
 
 export interface ListenerConnections {
@@ -194,7 +197,8 @@ export class SocketServer {
     }
     const late = this.#connectionsOf(listener);
     if (late.length > 0) {
-      // Do not warn for controller listeners, where other nodes always have long polls pending.
+      // Do not warn about controller listeners. Other nodes always have long-polling requests pending there, so
+      // unfinished requests are expected.
       const level = late.every(({ isPrivileged }) => isPrivileged) ? 'debug' : 'warn';
       this.#options.logger[level](
         { listener, connections: late.length },
@@ -365,7 +369,10 @@ export class SocketServer {
     if (onLastClosed !== undefined && !this.#hasConnections(listenerName)) onLastClosed();
   }
 
-  /** Uses a single timer, set for the connection that would reach the idle timeout first. */
+  /**
+   * Schedules the next check for idle connections. A single timer serves all connections, and fires when the first of
+   * them would reach the idle timeout.
+   */
   #scheduleIdleCheck(): void {
     const maxIdleMs = this.#options.limits.connectionsMaxIdleMs;
     if (maxIdleMs < 0) return;

@@ -42,7 +42,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   #isTurnScheduled = false;
   #closeTimer: Timer | null = null;
 
-  /** @param open starts reading into this connection and returns the socket */
+  /** @param open a function that starts delivering incoming data to the given receiver and returns the socket */
   constructor(
     open: (receiver: Receiver) => Socket,
     listener: ListenerConfig,
@@ -83,7 +83,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   get idleSinceMs(): number | undefined {
     return this.#sender.isIdle && !this.#isOver ? this.#lastActiveMs : undefined;
   }
-  /** Whether the connection has stopped starting requests and sending responses. */
+  /** Whether the connection is closing or closed, so that it no longer starts requests or sends responses. */
   get #isOver(): boolean {
     return this.#state === 'closing' || this.#state === 'closed';
   }
@@ -145,13 +145,16 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     }
   }
 
-  /** Returns the next read state. `reading` means that all complete requests have started. */
+  /**
+   * Passes buffered requests to the handler and returns the next read state. The state is `reading` if every fully
+   * received request has been started.
+   */
   #startRequests(): 'reading' | 'blocked' | 'yielding' {
     if (this.#reader.state === 'yielding') return 'yielding';
     const endMs = this.#lastActiveMs + TURN_MS;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
-      // Check for more data first, which usually avoids reading the clock.
+      // Check for buffered data first. Usually there is none, which saves the cost of reading the clock.
       const hasMore = !isFirst && this.#reader.hasMore;
       if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
       let frame: Buffer | null;
@@ -170,7 +173,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     }
   }
 
-  /** Returns whether the handler continues in a microtask. */
+  /** Passes one request to the handler. Returns true if the handler will continue its work in a microtask. */
   #start(frame: Buffer): boolean {
     const request = this.#sender.add(SIZE_BYTES + frame.length, this.#reader.takeOverdraft());
     let response: ReturnType<FrameHandler>;
@@ -283,8 +286,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   }
 
   /**
-   * Sends the completed responses and `last`, ends the socket within `CLOSE_MS`, and waits briefly for the client to
-   * close its side.
+   * Closes the connection. Sends the completed responses followed by `last`, allowing up to `CLOSE_MS` for that, and
+   * then waits briefly for the client to close its side.
    */
   #end(last: readonly MessagePart[] = []): void {
     this.#sender.flush();

@@ -42,7 +42,8 @@ export class BrokerMetadata {
   #applyConfigs(image: MetadataImage, delta: MetadataDelta): void {
     const changed = Array.from(delta.configs.keys(), configResource);
     const { nodeId, onBrokerConfigs, onTopicConfigs } = this.#options;
-    // Every topic inherits from this broker's configs and the cluster-wide defaults.
+    // A change to this broker's configs or to the cluster-wide defaults can affect every topic, because topics inherit
+    // from both.
     const isOfBroker = changed.some(
       ({ type, name }) => type === ConfigResourceType.BROKER && (name === '' || name === String(nodeId)),
     );

@@ -74,8 +74,8 @@ export class Broker {
   }
 
   /**
-   * Opens an in-process client, whose requests are handled as if they had arrived on the listener. It closes with the
-   * broker; close it earlier if you open many.
+   * Opens an in-process client, whose requests are handled as if they had arrived over the network. The client is
+   * closed when the broker stops, but code that opens many clients should close each one after use.
    */
   localClient(options: LocalClientOptions = {}): LocalClient {
     return this.#opened.localClients.open(options);

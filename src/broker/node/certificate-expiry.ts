@@ -8,11 +8,11 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WARNING_PERIOD_MS = 30 * DAY_MS;
 /**
- * The maximum warning period as a fraction of the certificate's lifetime. Renewal tools typically act when a third
- * remains.
+ * Warnings begin no earlier than when this fraction of the certificate's lifetime remains. Renewal tools typically
+ * renew a certificate when a third of its lifetime remains.
  */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
-const ADVICE = 'Renew it, then alter ssl.keystore.* of the node or restart it.';
+const ADVICE = "Renew it, then update the node's ssl.keystore.* configs or restart the node.";
 
 export interface TrackedCertificate {
   readonly listener: string;
@@ -44,7 +44,10 @@ export class CertificateExpiry {
     return this.#tracked();
   }
 
-  /** Replaces the listener's chain, and warns immediately if a certificate in it expires soon. */
+  /**
+   * Starts tracking a listener's certificate chain in place of its previous one, and warns immediately if any
+   * certificate in the chain expires soon.
+   */
   track(listener: string, pem: string): void {
     if (this.#isClosed || this.#byListener.get(listener)?.pem === pem) return;
     const chain = pem.split(/(?=-----BEGIN )/).filter((block) => block.startsWith('-----BEGIN CERTIFICATE-----'));

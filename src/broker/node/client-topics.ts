@@ -1,7 +1,7 @@
 /**
- * Creates the internal topics of streams groups in the background, on behalf of the client's principal. Members trigger
- * this with every heartbeat, so each topic has at most one creation in flight, and recent failures are served from a
- * cache.
+ * Creates the internal topics of streams groups in the background, using the client's principal. Every member heartbeat
+ * can trigger a creation, so at most one request per topic is in flight at a time, and recent failures are cached
+ * instead of retried.
  */
 import { LRUCache } from 'lru-cache';
 import { ErrorCode, errorName, toKafkaError } from '../../../protocol/errors.ts';

@@ -1,7 +1,7 @@
 /**
- * New controllers with the same `controller.quorum.bootstrap.servers` bootstrap a cluster together (ADR 0039). Each one
- * queries the others, and joins an existing cluster if any of them belongs to one. If all are new, the controller with
- * the lowest node ID bootstraps a cluster with all of them as voters.
+ * Lets new controllers that have the same `controller.quorum.bootstrap.servers` bootstrap a cluster together (ADR
+ * 0039). Each controller queries the others. If any of them already belongs to a cluster, it joins that cluster. If all
+ * of them are new, the one with the lowest node ID bootstraps a cluster with all of them as voters.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { EndpointType } from '../../../protocol/constants.ts';
@@ -25,7 +25,10 @@ import { NO_DIRECTORY, type ReplicaKey } from '../raft/replica-key.ts';
 import { isVoter } from '../raft/voter-set.ts';
 
 export const RETRY_MS = 500;
-/** Warn only in the second round. Nodes usually start concurrently, so the first attempts often fail. */
+/**
+ * How long to wait before logging a warning. Nodes usually start at about the same time, so the first attempts to reach
+ * the others often fail.
+ */
 const TIMEOUT_MS = 5000;
 
 export interface NewController {
@@ -62,7 +65,9 @@ interface Newcomer {
 interface Member {
   readonly at: ControllerAddress;
   readonly clusterId: string;
-  /** Empty if a leader is known, since the leader then supplies the voter set. */
+  /**
+   * The cluster's voters. Empty if the leader is known, because this node will then get the voter set from the leader.
+   */
   readonly voters: Voters;
 }
 
@@ -182,7 +187,10 @@ async function probe(
   }
 }
 
-/** A new controller's DescribeQuorum response: no voters, and the configured controllers as nodes. */
+/**
+ * Builds the DescribeQuorum response of a controller that belongs to no cluster yet. The response has no voters, and
+ * lists the configured controllers as nodes.
+ */
 export function describeNewController({ key, list, listenerName }: NewController): QuorumDescription {
   const unknown = { lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
   return {

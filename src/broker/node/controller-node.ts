@@ -86,7 +86,7 @@ export class ControllerNode {
     return this.#configFollowers.add(follower);
   }
 
-  /** A logger for code outside the node. */
+  /** Returns a named logger for use by code that is not part of the node itself. */
   loggerNamed(name: string): Logger {
     return this.#node.ports.loggers.named(name);
   }

@@ -1,4 +1,4 @@
-/** Reports events that have cost this broker acknowledged records, or would have (ADR 0085). */
+/** Reports incidents in which this broker lost, or nearly lost, acknowledged records (ADR 0085). */
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
@@ -11,7 +11,7 @@ interface DataSafetySources {
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
 }
 
-/** Keeps the report within its size limit. */
+/** The maximum number of partitions that a finding lists by name. This keeps the report within its size limit. */
 const MAX_NAMED = 10;
 
 /** The logs that have `.lost` files. */
@@ -36,16 +36,18 @@ export function dataSafetyProblems(sources: DataSafetySources): string[] {
   if (length > 0) {
     problems.push(
       `records that may have been acknowledged were truncated from ${count(length, 'partition')} and saved to ` +
-        '.log.lost files: run samsa cluster',
+        '.log.lost files; run samsa cluster for details',
     );
   }
   const { damagedJournals, lostFiles } = sources.logs.replayLeftovers();
   if (damagedJournals.length > 0) {
-    problems.push('a journal was corrupt after a crash, so acknowledged records may be missing: run samsa cluster');
+    problems.push(
+      'a journal was corrupt after a crash, so acknowledged records may be missing; run samsa cluster for details',
+    );
   }
   if (lostFiles.length > 0) {
     problems.push(
-      `records of missing partitions were saved to ${count(lostFiles.length, '.log.lost file')} after a crash: run samsa cluster`,
+      `records of missing partitions were saved to ${count(lostFiles.length, '.log.lost file')} after a crash; run samsa cluster for details`,
     );
   }
   const { jump } = sources.expiryClock;

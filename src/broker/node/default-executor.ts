@@ -9,8 +9,8 @@ import { jobErrors } from '../log/jobs.ts';
 const WORKER_FILE = 'dist/samsa-worker.js';
 
 /**
- * Runs jobs on worker threads, or on the event loop if the worker script is missing. The choice is made on the first
- * job.
+ * Runs jobs on worker threads, or on the event loop if the worker script is missing. Which of the two to use is decided
+ * when the first job is submitted.
  */
 export class DefaultExecutor implements Executor {
   readonly #clock: Clock;

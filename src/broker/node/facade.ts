@@ -37,7 +37,7 @@ export type ServiceConfig = Pick<
   | 'groupMaxSessionTimeoutMs'
 >;
 
-/** The interface of every node, including controller-only nodes. */
+/** The interface that every node provides to services, including controller-only nodes. */
 export interface NodeFacade {
   readonly scheduler: Scheduler;
   readonly executor: Executor;
@@ -49,14 +49,20 @@ export interface NodeFacade {
   onConfigs(follower: ConfigFollower): () => void;
 
   metrics(): Promise<MetricFamily[]>;
-  /** Why the node is degraded, and how to fix it. Empty if it is healthy. */
+  /**
+   * Returns a message for each problem that is degrading the node, including how to fix it. The list is empty if the
+   * node is healthy.
+   */
   problems(): string[];
 
   /** One authenticator per HTTP authentication scheme; null if authentication is not required. */
   httpLogins(ports: { readonly clock: Clock; readonly logger: Logger }): HttpLogins[] | null;
-  /** Checks the ACLs. A denial is written to the audit log with `route`, for example `GET /metrics`. */
+  /**
+   * Checks whether the ACLs allow an operation. If they do not, the denial is written to the audit log together with
+   * `route`, for example `GET /metrics`.
+   */
   authorize(route: string, requester: Requester, operation: number, resourceType: number, name: string): boolean;
-  /** Includes a listener's certificate in the expiry warnings. */
+  /** Starts monitoring a listener's certificate, so that the node warns before it expires. */
   trackCertificate(listener: string, pem: string): void;
 
   readonly quotaWindows: Windows;

@@ -60,8 +60,9 @@ export async function firstStart(
 }
 
 /**
- * `controller.quorum.bootstrap.servers` without this node. If an entry exactly matches an `own` address, all remaining
- * entries count as other nodes, even those on this machine. Otherwise host names are resolved to find this node.
+ * Returns the entries of `controller.quorum.bootstrap.servers` that refer to other nodes. If an entry exactly matches
+ * one of the `own` addresses, all remaining entries are assumed to be other nodes, even those on this machine.
+ * Otherwise, host names are resolved to find out which entry refers to this node.
  */
 export async function otherControllers(
   { quorumBootstrapServers }: Pick<BrokerConfig, 'quorumBootstrapServers'>,
@@ -102,7 +103,8 @@ async function discoverClusterId(
           link.close();
         }
       } catch (err) {
-        // Warn only in the second round. Nodes usually start concurrently, so the first attempts often fail.
+        // Log a warning only in the second round of attempts. Nodes usually start at about the same time, so failures
+        // in the first round are normal.
         const level = round === 1 ? 'warn' : 'debug';
         const name = hostAndPort(address.host, address.port);
         logger[level]({ err }, `the controller at ${name} is not responding yet; waiting to join its cluster`);

@@ -19,7 +19,10 @@ import { introduce } from './requests/request-context.ts';
 export interface LocalClientOptions {
   /** Default: `samsa-local`. */
   readonly clientId?: string;
-  /** The listener whose rules apply. Default: the first non-controller listener. */
+  /**
+   * The name of the listener that the client is treated as being connected to. Defaults to the first non-controller
+   * listener.
+   */
   readonly listenerName?: string;
   /** The address and port of the actual client, such as an HTTP caller. Default: this machine. */
   readonly clientHost?: string;

@@ -26,12 +26,18 @@ export interface LogDirsOptions {
   readonly metadataLogDir: string;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** `log.dir.failure.timeout.ms`: how long a directory failure may go unreported to the controller. */
+  /**
+   * `log.dir.failure.timeout.ms`: the broker shuts down if it cannot report a directory failure to the controller
+   * within this time.
+   */
   readonly failureTimeoutMs: number;
   readonly onFatal: (failure: Error) => void;
 }
 
-/** No log directory is usable. The message includes the fix. */
+/**
+ * Thrown when the broker cannot run because of failed log directories. The error message explains how to fix the
+ * problem.
+ */
 export class LogDirsFailedError extends Error {
   readonly code = 'LOG_DIRS_FAILED';
   override readonly name = 'LogDirsFailedError';
@@ -76,7 +82,10 @@ export class LogDirs {
     this.#options = options;
   }
 
-  /** Watches the loaded log directories and returns the usable ones. Throws if the broker cannot run with them. */
+  /**
+   * Starts watching the loaded log directories for failures, and returns the ones that are usable. Throws if a
+   * directory that the broker cannot run without has failed.
+   */
   watch(logs: LogManager, replicas: ReplicaManager): string[] {
     this.#logs = logs;
     this.#replicas = replicas;
@@ -154,11 +163,15 @@ export class LogDirs {
       .finally(() => timer.cancel());
   }
 
-  /** Keeps one request in flight, batching all replicas queued in the meantime. */
+  /**
+   * Reports the queued directory assignments to the controller. Only one request is in flight at a time; assignments
+   * queued in the meantime are sent together in the next request.
+   */
   async #reportAssignments(): Promise<void> {
     const { image, clock, logger } = this.#options;
     if (!this.#isRegistered || this.#isReporting || this.#misplaced.size === 0) return;
-    // Metadata before 3.7 has no directory assignments. They are reported on the first start after the upgrade.
+    // Before metadata.version 3.7, the metadata cannot store directory assignments. The broker reports them the first
+    // time it starts after metadata.version has been upgraded.
     if ((image().features.get(METADATA_VERSION) ?? 0) < MetadataVersion.DIRECTORY_ASSIGNMENT) {
       this.#misplaced.clear();
       return;
@@ -168,7 +181,8 @@ export class LogDirs {
       while (this.#misplaced.size > 0) {
         const assignments = [...this.#misplaced.values()];
         this.#misplaced.clear();
-        // A replica cannot join the ISR while its recorded directory is offline, so outlast a controller outage.
+        // Keep retrying for as long as the controller is unavailable, because a replica cannot join the ISR while the
+        // metadata assigns it to an offline directory.
         const assigned = await retry(
           clock,
           () => this.#assign(assignments),

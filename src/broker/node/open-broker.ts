@@ -48,7 +48,7 @@ import { TopicCreation } from './topic-creation.ts';
 export interface BrokerOptions extends NodeOptions {
   /** Called before each client request is handled, for fault injection in tests. */
   readonly intercept?: Interceptor | undefined;
-  /** Receives spans from clients in this process. */
+  /** Receives tracing spans from the Kafka clients that run inside this process. */
   readonly tracing?: Tracing | undefined;
   /**
    * Overrides the tiered storage factory. Used by simulations, which supply their own store and cannot wait for a
@@ -62,7 +62,8 @@ type Parts = Awaited<ReturnType<typeof openParts>>;
 
 /** Resolves once the broker is serving requests. `running` stops the started components in reverse order. */
 export async function openBroker({ intercept, tracing, makeTier, ...options }: BrokerOptions, running: RunningParts) {
-  if (!options.config.roles.broker) throw new ConfigError('process.roles must include broker here.');
+  if (!options.config.roles.broker)
+    throw new ConfigError('process.roles must include broker to start this node as a broker.');
   const node = await openNode(options, running);
   const parts = await openParts(node, makeTier, running);
   const apis = await brokerApis(parts, node, intercept);
@@ -193,9 +194,9 @@ async function register({ unlessAborted }: OpenNode, parts: Parts, running: Runn
 }
 
 /**
- * Applies the metadata to replicas, coordinators and configs. Call it only after registration, which clears this
- * broker's leaderships. Otherwise the broker could reuse a leader epoch from its previous run and diverge from other
- * replicas.
+ * Applies the metadata to the replicas, coordinators and configs. Call this only after the broker has registered,
+ * because registration revokes any partition leadership from its previous run. Otherwise the broker could reuse an old
+ * leader epoch, and its logs could diverge from the other replicas.
  */
 async function applyMetadata({ ports, sockets }: OpenNode, parts: Parts, running: RunningParts): Promise<void> {
   const { config, view, loggers, metadata, replicas, coordinators, logs } = parts;
@@ -259,7 +260,8 @@ function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): 
     sockets.stop(clientDispatcher.isReady ? STOP_GRACE_MS : 0, names),
     localClients.close(),
   ]);
-  // Complete the parked requests now. Running requests are completed by their handlers.
+  // Complete the requests that are waiting for a partition to change. Requests that are still being processed are
+  // completed by their handlers.
   parts.parked.close();
   for (const { coordinator } of parts.coordinators.all) coordinator.stopWaiting();
   parts.abortCoordinatorRequests();
@@ -267,9 +269,9 @@ function stopClients(node: OpenNode, parts: Parts, localClients: LocalClients): 
 }
 
 /**
- * Hands partition leadership over to other brokers, and keeps serving clients until the handover is confirmed. This
- * broker also keeps fetching until it leaves each ISR, since leaders wait for it. A sole broker remains leader until
- * its last response.
+ * Transfers partition leadership to other brokers, and keeps serving clients until the transfer is confirmed. As a
+ * follower, this broker keeps fetching until it has left each ISR, because leaders wait for their in-sync followers. If
+ * this is the only broker, it remains the leader until it has sent its last response.
  */
 async function handOverLeadership({ config, metadata, life }: Parts, fetchers: { leave(): void }): Promise<void> {
   fetchers.leave();

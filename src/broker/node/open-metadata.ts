@@ -30,7 +30,8 @@ export interface ClusterMember {
 const REQUEST_TIMEOUT_MS = 30_000;
 
 /**
- * Opens this node's replica of the metadata log. A new node may have to wait for its cluster's controllers.
+ * Opens this node's replica of the metadata log. On a new node, this may block until the cluster's controllers are
+ * reachable.
  * @param logDirs the usable log directories
  */
 export function openMetadata(
@@ -137,8 +138,9 @@ export function brokerLife(
 }
 
 /**
- * Registers this node's controller in the metadata, even as a standby. Registrations let tools discover controllers,
- * and let metadata.version upgrades check for support. Corresponds to Kafka's `ControllerRegistrationManager`.
+ * Registers this node's controller in the metadata, even if it is not the active controller. Tools use the
+ * registrations to discover controllers, and a metadata.version upgrade uses them to check that every controller
+ * supports the new version. Corresponds to Kafka's `ControllerRegistrationManager`.
  */
 function registerController(
   metadata: MetadataNode,
@@ -161,15 +163,17 @@ function registerController(
   });
 }
 
-/** The probe timeout. A timeout is inconclusive: the process may still be running. */
+/**
+ * The timeout for the connection attempt that checks whether a broker is still running. If the attempt times out, the
+ * broker may or may not be running.
+ */
 const CONNECT_TIMEOUT_MS = 1_000;
 
 /**
- * Returns a function that checks whether a broker process has exited: its host is reachable, but its inter-broker port
- * is closed. An unreachable host proves nothing (ADR 0034).
- *
- * @param listenerName the inter-broker listener. If a controller-only node does not know it, all of the broker's ports
- * must be closed
+ * Returns a function that checks whether a broker process has exited, meaning that its host is reachable but its
+ * inter-broker port is closed. If the host is unreachable, the broker may still be running (ADR 0034).
+ * @param listenerName the name of the inter-broker listener. A controller-only node may not know this name; in that
+ * case, a broker counts as exited only if all of its ports are closed
  */
 function endedBrokers(
   listenerName: string,

@@ -61,8 +61,8 @@ export interface NodeOptions {
   readonly fs?: FileSystem;
   readonly clock?: Clock;
   /**
-   * Measures heartbeats, elections and timeouts between nodes. Default: `clock`. An embedded cluster passes real time,
-   * so that tests can advance `clock` without causing a failover.
+   * The clock for heartbeats, elections and timeouts between nodes. Defaults to `clock`. An embedded cluster passes a
+   * real-time clock, so that tests can advance `clock` without causing a failover.
    */
   readonly livenessClock?: Clock;
   readonly random?: Random;

@@ -9,7 +9,10 @@ import { brokerProducer, sendBatch } from './peers/broker-producer.ts';
 import type { BrokerPorts } from './ports.ts';
 import type { ProducerIds } from './producer-ids.ts';
 
-/** Short, because a partition that waits for its followers delays the other responses on its connection. */
+/**
+ * The timeout for delivering messages to their topic. It is short because a write that is waiting for a partition's
+ * followers delays the other responses on the same connection.
+ */
 const DELIVERY_TIMEOUT_MS = 1_000;
 
 interface Dependencies {

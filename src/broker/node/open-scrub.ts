@@ -47,7 +47,10 @@ export function openScrub(
   return { repair, scrub };
 }
 
-/** Fetches as a consumer. Followers serve that too (KIP-392), also in Apache Kafka, and only with committed records. */
+/**
+ * Returns a repair source that reads from another replica by fetching as a consumer. Followers accept such fetches too
+ * (KIP-392), even on Apache Kafka brokers, and return only committed records.
+ */
 function replicaSource(client: BrokerClient, brokerId: number, { topicId, topicPartition }: Partition): RepairSource {
   const { topic, partition } = topicPartition;
   const read = async (fetchOffset: number): Promise<Buffer> => {

@@ -24,7 +24,10 @@ export interface Storage {
   readonly onlineDirs: readonly string[];
 }
 
-/** How often a broker that has had damaged logs or a full disk checks which replicas to hand over or bring back. */
+/**
+ * How often a broker checks whether to take replicas offline or bring them back online. The checks start once the
+ * broker has had a damaged log or a full disk.
+ */
 const HANDOVER_CHECK_MS = 1000;
 
 /** Opens the logs in all directories except the `failed` ones. The metadata is applied to the replicas later. */
@@ -70,7 +73,8 @@ export async function openStorage(
     });
   const handovers = new BackgroundTasks(clock, loggers.named('samsa.log'));
   let mayStartChecks = true;
-  // The checks outlast their cause: a handover may reach the metadata after the disk has space again.
+  // Once started, the checks keep running even after the problem is gone, because a replica may be marked offline in
+  // the metadata only after its disk has free space again.
   const startChecks = (): void => {
     if (mayStartChecks) handovers.every(HANDOVER_CHECK_MS, 'the handover of replicas', handOver);
     mayStartChecks = false;
@@ -78,7 +82,8 @@ export async function openStorage(
   for (const diskSpace of ports.diskSpaces.values()) {
     diskSpace.react = async () => {
       startChecks();
-      // Producers with acks=all wait for the handover, so it must not wait for the cleanup.
+      // Run the handover and the log cleanup concurrently. Producers with acks=all are blocked until the handover
+      // completes, so it must not be delayed.
       await Promise.all([handOver(), logs.cleanup()]);
     };
   }
@@ -106,7 +111,8 @@ export async function openStorage(
     lostDirectoryIds: config.samsaLogDirsLost,
     onMisplaced: (replica) => {
       const home = logs.directories().find(({ id }) => id === replica.directoryId);
-      // For a full directory, `handReplicasOver` decides the assignment instead.
+      // Do not report the replica if its log directory is full. In that case, `handReplicasOver` decides which
+      // directory to report.
       if (home === undefined || ports.diskSpaces.get(home.path)?.isFull !== true) logDirs.misplaced(replica);
     },
   });
@@ -124,7 +130,10 @@ export async function openStorage(
   return { logs, replicas, moves, logDirs, onlineDirs };
 }
 
-/** Whether a log is missing although the controller considers this broker's replica complete. */
+/**
+ * Whether this broker is missing the log of any partition for which the controller believes it has all committed
+ * records.
+ */
 function lacksEligibleLog({ topicsByName }: MetadataImage, nodeId: number, logs: Pick<LogManager, 'get'>): boolean {
   return [...topicsByName.values()].some(({ name: topic, partitions }) =>
     [...partitions.values()].some(
@@ -193,7 +202,10 @@ async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverO
   await assign(assignments);
   const handedOver = assignments.filter(({ directoryId }) => directoryId === DirectoryId.LOST).length;
   const replicas = { handedOver, back: assignments.length - handedOver };
-  logger.warn(replicas, 'handed over replicas because of full disks or damaged logs, or brought them back online');
+  logger.warn(
+    replicas,
+    'took replicas offline because of full disks or damaged logs, or brought such replicas back online',
+  );
 }
 
 /** The replicas whose directory assignment must change. */

@@ -70,7 +70,10 @@ function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: numb
   return { remoteBytes: [], failure };
 }
 
-/** Notifies the tier of a metadata change. Without remote storage, logs an error for the topics that need it. */
+/**
+ * Notifies tiered storage of a metadata change. If this broker has no remote storage, logs an error for any topics that
+ * require it instead.
+ */
 export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, loggers }: BrokerPorts): void {
   if (tier !== null) {
     if (delta.topics.size + delta.configs.size > 0) tier.update();

@@ -87,7 +87,8 @@ export function openFetchers(
       },
       tieredLeader: async (partition, leaderEpoch) => {
         const offsetAt = (timestamp: number): Promise<number> => offsetOf(leaderId, partition, leaderEpoch, timestamp);
-        // An empty replica fetches only what is not in remote storage yet (KIP-1023).
+        // A replica with an empty log skips the records that are already in remote storage, and fetches only the rest
+        // (KIP-1023).
         const { logStartOffset, logEndOffset } = partition.log;
         const skipsAll = view.current().followerFetchLastTieredOffsetEnable && logStartOffset === logEndOffset;
         return {

@@ -33,7 +33,10 @@ export class RunningParts {
     this.#parts.push({ name, stop });
   }
 
-  /** Stops all parts. Continues past failures, then rejects with an `AggregateError` of them. Idempotent. */
+  /**
+   * Stops all components, even if some of them fail to stop. Any failures are collected and reported together as an
+   * `AggregateError`. Idempotent.
+   */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;

@@ -1,5 +1,6 @@
 /**
- * A share group's progress per partition: its state from the share coordinators, and the end offsets from the leaders.
+ * Reads a share group's progress in each partition, by combining the group's state from the share coordinators with the
+ * end offsets from the partition leaders.
  */
 import { CONSUMER_REPLICA_ID, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { errorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';

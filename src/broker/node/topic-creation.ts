@@ -18,7 +18,7 @@ export interface TopicCreationOptions {
   /** Resolves when this broker has applied metadata for which `isAwaited` returns true. */
   readonly applied: (isAwaited: (image: MetadataImage) => boolean) => Promise<void>;
   readonly coordinators: Pick<Coordinators, 'ofTopic' | 'loaded'>;
-  /** Internal topics without a coordinator. */
+  /** The internal topics that do not belong to a coordinator. */
   readonly otherTopics?: readonly CoordinatorTopic[];
   readonly logger: Logger;
   readonly clock: Clock;
@@ -75,7 +75,8 @@ export class TopicCreation implements TopicCreationPort {
       if (error !== null)
         throw new KafkaError('COORDINATOR_NOT_AVAILABLE', `${name}: ${error.message}`, { cause: error });
     }
-    // A topic or its new leaders appear in the image before this broker opens the logs and elects the coordinators.
+    // Wait until this broker has applied the current image. A new topic or leader appears in the image before the
+    // broker has opened the logs and started the coordinators for it.
     const { offset, topicsByName } = this.#options.image();
     await this.#applied((image) => image.offset >= offset || image.topicsByName.get(name) === topicsByName.get(name));
     await this.#options.coordinators.loaded();
@@ -106,7 +107,10 @@ export class TopicCreation implements TopicCreationPort {
     return { name, error };
   }
 
-  /** Waits for the metadata with a timeout, because the topic may be deleted in the meantime. */
+  /**
+   * Waits until matching metadata has been applied. The wait has a timeout, because the topic may be deleted before
+   * this broker sees it.
+   */
   #applied(isAwaited: (image: MetadataImage) => boolean): Promise<void> {
     const { clock, applied } = this.#options;
     return waitAtMost(clock, KNOWN_WITHIN_MS, applied(isAwaited));
@@ -121,7 +125,10 @@ export class TopicCreation implements TopicCreationPort {
     }
   }
 
-  /** Logs the failure, because clients retry forever and many do not show the reason. */
+  /**
+   * Logs a failed topic creation. Clients retry indefinitely and many of them never show the error, so the broker log
+   * may be the only place to find it.
+   */
   #warn(name: string, { error, message }: KafkaError): void {
     const internal = this.#internal(name);
     this.#warnings.warn(`${internal?.name} ${error}`, (leftOut) => {

@@ -18,7 +18,9 @@ export class VerificationStats {
   readonly times = new TimeHistogram();
 }
 
-/** Admits transactional batches to the log once their transaction coordinator has verified them. */
+/**
+ * Sets up the check that lets a transactional batch be appended only after its transaction coordinator has verified it.
+ */
 export function openTransactionalWrites(
   { config, view, clock }: Pick<BrokerPorts, 'config' | 'view' | 'clock'>,
   image: () => MetadataImage,

@@ -8,7 +8,10 @@ import type { FileSystem } from '../../common/platform/files/file-system.ts';
 import type { OffsetAndEpoch } from './messages.ts';
 import { QUORUM_STATE_FILE } from './quorum-state.ts';
 
-/** Keeps the restriction across restarts, because a partly copied log looks like a complete one. */
+/**
+ * A marker file that keeps the voting restriction in place across restarts. It is needed because a partly copied log
+ * cannot be told apart from a complete one.
+ */
 export const CATCH_UP_MARKER = '.catching-up';
 
 export class CatchUp {
@@ -49,14 +52,15 @@ export class CatchUp {
   }
 
   /**
-   * Records a candidate's log end. Returns the voters that may have records that the candidate lacks; this replica
-   * votes only if there are none. Every voter without a leader requests pre-votes, so all log ends become known while
-   * all voters are running.
+   * Records where a candidate's log ends, and returns the voters that may have records that the candidate lacks. This
+   * replica votes for the candidate only if the list is empty. Every voter that has no leader sends pre-vote requests,
+   * so as long as all voters are running, this replica eventually learns where each of their logs ends.
    */
   votersAheadOf(candidateId: number, logEnd: OffsetAndEpoch): number[] {
     if (!this.#isPending) return [];
     if (this.#otherVoters.includes(candidateId)) this.#logEnds.set(candidateId, logEnd);
-    // The first election of a new cluster. A candidate with an empty log needs a unanimous vote anyway.
+    // Allow the vote in a new cluster's first election. This is safe because a candidate with an empty log needs a
+    // unanimous vote anyway.
     if (logEnd.epoch === 0) return [];
     return this.#otherVoters.filter((id) => {
       const other = this.#logEnds.get(id);

@@ -13,7 +13,10 @@ interface Common {
 
 export interface Unattached extends Common {
   readonly name: 'unattached';
-  /** −1 if unknown. A replica may know the leader without following it if the leader is unreachable. */
+  /**
+   * The leader's ID, or −1 if unknown. It can be set even though this replica is not a follower, if the leader is
+   * unreachable.
+   */
   readonly leaderId: number;
   readonly votedKey: ReplicaKey | null;
   readonly deadlineMs: number;
@@ -39,8 +42,8 @@ export interface Leader extends Common {
   /** Whether the epoch's first record was written. Nothing may be appended before that. */
   hasBegun: boolean;
   /**
-   * Whether the listener has been notified that this replica is the leader. That happens after it has received all
-   * records of earlier epochs.
+   * Whether the listener has been notified that this replica is the leader. The notification is sent only after the
+   * listener has received all records of earlier epochs.
    */
   isAnnounced: boolean;
   mustResign: boolean;

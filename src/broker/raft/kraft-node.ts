@@ -62,8 +62,8 @@ export class KRaftNode {
   #knownLeaderId = -1;
   #idle: (() => void)[] = [];
   /**
-   * The reject callbacks of pending `#alone` calls. After a failure the outbox is never sent, so they must be rejected
-   * directly.
+   * The reject callbacks of pending `#alone` calls. These calls normally settle through the outbox, but the outbox is
+   * no longer processed after a failure, so they must then be rejected directly.
    */
   readonly #pending = new Set<(failure: Error) => void>();
 
@@ -128,8 +128,8 @@ export class KRaftNode {
   }
 
   /**
-   * Whether this node is shutting down in a quorum that can no longer elect a leader, because a majority of voters has
-   * stopped.
+   * Whether this node is shutting down and the quorum can no longer elect a leader, because a majority of the voters
+   * have already stopped.
    */
   get isStranded(): boolean {
     return this.#core.isLeaving && this.#poller.lacksMajority;
@@ -212,7 +212,10 @@ export class KRaftNode {
     return this.#alone(() => this.#requests.endQuorumEpoch(request));
   }
 
-  /** Resolves when there are records or another update for the replica, or when `maxWaitMs` expires. */
+  /**
+   * Handles a fetch from another replica. Resolves once there are new records or other changes to report, or when
+   * `maxWaitMs` expires.
+   */
   async fetch(request: FetchRequest): Promise<FetchResponse> {
     const core = this.#core;
     const now = await this.#alone(() => this.#requests.fetch(request));
@@ -263,8 +266,8 @@ export class KRaftNode {
   // Lifecycle
 
   /**
-   * Prepares for shutdown. The node still participates in the quorum, but detects sooner whether a majority of voters
-   * has stopped too.
+   * Prepares for shutdown. The node keeps taking part in the quorum, but from now on it checks more quickly whether a
+   * majority of the voters have stopped as well.
    */
   leave(): void {
     this.#core.isLeaving = true;
@@ -303,7 +306,8 @@ export class KRaftNode {
   }
 
   async committedOrFailed(): Promise<void> {
-    // Only a sole voter waits. In a larger quorum, the wait could hang for lack of a majority.
+    // Wait for the commit only if this node is the sole voter. In a larger quorum, the wait would never end if a
+    // majority were unavailable.
     if (this.isOnlyVoter) await this.committed().catch(() => {});
   }
 
@@ -349,7 +353,7 @@ export class KRaftNode {
     try {
       for (let at = 0; at < this.#queue.length && this.#failure === undefined; ) {
         await this.#queue[at++]!();
-        // Persist and poll only once for all queued tasks.
+        // Run all queued tasks first, so that the state is persisted and messages are sent only once for all of them.
         if (at < this.#queue.length) continue;
         this.#queue = [];
         at = 0;
@@ -396,7 +400,7 @@ export class KRaftNode {
   async #flush(): Promise<void> {
     this.#isFlushing = true;
     try {
-      // Batches appended in the same event loop turn share the first flush.
+      // Wait for a microtask, so that batches appended in the same event loop turn are written by a single flush.
       await Promise.resolve();
       while (this.#core.pending.hasUnflushed && this.#failure === undefined) {
         const flushed = await this.#core.pending.flush();

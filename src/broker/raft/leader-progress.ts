@@ -28,7 +28,10 @@ export class LeaderProgress {
   readonly #local: ReplicaKey;
   readonly #timeoutMs: number;
   readonly #backoff: number;
-  /** One entry per directory: a node that lost its disk is a different replica with a different log. */
+  /**
+   * The replicas, with one entry per directory ID. A node whose disk was replaced has a different log, so it counts as
+   * a different replica.
+   */
   #replicas: Replica[] = [];
   /** When each voter last fetched or responded to BeginQuorumEpoch. */
   readonly #lastContactMs = new Map<number, number>();
@@ -41,7 +44,7 @@ export class LeaderProgress {
     readonly epochStartOffset: number;
     readonly granting: readonly number[];
     readonly fetchTimeoutMs: number;
-    /** Multiplies the check-quorum timeout until the first commit. */
+    /** A factor that extends the check-quorum timeout until this leader has committed its first record. */
     readonly backoff?: number;
     readonly nowMs: number;
   }) {
@@ -97,8 +100,8 @@ export class LeaderProgress {
       this.#lastContactMs.set(key.id, nowMs);
       this.#fetched.add(key.id);
     }
-    // The leader counts towards the majority if it is a voter. The deadline is extended even for a sole voter, because
-    // the fetching replica may become a second voter.
+    // The leader counts toward the majority if it is a voter. Extend the deadline even if the leader is the sole voter,
+    // because the deadline will take effect if the fetching replica becomes a second voter.
     const needed = majorityOf(voters) - (isVoter(voters, this.#local) ? 1 : 0);
     if (this.#fetched.size < needed) return;
     this.#fetched = new Set();
@@ -112,16 +115,16 @@ export class LeaderProgress {
   }
 
   /**
-   * Records a voter's response to BeginQuorumEpoch. Errors count too, because a node that lost its directory would
-   * reject every retry.
+   * Records a voter's response to BeginQuorumEpoch. An error response also counts as contact, because retrying at once
+   * is pointless: a node that has lost its directory would reject every attempt.
    */
   recordBeginEpochResponse(id: number, nowMs: number): void {
     this.#lastContactMs.set(id, nowMs);
   }
 
   /**
-   * The voters that have not fetched for `periodMs` and so need a BeginQuorumEpoch request, sent at most once per
-   * period.
+   * Returns the voters that need a BeginQuorumEpoch request because they have not fetched for `periodMs`. Each voter is
+   * sent at most one such request per period.
    */
   needingBeginEpoch(voters: Voters, nowMs: number, periodMs: number): Voters {
     return voters.filter(
@@ -149,7 +152,7 @@ export class LeaderProgress {
       .sort((a, b) => this.#endOffset(b) - this.#endOffset(a));
   }
 
-  /** @param originMs the wall-clock time at which the monotonic time was 0 */
+  /** @param originMs the wall-clock time that corresponds to monotonic time 0, used to convert timestamps */
   describe(voters: Voters, leaderEnd: number, nowMs: number, originMs = 0) {
     const timestamp = (ms = -1): number => (ms < 0 ? -1 : originMs + ms);
     const description = (key: ReplicaKey): ReplicaDescription => {

@@ -50,7 +50,7 @@ export function readBatch(view: BatchView): LoggedBatch {
   return { baseOffset, lastOffset, epoch: partitionLeaderEpoch, timestamp: maxTimestamp, controls, frames };
 }
 
-/** What `readBatch` returns for a control record that this replica writes. */
+/** Converts a control record that this replica writes to the form in which `readBatch` would return it. */
 export function loggedControl(control: KRaftControl): LoggedControl {
   if (control.type === 'kraftVersion') return { type: control.type, kraftVersion: control.value.kRaftVersion ?? 0 };
   if (control.type === 'kraftVoters') return { type: control.type, voters: (control.value.voters ?? []) as Voters };

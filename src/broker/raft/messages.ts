@@ -1,6 +1,6 @@
 /**
- * The messages exchanged between metadata log replicas: Kafka's messages, flattened because there is only one
- * partition. `wire.ts` converts them to Kafka's schemas.
+ * The messages exchanged between replicas of the metadata log. They match Kafka's messages, but without the topic and
+ * partition arrays, because there is only one partition. `wire.ts` converts them to and from Kafka's schemas.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { ReplicaKey } from './replica-key.ts';
@@ -169,7 +169,10 @@ export interface Peer {
   readonly endpoints: readonly VoterEndpoint[];
 }
 
-/** Sends a request once the state is persisted, and returns when to poll next. */
+/**
+ * Queues a request to be sent once the quorum state has been persisted. The return value tells the caller when to poll
+ * again.
+ */
 export type Send = <A extends RaftApi>(
   peer: Peer,
   api: A,
@@ -187,8 +190,8 @@ export class NodeDownError extends KafkaError {
 /** Sends requests to other replicas: over TCP in production, simulated in tests. */
 export interface RaftNetwork {
   /**
-   * Rejects if there is no response: with `NodeDownError` if the peer is down, or with another `KafkaError` if the
-   * whole request was rejected.
+   * Sends a request and resolves with the response. Rejects with `NodeDownError` if the peer is down, or with another
+   * `KafkaError` if no response arrives or the whole request is rejected.
    */
   send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>>;
 }

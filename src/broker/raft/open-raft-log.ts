@@ -12,7 +12,10 @@ import { MAX_BATCH_BYTES, METADATA_TOPIC_ID, type RaftLog } from './raft-log.ts'
 
 const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
 
-/** Records are deleted only if a snapshot contains them, and any timestamp is accepted. */
+/**
+ * The config of the metadata log. Retention is disabled, because records may be deleted only once a snapshot contains
+ * them. Records with any timestamp are accepted.
+ */
 const metadataLogConfig: LogConfig = {
   ...defaultLogConfig,
   segmentMs: WEEK_MS,
@@ -34,7 +37,10 @@ export interface RaftLogOptions {
   readonly logger: Logger;
 }
 
-/** As in Kafka, validates the whole log on every startup, since it is read anyway. */
+/**
+ * Opens the metadata log. As in Kafka, the whole log is validated on every startup, which costs little because it has
+ * to be read anyway.
+ */
 export async function openRaftLog({ segments, ...options }: RaftLogOptions): Promise<RaftLog> {
   const isNew = !options.fs.startup.list(options.directory).some(({ name }) => name.endsWith('.log'));
   const log = await Log.open({

@@ -69,7 +69,8 @@ export class OwnMembership {
         );
       };
     if (namesake !== undefined) {
-      // This node's disk was replaced. Its old directory is still a voter, and will never respond again.
+      // This node's disk was replaced. The voter set still lists the node with its old directory ID, and that replica
+      // will never respond again.
       const voter = voterKey(namesake);
       const what = `removing this node's earlier directory, ${describeReplica(voter)}, from`;
       return this.#send(state.leader, 'removeVoter', { clusterId, voter }, report(what));

@@ -34,7 +34,7 @@ export class PeerRequests {
     if (connection.token !== 0) {
       const leftMs = connection.sentMs + this.#config.requestTimeoutMs - nowMs;
       if (leftMs > 0) return leftMs;
-      // The request timed out, so ignore a late response.
+      // The request has timed out. Clear its token, so that a late response is ignored.
       connection.token = 0;
     }
     if (connection.refused !== undefined && connection.refused !== api) return 0;

@@ -80,8 +80,8 @@ export class PendingAppends {
   }
 
   /**
-   * Rejects all uncommitted appends after leadership is lost. They are still flushed, and the next leader may keep
-   * them.
+   * Rejects all uncommitted appends when this replica loses leadership. Their records are still flushed to the log, and
+   * may yet be committed by the next leader.
    */
   lose(): void {
     const lost = new KafkaError('NOT_CONTROLLER', 'this node is no longer the metadata quorum leader');

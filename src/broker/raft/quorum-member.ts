@@ -17,7 +17,10 @@ import type { VoterHistory } from './voter-history.ts';
 import { electionTurnMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
 import { Votes } from './votes.ts';
 
-/** A resignation and an election take one epoch each, so the backoff starts in the third epoch. */
+/**
+ * The number of epochs without a commit that are tolerated before timeouts are extended. A normal leader change uses
+ * two epochs: one for the resignation and one for the election.
+ */
 const EPOCHS_WITHOUT_BACKOFF = 2;
 const MAX_BACKOFF = 16;
 
@@ -69,8 +72,8 @@ export class QuorumMember {
   }
 
   /**
-   * The factor by which the election and fetch timeouts are extended. An election takes several consecutive disk
-   * writes, so with fixed timeouts, slow voters would never complete one (ADR 0101).
+   * The factor by which the election and fetch timeouts are extended. An election requires several consecutive disk
+   * writes, so with fixed timeouts, voters with slow disks might never manage to elect a leader (ADR 0101).
    */
   get #backoff(): number {
     return Math.min(2 ** Math.max(this.#epochsWithoutCommit - EPOCHS_WITHOUT_BACKOFF, 0), MAX_BACKOFF);
@@ -104,7 +107,8 @@ export class QuorumMember {
     const isSameEpoch = epoch === state.epoch;
     const votedKey = isSameEpoch && 'votedKey' in state ? state.votedKey : null;
     let deadlineMs = this.#electionDeadline();
-    // The election timeout is reset when this replica loses its own election, but not when other replicas start one.
+    // Reset the election timeout only if this replica has lost its own election. Keep the existing deadline when
+    // another replica starts an election.
     if (state.name === 'unattached' || state.name === 'candidate' || state.name === 'resigned') {
       deadlineMs = state.deadlineMs;
     } else if (state.name === 'prospective' && !state.votes.isRejected && state.deadlineMs > this.#nowMs) {
@@ -153,9 +157,9 @@ export class QuorumMember {
   }
 
   /**
-   * A replica that has an empty log or is still catching up needs a unanimous vote, because it may have lost its disk.
-   * Otherwise it could become a leader that truncates committed records. This does not apply if voters are identified
-   * by directory ID (KIP-853).
+   * A candidate whose log is empty or that is still catching up needs a unanimous vote. It may have lost its disk, and
+   * as leader it would make the other replicas truncate committed records. This rule is unnecessary if voters are
+   * identified by directory ID (KIP-853).
    */
   #newVotes(): Votes {
     const { voters, kraftVersion } = this.#history;
@@ -287,17 +291,23 @@ export class QuorumMember {
 export type QuorumStateName = 'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned';
 
 export const quorumTransitions: Readonly<Record<QuorumStateName, readonly QuorumStateName[]>> = {
-  // Triggers, in order: higher epoch or vote cast; election timeout; sole voter; leader discovered.
+  // The replica stays unattached on a higher epoch or after voting. It becomes prospective on an election timeout, a
+  // candidate if it is the sole voter, and a follower when it discovers the leader.
   unattached: ['unattached', 'prospective', 'candidate', 'follower'],
-  // Triggers, in order: higher epoch or too few pre-votes; vote cast; majority of pre-votes; leader discovered.
+  // The replica becomes unattached on a higher epoch or too few pre-votes, and stays prospective after voting. It
+  // becomes a candidate with a majority of pre-votes, and a follower when it discovers the leader.
   prospective: ['unattached', 'prospective', 'candidate', 'follower'],
-  // Triggers, in order: higher epoch; election timeout; majority of votes; leader discovered.
+  // A candidate becomes unattached on a higher epoch, prospective on an election timeout, the leader with a majority of
+  // votes, and a follower when it discovers another leader.
   candidate: ['unattached', 'prospective', 'leader', 'follower'],
-  // Triggers, in order: higher epoch; leader of a higher epoch; shutdown, lost majority or removal from the voter set.
+  // A leader becomes unattached on a higher epoch, or a follower if that epoch's leader is known. It resigns when it
+  // shuts down, loses contact with the majority, or is removed from the voter set.
   leader: ['unattached', 'follower', 'resigned'],
-  // Triggers, in order: higher epoch; fetch timeout; sole voter; new leader.
+  // A follower becomes unattached on a higher epoch, prospective on a fetch timeout, and a candidate if it is the sole
+  // voter. It stays a follower when it discovers a new leader.
   follower: ['unattached', 'prospective', 'candidate', 'follower'],
-  // Triggers, in order: higher epoch or election timeout; sole voter; leader of a higher epoch.
+  // A resigned leader becomes unattached on a higher epoch or an election timeout, a candidate if it is the sole voter,
+  // and a follower when it discovers the leader of a higher epoch.
   resigned: ['unattached', 'candidate', 'follower'],
 };
 

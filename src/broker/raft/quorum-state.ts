@@ -1,6 +1,6 @@
 /**
  * The `quorum-state` file stores a node's epoch, vote and leader. Each change is persisted before the node acts on it,
- * so that no node leads or votes twice in an epoch.
+ * so that even after a crash, a node never votes twice or becomes leader twice in the same epoch.
  */
 import { join } from 'node:path';
 import type { FileSystem } from '../../common/platform/files/file-system.ts';
@@ -32,7 +32,7 @@ export type QuorumStateForm =
   | { readonly kraftVersion: 0; readonly voters: readonly number[] }
   | { readonly kraftVersion: 1 };
 
-/** Stores the quorum state: in a file in production, in memory in tests. */
+/** Storage for the quorum state. Production code uses a file, and tests use an in-memory implementation. */
 export interface QuorumStateStore {
   /** Undefined if nothing was written yet. */
   read(): QuorumState | undefined;

@@ -7,7 +7,7 @@ export interface RaftConfig {
    * fetches from a majority.
    */
   readonly fetchTimeoutMs: number;
-  /** How long the leader parks a fetch when there are no new records. */
+  /** The maximum time for which the leader delays its response to a fetch when there are no new records. */
   readonly fetchMaxWaitMs: number;
   readonly requestTimeoutMs: number;
   readonly retryBackoffMs: number;
@@ -15,7 +15,7 @@ export interface RaftConfig {
   readonly fetchSnapshotMaxBytes: number;
 }
 
-/** `fetchMaxWaitMs` is Kafka's constant `MAX_FETCH_WAIT_MS`. */
+/** The default of `fetchMaxWaitMs` is the value of Kafka's `MAX_FETCH_WAIT_MS` constant. */
 export const defaultRaftConfig: RaftConfig = {
   electionTimeoutMs: 1000,
   electionBackoffMaxMs: 1000,

@@ -1,7 +1,7 @@
 /**
- * One replica of the metadata log: its state, its log, and the operations on both. `raft-requests.ts` and
- * `raft-poller.ts` decide what to change. `KRaftNode` runs their tasks one at a time, persists the state after each,
- * and only then sends the messages.
+ * One replica of the metadata log: its quorum state, its log, and the operations that change them. The decisions about
+ * which operations to perform are made in `raft-requests.ts` and `raft-poller.ts`. `KRaftNode` runs their tasks one at
+ * a time, persists the state after each task, and only then sends the resulting messages.
  */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -74,7 +74,7 @@ export class RaftCore {
   onWork: () => void = () => {};
   /** The replica's role in its epoch. */
   readonly member: QuorumMember;
-  /** The offset of the next batch. Earlier batches are written or being written. */
+  /** The offset that the next appended batch will get. All earlier batches have been written or are being written. */
   nextOffset: number;
   lastEpoch: number;
   /** The high watermark known to this replica. */
@@ -87,7 +87,7 @@ export class RaftCore {
   /** The batches that this replica has appended as leader. */
   readonly pending: PendingAppends;
   #nextDelivery: number | undefined;
-  /** When this replica last fetched from a leader or was one, on the monotonic clock. */
+  /** The last time that this replica fetched from a leader or was the leader itself, on the monotonic clock. */
   #leaderContactMs = Number.NEGATIVE_INFINITY;
 
   private constructor(options: RaftCoreOptions, history: VoterHistory, lastEpoch: number) {
@@ -120,7 +120,7 @@ export class RaftCore {
     if (log.logStartOffset > (snapshot?.endOffset ?? 0)) {
       throw new Error(
         `the metadata log begins at offset ${log.logStartOffset}, but no snapshot contains the records before it: restore the ` +
-          '.checkpoint files of the directory',
+          "directory's .checkpoint files",
       );
     }
     for await (const view of readLog(log, from, log.logEndOffset)) {
@@ -139,7 +139,7 @@ export class RaftCore {
     return this.state.epoch;
   }
 
-  /** Monotonic, like all deadlines of the quorum. */
+  /** The current time on the monotonic clock, which all quorum deadlines use. */
   get nowMs(): number {
     return steadyMs(this.options.clock);
   }
@@ -166,8 +166,8 @@ export class RaftCore {
   }
 
   /**
-   * Whether this replica leads, or was in contact with a leader within the fetch timeout. `leaderId` cannot show this,
-   * because a follower remembers its leader until another one is elected.
+   * Whether this replica is the leader or has been in contact with one within the fetch timeout. Checking `leaderId` is
+   * not enough, because a follower remembers an unreachable leader until a new one is elected.
    */
   get hasLeaderContact(): boolean {
     const { clock, config } = this.options;
@@ -186,7 +186,8 @@ export class RaftCore {
   }
 
   endpointsOf(id: number): readonly VoterEndpoint[] {
-    // A new leader advertises its endpoints before `beginEpoch` has stored them.
+    // If this node is the leader, use its current endpoints. It must advertise them even before `beginEpoch` has
+    // written them to the log.
     const isOwn = id === this.local.id && this.history.kraftVersion > 0;
     return voterWithId(isOwn ? withEndpoints(this.voters, id, this.endpoints) : this.voters, id)?.endpoints ?? [];
   }
@@ -226,7 +227,8 @@ export class RaftCore {
     if (state.name !== 'leader' || state.hasBegun) return;
     const { voters, kraftVersion } = this.history;
     const hadVoters = this.history.votersOffset !== undefined;
-    // A replica that is catching up wins only a unanimous election, so no voter has a more complete log.
+    // A replica that is catching up can win only by a unanimous vote. Since it has won, no voter has a more complete
+    // log, and it can be considered caught up.
     if (this.options.catchUp?.isPending) await this.options.catchUp.complete();
     if (this.isOnlyVoter) {
       await this.pending.settle();
@@ -295,7 +297,10 @@ export class RaftCore {
     return this.#append(buffer, frames.length, { timestamp, controls: [], frames });
   }
 
-  /** Throws RECORD_LIST_TOO_LARGE for an oversized batch, which would otherwise fail the log. */
+  /**
+   * Appends a batch. An oversized batch is rejected here with RECORD_LIST_TOO_LARGE, because a failed append would make
+   * the whole log unusable.
+   */
   #append(buffer: Buffer, count: number, content: Pick<LoggedBatch, 'timestamp' | 'controls' | 'frames'>): Appended {
     if (buffer.length > MAX_BATCH_BYTES) {
       throw new KafkaError('RECORD_LIST_TOO_LARGE', `a metadata log batch must not exceed ${MAX_BATCH_BYTES} bytes`);
@@ -343,7 +348,10 @@ export class RaftCore {
     await this.deliver();
   }
 
-  /** Delivers committed batches to the listener, preceded by a snapshot if the log no longer starts early enough. */
+  /**
+   * Delivers newly committed batches to the listener. If the next records that the listener needs have been deleted
+   * from the log, a snapshot is delivered first.
+   */
   async deliver(): Promise<void> {
     const { listener, snapshots } = this.options;
     const snapshot = snapshots.ids.at(-1);
@@ -423,7 +431,10 @@ export class RaftCore {
     this.#endsAt(end);
   }
 
-  /** Installs a complete snapshot from the leader. The log restarts after it. */
+  /**
+   * Installs a snapshot that has been fully downloaded from the leader. The local log is emptied and continues from the
+   * snapshot's end offset.
+   */
   async installSnapshot(id: OffsetAndEpoch): Promise<void> {
     await this.log.truncateFullyAndStartAt(id.endOffset);
     this.history.loadSnapshot(await readSnapshotControls(this.options.snapshots, id));

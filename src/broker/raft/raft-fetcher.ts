@@ -9,7 +9,7 @@ export class RaftFetcher {
   readonly #send: Send;
   readonly #learn: (response: LeaderView) => void;
 
-  /** @param learn updates the local state with the leader named in a response */
+  /** @param learn a callback that updates the local quorum state from the leader ID and epoch in a response */
   constructor(core: RaftCore, send: Send, learn: (response: LeaderView) => void) {
     this.#core = core;
     this.#send = send;

@@ -7,8 +7,8 @@ import type { OffsetAndEpoch } from './messages.ts';
 export interface RaftListener {
   onCommitted(batch: LoggedBatch): void;
   /**
-   * The snapshot replaces everything below `id.endOffset`. Called instead of `onCommitted` for the batches that it
-   * covers.
+   * Delivers a snapshot, which replaces all state below `id.endOffset`. `onCommitted` is not called for the batches
+   * that the snapshot covers.
    */
   onSnapshot(content: readonly LoggedBatch[], id: OffsetAndEpoch): void;
   /** Called after each fetch that leaves the listener caught up with the leader's high watermark. */

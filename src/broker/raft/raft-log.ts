@@ -28,7 +28,7 @@ export interface RaftLog {
   truncateTo(offset: number): Promise<void>;
   /** Removes all records. The next batch starts at `offset`. */
   truncateFullyAndStartAt(offset: number): Promise<void>;
-  /** Records below `offset` are in a snapshot and are no longer served. */
+  /** Advances the log start offset. Records below `offset` are covered by a snapshot and are no longer served. */
   incrementLogStartOffset(offset: number): void;
   /** Deletes segments below the log start offset. */
   deleteOldSegments(): Promise<number>;

@@ -75,9 +75,9 @@ export class RaftPoller {
   }
 
   /**
-   * Whether this replica is the sole voter and must become leader. If the previous leader has just removed itself from
-   * the voter set, this replica waits for the removal to commit, so that the leader can still respond to the
-   * RemoveRaftVoter request.
+   * Whether this replica is the sole voter and should make itself leader now. If the previous leader has just removed
+   * itself from the voter set, this replica first waits for that change to commit, so that the previous leader can
+   * still respond to the RemoveRaftVoter request.
    */
   get #electsItself(): boolean {
     const { state, isOnlyVoter, isShuttingDown, history, highWatermark = 0 } = this.#core;
@@ -85,7 +85,10 @@ export class RaftPoller {
     return state.name !== 'follower' || (history.votersOffset ?? -1) < highWatermark;
   }
 
-  /** Returns when to poll next. `Infinity` means only after the next event. */
+  /**
+   * Performs any actions that are due, and returns the time at which to poll again. `Infinity` means that no poll is
+   * needed until the next event.
+   */
   poll(): number {
     const core = this.#core;
     if (core.epoch !== this.#epoch) {
@@ -159,7 +162,7 @@ export class RaftPoller {
         core.member.becomeProspective();
         return this.poll();
       }
-      // An observer that lost its leader queries the other nodes.
+      // An observer that has lost contact with the leader asks the other nodes who the leader is now.
       return this.#discoverLeader();
     }
     const sendMs =
@@ -168,7 +171,7 @@ export class RaftPoller {
     return Math.min(sendMs, state.deadlineMs);
   }
 
-  /** Periodically sends a membership request instead of a fetch. Returns undefined if none is needed. */
+  /** Sends a membership request in place of the next fetch, if one is due. Returns undefined if no request was sent. */
   #pollMembership(state: Follower): number | undefined {
     const core = this.#core;
     if (core.nowMs < state.membershipCheckMs || this.#peers.waitMs(state.leader.id) > 0) return undefined;
@@ -186,7 +189,8 @@ export class RaftPoller {
       core.member.becomeProspective();
       return this.poll();
     }
-    // A rejected candidate waits for its election timeout. Otherwise two candidates could keep rejecting each other.
+    // A candidate that has lost the election waits for its election timeout before trying again. Otherwise two
+    // candidates could keep rejecting each other.
     return Math.min(state.votes.isRejected ? NEVER : this.#askForVotes(state, false), state.deadlineMs);
   }
 
@@ -218,7 +222,7 @@ export class RaftPoller {
   #pollResigned(state: Resigned): number {
     const core = this.#core;
     if (core.nowMs >= state.deadlineMs) {
-      // Bump the epoch: a replica must not vote in an epoch that it led.
+      // Move to the next epoch, because a replica must not vote in an epoch in which it was the leader.
       core.member.becomeUnattached(core.epoch + 1);
       return this.poll();
     }
@@ -270,8 +274,8 @@ export class RaftPoller {
   #voted({ id }: Peer, asked: Candidate | Prospective, response: VoteResponse): void {
     this.#learn(response);
     const { state } = this.#core;
-    // Ignore responses from earlier elections. Compare `votes` rather than the state, which is replaced when a vote is
-    // cast.
+    // Ignore responses that belong to an earlier election. The election is identified by its `votes` object, because
+    // the state object is replaced whenever this replica casts a vote.
     const isSame = state.name === asked.name && state.epoch === asked.epoch && state.votes === asked.votes;
     if (!isSame) return;
     // Voters that do not support pre-vote count as granting it (KIP-996).
@@ -283,7 +287,7 @@ export class RaftPoller {
     this.#learn(response);
     const { state } = this.#core;
     if (state.name === 'leader') state.progress.recordBeginEpochResponse(id, this.#core.nowMs);
-    // The node now has a different directory ID, so it can no longer vote as this voter.
+    // The node's directory ID no longer matches its entry in the voter set, so it cannot vote. Count it as down.
     if (response.error === 'INVALID_VOTER_KEY') this.#down.add(id);
   }
 
@@ -315,8 +319,8 @@ export class RaftPoller {
         if (leaderEpoch > this.#core.epoch) this.#core.member.becomeUnattached(leaderEpoch);
         return;
       }
-      // Ignore responses that name the leader this replica just lost contact with. Otherwise two followers that time
-      // out together would keep redirecting each other to the dead leader.
+      // Ignore responses that point to the leader with which this replica has just lost contact. Otherwise two
+      // followers that time out together would keep redirecting each other to the dead leader.
       const { state } = this.#core;
       if (state.name === 'prospective' && state.leader?.id === leaderId && state.epoch === leaderEpoch) return;
       this.#requests.observeLeader(leaderId, leaderEpoch, leaderEndpoints);
@@ -347,9 +351,10 @@ export class RaftPoller {
     const { state, nowMs } = this.#core;
     if (isDown) this.#down.add(id);
     if (state.name === 'follower' && state.leader.id === id) {
-      // The next fetch will show whether the leader's process has exited.
+      // Retry the fetch immediately to find out whether the leader's process has exited.
       if (state.hasFetched) this.#peers.retryNow(id);
-      // Another voter may have noticed the failure first and need this replica's vote.
+      // Clear `hasFetched` so that this replica grants pre-votes. Another voter may have noticed the leader's failure
+      // first and started an election.
       state.hasFetched = false;
       if (isDown) {
         const { voters, local, options } = this.#core;

@@ -30,8 +30,8 @@ import { sameSnapshot } from './snapshot-store.ts';
 import { isVoter, voterKey } from './voter-set.ts';
 
 /**
- * The largest accepted epoch jump. Accepting an epoch near the protocol maximum of 2^31 − 1 would leave no epochs for
- * later elections.
+ * The largest epoch increase that this replica accepts from another node. Accepting an epoch near the protocol maximum
+ * of 2^31 − 1 would leave no epochs for future elections.
  */
 const MAX_EPOCHS_AHEAD = 1_000_000;
 const CLOCK_JITTER_MS = 50;
@@ -51,7 +51,8 @@ export class RaftRequests {
     this.#checkCluster(request);
     const { replica, replicaEpoch, lastOffset, lastOffsetEpoch, preVote } = request;
     const refused = (error: ErrorName): VoteResponse => ({ ...core.view(error), voteGranted: false });
-    // A candidate has just bumped its epoch and cannot have records from it. A pre-vote does not bump the epoch.
+    // A candidate has just incremented its epoch, so its log cannot contain records from that epoch. That does not
+    // apply to a pre-vote, which does not increment the epoch.
     const isEpochImpossible = preVote ? lastOffsetEpoch > replicaEpoch : lastOffsetEpoch >= replicaEpoch;
     if (lastOffset < 0 || lastOffsetEpoch < 0 || isEpochImpossible) return refused('INVALID_REQUEST');
     const error = this.#validateVoterRequest(replica.id, replicaEpoch);
@@ -65,7 +66,10 @@ export class RaftRequests {
     return { ...core.view(), voteGranted };
   }
 
-  /** Whether this replica is catching up and cannot rule out that the candidate lacks committed records. */
+  /**
+   * Whether this replica must withhold its vote because it is still catching up and the candidate might be missing
+   * committed records.
+   */
   #withholdsVote(candidateId: number, logEnd: OffsetAndEpoch): boolean {
     const { catchUp, logger } = this.#core.options;
     if (catchUp === undefined || this.#core.history.kraftVersion > 0) return false;
@@ -181,7 +185,8 @@ export class RaftRequests {
     const core = this.#core;
     const { state } = core;
     if (state.name !== 'leader') {
-      // Before the first election, the other initial voters learn the voter set from this response (ADR 0039).
+      // Before the first election, list the voters in the response, because that is how the other initial voters learn
+      // the voter set (ADR 0039).
       const nodes = core.nextOffset === 0 ? core.voters : [];
       const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
       const voters = nodes.map((voter) => ({ ...voterKey(voter), ...unknown }));
@@ -195,14 +200,20 @@ export class RaftRequests {
     };
   }
 
-  /** Ignores jitter between the two clocks, so that a fetch has the same timestamp in consecutive responses. */
+  /**
+   * Returns the offset between the wall clock and the monotonic clock. Small fluctuations are ignored, so that
+   * consecutive responses report the same timestamp for the same fetch.
+   */
   #wallClockOrigin(): number {
     const originMs = this.#core.options.clock.now() - this.#core.nowMs;
     if (Math.abs(originMs - this.#originMs) > CLOCK_JITTER_MS) this.#originMs = originMs;
     return this.#originMs;
   }
 
-  /** Learns the leader of a new epoch, or of the current one if it was unknown. */
+  /**
+   * Records a leader that another replica has reported, either for a newer epoch or for the current epoch if its leader
+   * was not known yet.
+   */
   observeLeader(leaderId: number, epoch: number, endpoints: readonly VoterEndpoint[]): void {
     const core = this.#core;
     const { state } = core;
@@ -288,7 +299,7 @@ export class RaftRequests {
     this.#warnings.warn('another cluster', (leftOut) =>
       logger.warn(
         { clusterId, leftOut },
-        'a node from another cluster is using this node as its controller. If this node has lost its disk, it has bootstrapped ' +
+        'a node from another cluster is using this node as its controller. If this node lost its disk, it has mistakenly bootstrapped ' +
           'a second cluster: empty its directories, and start it with the right CLUSTER_ID or with --join',
       ),
     );
@@ -318,7 +329,10 @@ export class RaftRequests {
     return id === local.id && (directoryId === NO_DIRECTORY || directoryId === local.directoryId);
   }
 
-  /** The more up to date this replica's log, the sooner it starts an election. */
+  /**
+   * Returns how long to wait before starting an election after the leader has resigned. The more up to date this
+   * replica's log is, the shorter the wait.
+   */
   #backoffMs(preferred: readonly ReplicaKey[]): number {
     const { local, options, voters } = this.#core;
     const { electionBackoffMaxMs } = options.config;

@@ -5,7 +5,7 @@ import type { Random } from '../../common/platform/random.ts';
 import { checkpointName } from './checkpoint.ts';
 import type { OffsetAndEpoch } from './messages.ts';
 
-/** A snapshot that is being written. `freeze` makes it valid; otherwise it is discarded. */
+/** A snapshot that is still being written. It becomes a valid snapshot only when `freeze` is called. */
 export interface PartialSnapshot {
   readonly id: OffsetAndEpoch;
   readonly size: number;
@@ -15,7 +15,7 @@ export interface PartialSnapshot {
   abandon(): Promise<void>;
 }
 
-/** Stores snapshots: in a directory in production, in memory in simulation. */
+/** Storage for snapshots. Production code uses a directory, and simulations use an in-memory implementation. */
 export interface SnapshotStore {
   /** The complete snapshots, oldest first. */
   readonly ids: readonly OffsetAndEpoch[];
@@ -27,10 +27,10 @@ export interface SnapshotStore {
 
 const NAME = /^(\d{20})-(\d{10})\.checkpoint$/;
 const PARTIAL = /^\d{20}-\d{10}-?\d*\.checkpoint\.part$/;
-/** Kafka renames a snapshot before it deletes it. */
+/** Matches a snapshot that Apache Kafka has renamed in preparation for deleting it. */
 const DELETED = /^\d{20}-\d{10}\.checkpoint\.deleted$/;
 
-/** Matches a snapshot, even while it is being written or deleted. */
+/** Whether a file name belongs to a snapshot, including one that is still being written or deleted. */
 export function isSnapshotFile(name: string): boolean {
   return [NAME, PARTIAL, DELETED].some((pattern) => pattern.test(name));
 }
@@ -88,7 +88,7 @@ export class SnapshotFiles implements SnapshotStore {
   }
 
   async read(id: OffsetAndEpoch, position: number, length: number): Promise<Buffer> {
-    // Apache Kafka makes its snapshots read-only.
+    // Open the file read-only, because Apache Kafka removes write permission from its snapshot files.
     const file = await this.#fs.open(this.#path(id), { readOnly: true });
     try {
       const buffer = Buffer.allocUnsafe(length);

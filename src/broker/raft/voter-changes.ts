@@ -33,7 +33,7 @@ export class VoterChanges {
   readonly #alone: Alone;
   /** The listener that voters use to reach each other. */
   readonly #listenerName: string;
-  /** While a voter change is in progress, the state of the leader that started it. */
+  /** The leader state in which the current voter change was started, or undefined if no change is in progress. */
   #under: Leader | undefined;
 
   constructor(core: RaftCore, poller: RaftPoller, alone: Alone, listenerName: string) {

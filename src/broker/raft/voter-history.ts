@@ -1,6 +1,6 @@
 /**
- * The history of kraft.version and the voter set, by log offset. The latest entry takes effect as soon as it is written
- * (KIP-853), and is removed if the log is truncated below it.
+ * Tracks how kraft.version and the voter set have changed, by log offset. A change takes effect as soon as it is
+ * written, without waiting for the commit (KIP-853), and is undone if log truncation removes it.
  */
 import type { LoggedControl, Voters } from './logged-batch.ts';
 
@@ -9,7 +9,7 @@ interface Entry<T> {
   readonly value: T;
 }
 
-/** The pseudo-offset of values that come from a snapshot or the configuration. */
+/** The placeholder offset for values that come from a snapshot or from the configuration rather than from the log. */
 const BEFORE_LOG = -1;
 
 export class VoterHistory {

@@ -10,7 +10,10 @@ export function voterKey(voter: Voter): ReplicaKey {
   return { id: voter.voterId, directoryId: voter.voterDirectoryId };
 }
 
-/** A voter without a directory ID (kraft.version 0) matches any directory of its node. */
+/**
+ * Whether a replica is in the voter set. With kraft.version 0, voters have no directory ID, so only the node ID is
+ * compared.
+ */
 export function isVoter(voters: Voters, key: ReplicaKey): boolean {
   return voters.some(
     ({ voterId, voterDirectoryId }) =>
@@ -44,7 +47,10 @@ export function withoutVoter(voters: Voters, key: ReplicaKey): Voters | undefine
   return rest.length === voters.length || rest.length === 0 ? undefined : rest;
 }
 
-/** Replaces the voter with the same ID and directory; undefined if there is none. */
+/**
+ * Returns the voter set with `updated` in place of the voter that has the same node ID and directory ID, or undefined
+ * if there is no such voter.
+ */
 export function withUpdatedVoter(voters: Voters, updated: Voter): Voters | undefined {
   if (!isVoter(voters, voterKey(updated))) return undefined;
   return voters.map((voter) => (voter.voterId === updated.voterId ? updated : voter));

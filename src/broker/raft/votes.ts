@@ -17,7 +17,7 @@ export class Votes {
     if (isVoter(voters, self)) this.#responses.set(self.id, true);
   }
 
-  /** Ignores non-voters and duplicate responses. */
+  /** Records a voter's response. Responses from non-voters and duplicate responses are ignored. */
   record(id: number, granted: boolean): void {
     if (!this.#voters.some(({ voterId }) => voterId === id) || this.#responses.has(id)) return;
     this.#responses.set(id, granted);

@@ -21,8 +21,8 @@ export interface Exchange<A extends RaftApi, Req extends Message = Message, Res 
   readonly response: Res;
   encode(request: RequestOf<A>): Encodable<Req>;
   /**
-   * `listenerName` is the listener that received the request; responses contain endpoints for that listener only.
-   * Throws `DecodeError`.
+   * Converts a Kafka response to the internal form. Throws `DecodeError`. A response contains endpoints only for the
+   * listener that the request was sent to, whose name is `listenerName`.
    */
   decode(response: Decoded<Res>, listenerName: string): ResponseOf<A>;
 }
@@ -225,7 +225,7 @@ function topic<P>(partition: P): { topicName: string; partitions: P[] }[] {
   return [{ topicName: METADATA_TOPIC, partitions: [partition] }];
 }
 
-/** The metadata log partition; undefined if the whole request was rejected. */
+/** Returns the response's entry for the metadata log partition, or undefined if the whole request was rejected. */
 function onlyPartition<P>(response: {
   readonly errorCode: number;
   readonly topics: readonly { readonly partitions: readonly P[] }[];
@@ -263,7 +263,10 @@ function view(
   return { error: errorName(errorCode), leaderId, leaderEpoch, leaderEndpoints };
 }
 
-/** Returns undefined for an absent field, which decodes with all values set to −1. */
+/**
+ * Converts an optional field to undefined if it was absent. The decoder represents an absent field by setting all of
+ * its values to −1.
+ */
 function meant(offset: OffsetAndEpoch | undefined): OffsetAndEpoch | undefined {
   if (offset === undefined || (offset.endOffset < 0 && offset.epoch < 0)) return undefined;
   return { endOffset: offset.endOffset, epoch: offset.epoch };

@@ -6,7 +6,10 @@ import type { Partition } from './partition.ts';
 export interface ConsumerLocation {
   /** `client.rack` */
   readonly rack: string;
-  /** The consumer's listener. It cannot reach brokers that lack this listener. */
+  /**
+   * The name of the listener that the consumer connected to. The consumer cannot be redirected to a broker that does
+   * not have this listener.
+   */
   readonly listenerName: string;
 }
 

@@ -1,10 +1,13 @@
 import { FairMemory } from '../../common/collections/fair-pool.ts';
 
-/** The client name under which follower fetches are accounted. */
+/** The client name used to account for the memory of all follower fetches. */
 export const FOLLOWERS = 'followers';
 /** The client name for the broker's internal reads. */
 export const THIS_BROKER = 'this broker';
-/** The fraction of the limit that followers can use even when consumers have exhausted it. */
+/**
+ * The fraction of the memory limit that is always available to followers, even when consumers have used up the whole
+ * limit.
+ */
 const FOLLOWERS_RESERVE = 1 / 8;
 
 /**

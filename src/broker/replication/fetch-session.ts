@@ -23,7 +23,7 @@ interface FetchSession {
   readonly partitions: Map<string, CachedPartition>;
   lastUsedMs: number;
   epoch: number;
-  /** Completes the session's latest fetch if it is parked. */
+  /** Ends the wait of the session's most recent fetch, if that fetch is still waiting for records. */
   endWait: () => void;
 }
 
@@ -47,13 +47,13 @@ export interface FetchContext {
   readonly sessionId: number;
   readonly partitions: readonly FetchPartition[];
   /**
-   * Registers a parked fetch. If a follower pipelines the session's next request, `end` is called so that the new
-   * request is not stuck behind the parked one.
+   * Registers a fetch that is waiting for records. If a follower sends the session's next request in the meantime,
+   * `end` is called so that the new request does not have to queue behind the waiting one.
    */
   waits(end: () => void): void;
   /**
-   * Updates the session with `outcomes`, which must be in the order of `partitions`. Returns the session ID and which
-   * results to send.
+   * Updates the session with the fetch's `outcomes`, which must be in the same order as `partitions`. Returns the
+   * session ID and, for each partition, whether to include it in the response.
    */
   settle(outcomes: readonly FetchPartitionOutcome[]): { errorCode: number; sessionId: number; send: boolean[] };
 }
@@ -234,7 +234,8 @@ export class FetchSessionCache {
       if (oldest === undefined || session.lastUsedMs < oldest.lastUsedMs) oldest = session;
       const settled = now - session.createdMs > STALE_AFTER_MS;
       const ofConsumer = session.owner !== FOLLOWERS;
-      // If a slot is free but the client has exceeded its share, the client may evict only its own sessions.
+      // If the cache has a free slot and the only problem is that the client has exceeded its own share, the client may
+      // evict only its own sessions.
       const evictable = isFollower
         ? ofConsumer || settled
         : settled && ofConsumer && (!hasSlot || session.owner === owner);
@@ -285,16 +286,18 @@ function failed(errorCode: number): FetchContext {
 }
 
 /**
- * The high watermark that the client knows after this result. Returns −1 after an error or a diverging epoch, where
- * clients ignore the value, so that the next response resends it.
+ * Returns the high watermark that the client will know once it has received this result. Clients ignore the high
+ * watermark in a result with an error or a diverging epoch, so this returns −1 in those cases, which makes the next
+ * response send it again.
  */
 function knownHighWatermark({ errorCode, mustRespond, highWatermark }: FetchPartitionOutcome): number {
   return errorCode !== ErrorCode.NONE || mustRespond ? -1 : highWatermark;
 }
 
 /**
- * Returns whether the response includes the partition. Partitions with records move to the end of the session, for
- * fairness.
+ * Updates the session's cached state for a partition, and returns whether the response must include that partition.
+ * Partitions that returned records are moved to the end of the session's order, so that the others are read first next
+ * time.
  */
 function updateCached(session: FetchSession, cached: CachedPartition, outcome: FetchPartitionOutcome): boolean {
   const hasError = outcome.errorCode !== ErrorCode.NONE;

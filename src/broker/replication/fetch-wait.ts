@@ -1,6 +1,6 @@
 /**
- * The completion condition of a parked fetch: enough bytes in its partitions, finished remote storage reads, or a
- * change to a partition's leader or log start offset.
+ * Decides when a waiting fetch should complete: when its partitions have enough bytes, when its remote storage reads
+ * have finished, or when a partition's leader or log start offset changes.
  */
 import type { Isolation } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
@@ -14,7 +14,9 @@ export interface Standing {
   readonly readableBytes: number;
 }
 
-/** The result of the initial read, which is the baseline for the wait. */
+/**
+ * The result of a fetch's first read of a partition. While the fetch waits, changes are measured against this result.
+ */
 export interface Found {
   /** Undefined if the partition could not be read, in which case the fetch does not wait. */
   readonly standing: Standing | undefined;
@@ -79,10 +81,11 @@ export class FetchWait {
     if (partition.log.logStartOffset !== found.logStartOffset) return true;
     if (found.pending !== undefined) return false;
     if (partition.endOffset(this.#isolation) <= endOffset || this.#isHeldBack(partition)) return false;
-    // An open transaction is holding back records of unknown size, so the wait ends as soon as any are released.
+    // Records that an open transaction was holding back have become readable. Their size is unknown, so end the wait
+    // now.
     if (this.#isolation === 'lastStable' && endOffset < found.highWatermark) return true;
-    // A new leader can commit records that were already in its log. `readableBytes` misses those, so count at least one
-    // byte.
+    // A new leader can commit records that were already in its log. `readableBytes` does not include those records, so
+    // count at least one byte whenever the readable end offset advances.
     const bytes = Math.max(partition.readableBytes(this.#isolation) - readableBytes, 1);
     this.#bytes += bytes - (this.#added.get(found) ?? 0);
     this.#added.set(found, bytes);

@@ -24,7 +24,7 @@ export interface FetchPorts {
   readonly buffers: BufferPool;
 }
 
-/** Who is fetching, and with which limits. */
+/** The identity of the reader and the limits that apply to its fetch. */
 export interface FetchOptions {
   /** The client whose `FetchMemory` share is charged for the records. */
   readonly client: string;
@@ -36,7 +36,7 @@ export interface FetchOptions {
   readonly follower: { readonly brokerId: number; readonly brokerEpoch: number } | undefined;
   /** The replication throttle. Applies only to follower fetches. */
   readonly throttle: ReplicationThrottle | undefined;
-  /** Whether a follower replica may serve the fetch too. */
+  /** Whether this fetch may be served by a follower as well as by the leader. */
   readonly readsAnyReplica: boolean;
   /** Returns the preferred read replica, if the reader should use one instead of this leader. */
   readonly closestReplica: ((partition: Partition, fetchOffset: number) => number | undefined) | undefined;
@@ -66,7 +66,10 @@ export interface FetchOutcome {
 /** The result for each partition; null if the client has disconnected. */
 export type FetchReads = readonly PartitionRead[] | null;
 
-/** Responses smaller than this release their memory immediately instead of after they are sent. */
+/**
+ * For a response smaller than this, the fetch memory is released immediately rather than after the response has been
+ * sent.
+ */
 const UNCOUNTED_BYTES = 1024;
 
 interface Progress {
@@ -99,8 +102,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Returns the results in partition order. Returns the fetch itself as a promise if it must wait for the connection, a
-   * file read or new records.
+   * Starts the fetch and returns the results in partition order. If the fetch has to wait for the connection, a file
+   * read or new records, it returns itself instead, and the caller can await it like a promise.
    */
   start(): FetchReads | this {
     const reads = this.#read();
@@ -138,7 +141,10 @@ export class Fetch extends SyncPromise<FetchReads> {
     this.resolve(reads);
   }
 
-  /** Only one batch per response may exceed the limits, even if the request is served in several parts. */
+  /**
+   * Records whether the response now contains any records. Only the first batch in a response may exceed the size
+   * limits, even if the request is handled in several parts.
+   */
   #noteRecords(reads: FetchReads): void {
     this.#response.hasRecords ||= reads?.some(({ recordsBytes }) => recordsBytes > 0) ?? false;
   }
@@ -160,8 +166,8 @@ export class Fetch extends SyncPromise<FetchReads> {
       bytes += availableBytes;
       isPending ||= pending !== undefined;
     }
-    // As in Kafka, a fetch waits for remote storage regardless of `maxWaitMs`. Unlike in Kafka, it skips the wait if it
-    // has other records.
+    // As in Kafka, a fetch waits for a remote storage read regardless of `maxWaitMs`. Unlike in Kafka, it does not wait
+    // if it already has records from other partitions.
     if (isPending) return bytes === 0 || reads.some(isRepeated);
     return this.#options.maxWaitMs > 0 && bytes < this.#minBytes;
   }
@@ -172,9 +178,10 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Parks the fetch until it is satisfied, times out or loses its connection, and then reads again. A single-partition
-   * fetch is re-read synchronously, so that the consumer gets new records before the producer gets its acknowledgement.
-   * Other fetches are re-read in a microtask, after all their partitions have been updated.
+   * Parks the fetch until it has enough data, times out or loses its connection, and then reads again. A
+   * single-partition fetch is re-read synchronously, so that the consumer gets the new records before the producer gets
+   * its acknowledgement. A multi-partition fetch is re-read in a microtask, after all of its partitions have been
+   * updated.
    */
   #park(reads: readonly PartitionRead[]): void {
     const pending = reads.find((read) => read.pending !== undefined)?.pending;
@@ -292,8 +299,9 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Returns the cached result if the partition is unchanged, since followers fetch thousands of mostly idle partitions.
-   * A consumer's new fetch never uses the cache, because its permissions may have changed.
+   * Returns the previous result if the partition has not changed since then. This matters because followers fetch
+   * thousands of mostly idle partitions. A new fetch from a consumer never reuses a result, because the consumer's
+   * permissions may have changed.
    */
   #stillQuiet({ quiet }: FetchPartition): PartitionRead | undefined {
     const { follower, isolation } = this.#options;
@@ -312,8 +320,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   }
 
   /**
-   * Whether the reader is caught up. For a follower, everything must also be committed, since its fetch may advance the
-   * high watermark.
+   * Whether the reader has reached the end of the partition, so that the result can be reused. For a follower, all
+   * records must also be committed, because its next fetch could otherwise advance the high watermark.
    */
   #isQuiet(
     { standing, errorCode, mustRespond, highWatermark }: PartitionRead,
@@ -390,7 +398,8 @@ export class Fetch extends SyncPromise<FetchReads> {
   ): PartitionRead | Promise<PartitionRead> {
     const { client, isolation, mayStayInFile } = this.#options;
     const standing = this.#standingOf(partition);
-    // Return no records rather than OFFSET_OUT_OF_RANGE, so that a consumer keeps its position during the restore.
+    // While the partition is being restored from a backup, return no records rather than OFFSET_OUT_OF_RANGE, so that
+    // consumers keep their positions.
     if (partition.isHiddenFrom(isolation)) return readOf(standing, NO_RECORDS, 0, 0);
     const divergingEpoch = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
     // Fast path for a caught-up reader, which keeps idle consumers cheap.
@@ -403,7 +412,7 @@ export class Fetch extends SyncPromise<FetchReads> {
       return this.#readRemote(standing, wanted, bytesLeft, minOneMessage);
     }
     const { fetchMemory } = this.#ports;
-    // Never negative: a negative reservation would free memory that other fetches hold.
+    // Clamp the size at zero, because reserving a negative amount would release memory that other fetches are holding.
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft, fetchMemory.available(client)), 0);
     const data = partition.read(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, mayStayInFile });
     if (!(data instanceof Promise)) return this.#took(standing, wanted, data, minOneMessage);
@@ -430,7 +439,8 @@ export class Fetch extends SyncPromise<FetchReads> {
     const maxBytes = Math.max(Math.min(wanted.maxBytes, bytesLeft), 0);
     const found = log.tiered.requireRemote().poll(wanted.fetchOffset, { maxBytes, minOneMessage, isolation, client });
     if (!('records' in found)) return { ...readOf(standing, NO_RECORDS, 0, 0), pending: found };
-    // Do not park: that would release the records, and they would have to be read from remote storage again.
+    // Respond without waiting for more records. Waiting would release these records, and they would have to be read
+    // from remote storage again.
     if (found.sizeInBytes > 0) this.#mayWait = false;
     return this.#took(standing, wanted, found, minOneMessage);
   }
@@ -439,8 +449,9 @@ export class Fetch extends SyncPromise<FetchReads> {
   #took(standing: Standing, wanted: FetchPartition, data: FetchData, minOneMessage: boolean): PartitionRead {
     this.#hold(data);
     const { sizeInBytes, nextOffset } = data;
-    // If the read stopped at a size limit or segment boundary, waiting would add nothing. An empty read despite
-    // `minOneMessage` means that no batch is available.
+    // Determine whether the read was cut short by a size limit or a segment boundary, in which case waiting for more
+    // records is pointless. A read that is empty even though `minOneMessage` is set was not cut short: there is no
+    // batch to return.
     const isCut = nextOffset < standing.endOffset && (sizeInBytes > 0 || !minOneMessage);
     return readOf(standing, data, sizeInBytes, isCut ? Math.max(sizeInBytes, wanted.maxBytes) : sizeInBytes);
   }

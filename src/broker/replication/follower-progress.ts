@@ -10,7 +10,7 @@ export interface FollowerFetch {
 
 const UNKNOWN_OFFSET = -1;
 
-/** All times are from the monotonic clock. */
+/** The timestamp for an event that has never happened. All times in this file come from the monotonic clock. */
 const NEVER = Number.NEGATIVE_INFINITY;
 
 export class FollowerProgress {
@@ -33,8 +33,9 @@ export class FollowerProgress {
   }
 
   /**
-   * Records a fetch. The follower counts as caught up once it reaches the leader's log end offset as of its previous
-   * fetch, because under steady appends it might never reach the current log end offset.
+   * Records a fetch from the follower. The follower counts as caught up once it reaches the log end offset that the
+   * leader had at the time of the previous fetch. Under continuous writes, it might never reach the leader's current
+   * log end offset.
    */
   fetched({ fetchOffset, logStartOffset, brokerEpoch, leaderEndOffset }: FollowerFetch, nowMs: number): void {
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, nowMs);
@@ -48,7 +49,10 @@ export class FollowerProgress {
     this.#lastFetchMs = nowMs;
   }
 
-  /** Like `fetched`, for a caught-up follower when nothing has changed since its last fetch. */
+  /**
+   * A faster alternative to `fetched`, for a follower that is caught up and whose partition has not changed since its
+   * last fetch.
+   */
   stillCaughtUp(nowMs: number): void {
     this.#lastFetchMs = nowMs;
     this.#lastCaughtUpMs = nowMs;

@@ -47,20 +47,18 @@ export class Follower {
   }
 
   /**
-   * Call before the first fetch, and before another fetcher takes over. Waits for pending writes, so that their batches
-   * are not fetched twice.
-   *
+   * Prepares the log for fetching. Call this before the first fetch, and again before another fetcher takes over. It
+   * waits for pending writes, so that their batches are not fetched twice.
    * If the log has no leader epochs, the leader cannot detect divergence, so the log is truncated to the high
-   * watermark.
-   *
-   * A corrupt log is truncated at the first corrupt batch and refetched. The repair is deferred while the replica is
-   * eligible for election, because its log must not shrink.
+   * watermark. A corrupt log is truncated at the first corrupt batch and fetched again. That repair is postponed while
+   * the replica could be elected leader, because the log of such a replica must not shrink.
    */
   async begin(): Promise<void> {
     const { log, mayBeElected } = this.#replica;
     await log.settled();
     if (log.damagedFrom !== undefined && !mayBeElected) {
-      // A cleanly elected leader has all committed records.
+      // Truncating can lose records only if there has been an unclean election, because a cleanly elected leader has
+      // all committed records.
       const isLoss = this.#precedesUncleanElection(log.damagedFrom);
       await log.truncateTo(log.damagedFrom, { reason: 'it is damaged at that offset and will be refetched', isLoss });
     }
@@ -112,7 +110,8 @@ export class Follower {
       await log.appendAsFollower(records, this.leaderEpoch);
     }
     if (this.#isOver) return;
-    // Apply the high watermark even for a stale fetch: the leader sends each value only once per fetch session.
+    // Apply the high watermark even if the response's records were out of date, because the leader sends each high
+    // watermark value only once per fetch session.
     this.lag = Math.max(0, highWatermark - log.logEndOffset);
     const { highWatermark: before, logStartOffset: startedAt } = log;
     log.updateHighWatermark(highWatermark);
@@ -133,8 +132,9 @@ export class Follower {
   }
 
   /**
-   * The high watermark is only a lower bound of the committed records: a follower learns it one fetch late, and a
-   * restart restores it from a periodic checkpoint. So records from before an unclean election count as a loss too.
+   * Truncates the log, and checks whether committed records may be lost. The local high watermark can understate what
+   * was committed, because a follower learns it one fetch late and a restart restores it from a periodic checkpoint.
+   * Any truncated records that were written before an unclean election are therefore also treated as lost.
    */
   #truncate(offset: number, reason: string): Promise<void> {
     const { log } = this.#replica;
@@ -148,7 +148,10 @@ export class Follower {
     return offset < log.logEndOffset && (log.epochForOffset(offset) ?? -1) < uncleanEpoch;
   }
 
-  /** Handles OFFSET_MOVED_TO_TIERED_STORAGE by restarting this log after the tiered records. */
+  /**
+   * Handles OFFSET_MOVED_TO_TIERED_STORAGE by emptying the local log and continuing from the first offset after the
+   * records in remote storage.
+   */
   async skipTiered(start: LocalStart): Promise<void> {
     const { log } = this.#replica;
     if (!this.#isOver && start.offset > log.logEndOffset) await log.tiered.startAt(start);

@@ -34,8 +34,8 @@ interface Waiting {
 
 const FIRST_RETRY_MS = 50;
 /**
- * The maximum backoff. Some failures, such as a missing CLUSTER_ACTION permission, last until an administrator fixes
- * them.
+ * The maximum delay between retries. Some failures, such as a missing CLUSTER_ACTION permission, persist until an
+ * administrator fixes them.
  */
 const MAX_RETRY_MS = 10_000;
 /** Non-retriable errors. All others are retried. */
@@ -62,7 +62,7 @@ export class IsrChanges {
     this.#options = options;
   }
 
-  /** Rejects with a `KafkaError` if the controller rejects the change. */
+  /** Submits an ISR change to the controller. Rejects with a `KafkaError` if the controller refuses it. */
   alter(change: IsrChange): Promise<AlteredIsr> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ change, resolve, reject });
@@ -98,7 +98,7 @@ export class IsrChanges {
     this.#send();
   }
 
-  /** Resolves with the changes that must be retried. */
+  /** Sends one AlterPartition request, and resolves with the changes that must be retried. */
   async #request(sent: readonly Waiting[]): Promise<readonly Waiting[]> {
     const { brokerId, brokerEpoch, alterPartitions, logger } = this.#options;
     const changes = sent.map(({ change: { name: _, before: __, ...change } }) => change);

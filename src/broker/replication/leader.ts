@@ -72,7 +72,7 @@ export class Leader {
   readonly #onIsr: (altered: AlteredIsr) => void;
   #registration: PartitionRegistration;
   #followers: readonly FollowerProgress[] = [];
-  /** The leader epoch that has started in the log, and its start offset. */
+  /** The leader epoch that has been recorded in the log, and the offset at which it starts. */
   #begun: { readonly epoch: number; readonly startOffset: number } | undefined;
   /** The ISR proposed to the controller, kept until the outcome is known. */
   #proposed: readonly number[] | undefined;
@@ -96,11 +96,10 @@ export class Leader {
   }
 
   /**
-   * Applies the assignment and ISR of a newer registration. A pending ISR proposal is kept if the partition epoch is
-   * unchanged.
-   *
-   * A new leader epoch resets follower progress: images are coalesced, so another broker may have led in between and
-   * made the followers truncate their logs.
+   * Applies the replica assignment and ISR from newer partition metadata. A pending ISR proposal is kept if the
+   * partition epoch is unchanged.
+   * A new leader epoch resets all follower progress. Several metadata changes can arrive in one image, so another
+   * broker may have been the leader in between and caused the followers to truncate their logs.
    */
   update(registration: PartitionRegistration): void {
     const { leaderEpoch, partitionEpoch } = this.#registration;
@@ -113,7 +112,8 @@ export class Leader {
 
   /** Called when a leader epoch has started in the log. */
   begin(epoch: number, startOffset: number): void {
-    // The epoch has already begun if only the log was replaced, as in a move to another log directory.
+    // Nothing to do if this epoch has already begun. That happens when the log is replaced without a leader change, as
+    // in a move to another log directory.
     if (this.#begun?.epoch === epoch) return;
     const { isr } = this.#registration;
     const nowMs = this.#ports.clock.monotonic();
@@ -122,8 +122,8 @@ export class Leader {
   }
 
   /**
-   * Whether the current epoch has started in the log. Until then, the end offset of a follower's newer epoch cannot be
-   * looked up.
+   * Whether the current leader epoch has been recorded in the log. Until it has, the leader cannot look up the end
+   * offset for a follower that asks about a newer epoch.
    */
   get hasBegun(): boolean {
     return this.#begun?.epoch === this.#registration.leaderEpoch;
@@ -141,7 +141,7 @@ export class Leader {
     const error = hasEpoch ? 'UNKNOWN_LEADER_EPOCH' : 'NOT_LEADER_OR_FOLLOWER';
     throw new KafkaError(
       error,
-      `broker ${brokerId} is not a replica of ${this.#replica.name} in the metadata of its leader`,
+      `broker ${brokerId} is not a replica of ${this.#replica.name} according to the leader's metadata`,
     );
   }
 
@@ -189,7 +189,10 @@ export class Leader {
 
   // In-sync replicas
 
-  /** The ISR plus the replicas proposed for it. The high watermark waits for all of them. */
+  /**
+   * The current ISR plus any replicas that have been proposed for it. The high watermark advances only as far as all of
+   * these replicas have fetched.
+   */
   get #maximalIsr(): readonly number[] {
     const { isr } = this.#registration;
     return this.#proposed !== undefined && this.#proposed.length > isr.length ? this.#proposed : isr;
@@ -222,8 +225,9 @@ export class Leader {
   }
 
   /**
-   * A follower can join once it has reached the high watermark and the start offset of this leader's epoch. Otherwise
-   * it could be elected without records that this leader commits later.
+   * Proposes adding a follower to the ISR once it has reached both the high watermark and the start offset of the
+   * current leader epoch. If it joined any earlier, it could be elected leader while missing records that this leader
+   * goes on to commit.
    */
   #expandIsr(follower: FollowerProgress): void {
     const { isr } = this.#registration;
@@ -264,7 +268,8 @@ export class Leader {
         // Newer metadata arrived in the meantime.
         if (this.#proposed !== isr) return;
         logger.info({ err, partition: name, isr }, 'the controller rejected a change to the in-sync replicas');
-        // After any other error it is unknown whether the change was applied, so wait for the metadata.
+        // Clear the proposal only if the controller definitely did not apply it. After any other error the outcome is
+        // unknown, so wait for the next metadata update.
         if (err instanceof KafkaError && NOT_APPLIED.has(err.error)) this.#proposed = undefined;
       },
     );
@@ -273,9 +278,9 @@ export class Leader {
   // Committed records
 
   /**
-   * Advances the high watermark to the lowest log end offset in the ISR, and returns whether it advanced. Replicas
-   * about to join the ISR also count, because otherwise they might never catch up. The high watermark does not advance
-   * while the ISR is below `min.insync.replicas`.
+   * Advances the high watermark to the lowest log end offset in the ISR, and returns whether it moved. Replicas that
+   * are about to join the ISR are included, because otherwise they might never catch up with the high watermark. The
+   * high watermark does not advance while the ISR is smaller than `min.insync.replicas`.
    */
   advanceHighWatermark(): boolean {
     const { log } = this.#replica;
@@ -312,7 +317,7 @@ export class Leader {
     );
   }
 
-  /** Calls back `append` once its records are committed, or immediately if they already are. */
+  /** Notifies `append` once its records are committed, or immediately if they already are. */
   whenCommitted(append: UncommittedAppend): void {
     if (this.#ended !== undefined) append.refused(this.#ended);
     else if (append.endOffset > this.#replica.log.highWatermark) this.#uncommitted.add(append);
@@ -345,7 +350,10 @@ export class Leader {
     }
   }
 
-  /** The lowest log start offset among the replicas on live brokers. DeleteRecords waits for it. */
+  /**
+   * The lowest log start offset among the replicas on live brokers. A DeleteRecords request completes once this reaches
+   * the requested offset.
+   */
   get lowWatermark(): number {
     let lowest = this.#replica.log.logStartOffset;
     for (const { brokerId, logStartOffset } of this.#followers) {

@@ -88,7 +88,7 @@ export class LogDirMoves {
       if (from === undefined || to === undefined) return;
       const copy = new LogCopy({ from, to, signal, throttle: (bytes) => this.#spend(bytes, signal) });
       await copy.approach();
-      // Copy most records now, so that appends are blocked only for the remainder.
+      // Copy most of the records before the swap, so that appends are blocked only while the last few are copied.
       await to.flush();
       await copy.approach();
       await logs.futures.swap(tp, {
@@ -109,7 +109,10 @@ export class LogDirMoves {
     }
   }
 
-  /** Waits for quota in chunks of at most one second, so that rate changes take effect promptly. */
+  /**
+   * Waits until the rate limit allows `bytes` to be copied. It sleeps for at most one second at a time, so that a
+   * change to the limit takes effect promptly.
+   */
   async #spend(bytes: number, signal: AbortSignal): Promise<void> {
     let left = bytes;
     while (left > 0) {

@@ -26,8 +26,8 @@ interface Entry {
 export class ParkedRequests {
   readonly #clock: Clock;
   /**
-   * Most keys have only one waiting request, which is stored without a `Set` to keep fetches of thousands of partitions
-   * cheap.
+   * The waiting requests, by key. Most keys have only one, which is stored directly instead of in a `Set`, to reduce
+   * the cost of fetches that cover thousands of partitions.
    */
   readonly #byKey = new Map<string, Entry | Set<Entry>>();
   readonly sizes = { Fetch: 0, Produce: 0, DeleteRecords: 0, ShareFetch: 0 };
@@ -87,7 +87,8 @@ export class ParkedRequests {
     this.sizes[entry.request.operation]--;
     for (const key of entry.request.keys) {
       const watchers = this.#byKey.get(key);
-      // V8 allocates a new table when a set becomes empty, so delete the set instead.
+      // When the last entry is removed, drop the whole set rather than emptying it, because V8 allocates a new hash
+      // table when a set becomes empty.
       if (watchers instanceof Set && watchers.size > 1) watchers.delete(entry);
       else this.#byKey.delete(key);
     }

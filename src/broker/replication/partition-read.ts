@@ -13,7 +13,10 @@ export interface FetchPartition {
   readonly currentLeaderEpoch: number;
   readonly lastFetchedEpoch: number;
   readonly logStartOffset: number;
-  /** The cached last result, if the reader was caught up. Valid until the partition changes. */
+  /**
+   * The result of the previous read, cached if the reader had reached the end of the partition. It stays valid until
+   * the partition changes.
+   */
   quiet?: PartitionRead | undefined;
 }
 
@@ -38,7 +41,10 @@ export interface PartitionRead extends FetchPartitionOutcome, Found {
   readonly preferredReadReplica: number | undefined;
   /** The records, which stay valid until the response is sent. */
   readonly data: ReadRecords;
-  /** The bytes that count towards `minBytes`: the bytes read, or more if the read stopped at a limit. */
+  /**
+   * The number of bytes that count toward the fetch's `minBytes`. This is the number of bytes read, or a larger number
+   * if a size limit cut the read short.
+   */
   readonly availableBytes: number;
 }
 

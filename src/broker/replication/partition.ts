@@ -17,7 +17,7 @@ import type { FollowerFetch } from './follower-progress.ts';
 import { type AlteredIsr, Leader, type LeaderPorts } from './leader.ts';
 import { Traffic } from './traffic.ts';
 
-/** Called when a parked request may have become satisfiable. */
+/** A callback for partition changes that might allow a waiting request to complete. */
 export type PartitionListener = (partition: Partition) => void;
 
 export interface PartitionOptions {
@@ -34,9 +34,9 @@ export interface PartitionOptions {
 }
 
 /**
- * This broker's replica of a partition: a log, plus the leader or follower role assigned by the metadata. A role change
- * takes effect immediately for clients, and in queue order for appends. Corresponds to Kafka's
- * `kafka.cluster.Partition`.
+ * This broker's replica of a partition: a log, plus the leader or follower role assigned by the metadata. Client
+ * requests see a role change immediately, while the log applies it in order with the appends that are already queued.
+ * Corresponds to Kafka's `kafka.cluster.Partition`.
  */
 export class Partition {
   readonly topicPartition: TopicPartition;
@@ -51,13 +51,16 @@ export class Partition {
   #log: Log;
   #registration: PartitionRegistration;
   /**
-   * At most one of the leader and follower roles is set. The same `Leader` object serves consecutive epochs in which
-   * this replica leads.
+   * The leader role; at most one of `#leader` and `#follower` is set. If this replica stays the leader across
+   * consecutive epochs, the same `Leader` object is reused.
    */
   #leader: Leader | undefined;
   #follower: Follower | undefined;
   #appendedBytes = 0;
-  /** How many of the appended bytes are below the high watermark. A proportional estimate unless all are committed. */
+  /**
+   * How many of the appended bytes are below the high watermark. The value is exact when all records are committed, and
+   * is otherwise estimated from the share of committed offsets.
+   */
   #committedBytes = 0;
   #isDeleted = false;
 
@@ -126,7 +129,10 @@ export class Partition {
     return this.#uncleanEpoch?.();
   }
 
-  /** False while a replica is being removed after a reassignment. */
+  /**
+   * Whether the partition is still assigned to this broker. It is false while the replica is being removed after a
+   * reassignment.
+   */
   get #isAssigned(): boolean {
     return this.#registration.replicas.includes(this.#ports.localBrokerId);
   }
@@ -145,7 +151,10 @@ export class Partition {
     return (this.#leader !== undefined || this.#follower !== undefined) && !this.log.isOffline;
   }
 
-  /** A running total of the bytes visible to a reader. A parked fetch compares two values to see how much was added. */
+  /**
+   * A running total of the bytes that have become visible at this isolation level. A waiting fetch compares the current
+   * total with an earlier one to find out how much data has arrived.
+   */
   readableBytes(isolation: Isolation): number {
     return isolation === 'logEnd' ? this.#appendedBytes : this.#committedBytes;
   }
@@ -159,15 +168,16 @@ export class Partition {
     return this.#leader;
   }
 
-  /** Undefined if this replica leads, is offline, or was removed. */
+  /** The follower role. Undefined if this replica is the leader, is offline, or has been removed. */
   get follower(): Follower | undefined {
     return this.#follower;
   }
 
-  /** Applies a registration from the metadata, and with it this replica's role. */
+  /** Applies the partition's latest metadata, switching this replica between leader and follower if necessary. */
   update(registration: PartitionRegistration): void {
     const { partitionEpoch, leaderEpoch, replicas } = this.#registration;
-    // The controller's response to an ISR change may have arrived before the metadata update.
+    // Ignore outdated metadata. This replica may already have a newer state from the controller's response to an ISR
+    // change.
     if (registration.partitionEpoch < partitionEpoch) return;
     if (registration.partitionEpoch === partitionEpoch && registration.replicas === replicas) return;
     this.#registration = registration;
@@ -181,8 +191,8 @@ export class Partition {
   }
 
   /**
-   * Takes the role that the registration assigns, and queues the start of the leader epoch in the log. Queued appends
-   * from earlier epochs are rejected.
+   * Switches to the leader or follower role according to the metadata, and queues an operation that starts the new
+   * leader epoch in the log. Appends that were queued in earlier epochs are rejected.
    */
   #takeRole(): void {
     const { leaderEpoch } = this;
@@ -300,8 +310,9 @@ export class Partition {
   }
 
   /**
-   * Like `checkLeader`, but also accepts a follower whose log reaches `fetchOffset`. Offsets beyond its log end get
-   * NOT_LEADER_OR_FOLLOWER, because OFFSET_OUT_OF_RANGE would make a consumer with stale metadata reset its position.
+   * Like `checkLeader`, but also succeeds on a follower whose log extends to `fetchOffset`. For an offset beyond the
+   * follower's log end, it throws NOT_LEADER_OR_FOLLOWER rather than OFFSET_OUT_OF_RANGE, which would make a consumer
+   * with stale metadata reset its position.
    */
   checkReplica(currentLeaderEpoch: number, fetchOffset: number): void {
     this.#checkEpoch(currentLeaderEpoch);
@@ -357,7 +368,8 @@ export class Partition {
   readonly #onAppended = (bytes: number, messages: number): void => {
     this.#appendedBytes += bytes;
     if (this.#leader === undefined) {
-      // On a follower, no request waits for uncommitted records.
+      // On a follower, there are no requests to notify, because none of them can read these records until they are
+      // committed.
       this.traffic.replicationBytesIn += bytes;
       return;
     }
@@ -398,7 +410,8 @@ export class Partition {
   followerFetched(brokerId: number, fetch: FollowerFetch): void {
     const { leader } = this;
     const hasNewStart = leader.fetched(brokerId, fetch);
-    // DeleteRecords waits for the log start offsets of all replicas.
+    // Also notify waiting requests if the follower's log start offset changed, because DeleteRecords waits for all
+    // replicas to advance theirs.
     if (this.#commit(leader) || hasNewStart) this.#changed();
   }
 
@@ -407,7 +420,10 @@ export class Partition {
     this.#leader?.shrinkIsr();
   }
 
-  /** Whether the partition looks empty to a reader at this isolation level, because its restore is unfinished. */
+  /**
+   * Whether the partition must appear empty to a reader at this isolation level because it is still being restored from
+   * a backup.
+   */
   isHiddenFrom(isolation: Isolation): boolean {
     return isolation !== 'logEnd' && isBeingRestored(this.log.config.mirror);
   }
@@ -429,7 +445,7 @@ export class Partition {
 
   /** Advances the log start offset for DeleteRecords; −1 means the high watermark. Returns the new log start offset. */
   deleteRecordsBefore(offset: number): number {
-    // A mirror partition takes the log start offset of its source, whatever the cleanup policy.
+    // Skip the cleanup policy check for a mirror partition, which always follows the log start offset of its source.
     if (!this.log.config.cleanupPolicy.has('delete') && this.log.config.mirror === null) {
       throw new KafkaError(
         'POLICY_VIOLATION',

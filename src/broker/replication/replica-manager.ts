@@ -55,7 +55,8 @@ interface ChangedTopics {
 }
 
 /**
- * How many logs are created at once. Each holds an open file, and the thread pool runs only four operations at a time.
+ * The maximum number of logs that are created concurrently. Each creation holds a file open, and more would not help
+ * because Node's thread pool runs only four operations at a time.
  */
 const LOG_CREATION_CONCURRENCY = 16;
 
@@ -129,7 +130,10 @@ export class ReplicaManager {
     this.#isrCheck = clock.after(maxLagMs / 2, () => this.#shrinkIsrs(), 'upkeep');
   }
 
-  /** Lagging followers are removed from the ISR within 1.5 times `replica.lag.time.max.ms`. */
+  /**
+   * Periodically removes lagging followers from the ISRs. The check runs often enough to remove a follower within 1.5
+   * times `replica.lag.time.max.ms`.
+   */
   #shrinkIsrs(): void {
     for (const partition of this.all()) partition.shrinkIsr();
     const { clock, maxLagMs } = this.#leaders;
@@ -192,7 +196,7 @@ export class ReplicaManager {
     this.#log(reassigned, 'moved to other brokers');
     const removed = [...this.#removeTopics(deleted), ...reassigned];
     if (!this.#hasStarted) removed.push(...(await this.#leftovers(image)));
-    // Not awaited: creating a log with the same name waits for the deletion.
+    // There is no need to await the deletion, because creating a new log with the same name waits for it to finish.
     if (removed.length > 0) void this.#logs.delete(removed);
     await inParallel(this.#updateExisting(topics), LOG_CREATION_CONCURRENCY, ([topic, registration]) =>
       this.#create(topic, registration),
@@ -247,7 +251,7 @@ export class ReplicaManager {
   async #create(topic: TopicImage, registration: PartitionRegistration): Promise<void> {
     const log = await this.#logFor(topic, registration);
     if (log === undefined) return;
-    // The closure must not retain the topic's image.
+    // Copy the fields needed below, so that the partition's callbacks do not keep the whole topic image in memory.
     const { id: topicId } = topic;
     const { partition: index } = registration;
     const partition = new Partition({
@@ -323,8 +327,9 @@ export class ReplicaManager {
   }
 
   /**
-   * Whether a replica's missing log existed before the restart, in which case recreating it empty would hide data loss.
-   * Returns false if other replicas are in sync or electable, because the records can be copied from them.
+   * Whether a replica's missing log existed before the restart, in which case recreating it as an empty log would hide
+   * the data loss. Returns false if another replica is in sync or eligible to become the leader, because the records
+   * can then be copied from that replica.
    */
   #hadLog(topicId: string, registration: PartitionRegistration, assigned: string): boolean {
     const atStart = this.#imageAtStart?.topicsById.get(topicId)?.partitions.get(registration.partition);
@@ -334,7 +339,8 @@ export class ReplicaManager {
       const followed = this.#followedImage.topicsById.get(topicId)?.partitions.get(registration.partition);
       return followed?.replicas.includes(this.#localBrokerId) === true;
     }
-    // The leader epoch is still 0 if the broker crashed between creating the topic and creating its logs.
+    // A leader epoch above 0 shows that the log must have existed. At epoch 0, the broker may have crashed after the
+    // topic was created but before its logs were.
     if (leaderEpoch > 0) return true;
     const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
     const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
@@ -380,8 +386,8 @@ export class ReplicaManager {
       removed.push(...partitions.values());
       this.#logger.info({ topic, partitions: partitions.size }, 'topic deleted');
     }
-    // Remove all partitions before marking any as deleted, so that a request waiting on several of them gets all the
-    // errors in one response.
+    // Remove all of the partitions before marking any of them as deleted, so that a request that is waiting on several
+    // of them reports all of them as deleted in one response.
     for (const partition of removed) partition.markDeleted();
     return removed.map(({ topicPartition }) => topicPartition);
   }

@@ -30,7 +30,10 @@ export class ReplicationThrottle {
     this.#options = options;
   }
 
-  /** Whether `leader.replication.throttled.replicas` or its follower counterpart lists this broker's replica. */
+  /**
+   * Whether this broker's replica of the partition is throttled, meaning that it is listed in
+   * `leader.replication.throttled.replicas` or `follower.replication.throttled.replicas`.
+   */
   concerns({ log, topicPartition }: Pick<Partition, 'log' | 'topicPartition'>): boolean {
     const { role, localBrokerId } = this.#options;
     const replicas = log.config.throttledReplicas[role];

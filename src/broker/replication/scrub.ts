@@ -1,6 +1,6 @@
 /**
- * Reads all sealed segments slowly in the background, to find bit rot while an intact copy still exists. A segment in
- * which a reader has found a corrupt batch is verified immediately (ADR 0087).
+ * Slowly reads all sealed segments in the background to detect disk corruption while an intact copy still exists
+ * elsewhere. If a reader finds a corrupt batch, that segment is verified immediately (ADR 0087).
  */
 import type { TopicPartition } from '../../../protocol/topic-partition.ts';
 import { BackgroundTasks } from '../../common/async/background-tasks.ts';
@@ -14,7 +14,10 @@ import type { Partition } from './partition.ts';
 import type { ReplicaManager } from './replica-manager.ts';
 import type { SegmentRepair } from './segment-repair.ts';
 
-/** Keeps the first pass away from startup, when replicas catch up and caches are cold. */
+/**
+ * The delay before the first pass. It avoids adding load right after startup, when replicas are catching up and caches
+ * are cold.
+ */
 const FIRST_PASS_AFTER_MS = 10 * 60_000;
 const RETRY_REPAIRS_MS = 60_000;
 
@@ -25,7 +28,10 @@ export interface ScrubOptions {
   readonly repair: SegmentRepair;
   /** The pause between passes. */
   readonly intervalMs: number;
-  /** 0 disables the passes. Repairs of segments in which a read or an upload has found corruption still run. */
+  /**
+   * The read rate of the background passes; 0 disables them. Segments are still repaired if a read or an upload finds
+   * corruption in them.
+   */
   readonly bytesPerSecond: number;
 }
 
@@ -33,9 +39,12 @@ export class Scrub {
   readonly #options: ScrubOptions;
   readonly #tasks: BackgroundTasks;
   readonly #stopping = new AbortController();
-  /** When each reported segment may be verified again. Readers may report a batch many times per second. */
+  /**
+   * For each segment that a reader has reported as corrupt, the earliest time at which it may be verified again. This
+   * limit is needed because readers may report the same batch many times per second.
+   */
   readonly #reportedUntilMs = new WeakMap<Segment, number>();
-  /** Reported segments are read at full speed, so only one is verified at a time. */
+  /** Allows only one reported segment to be verified at a time, because these reads are not rate-limited. */
   readonly #verifying = new Mutex();
   #scrubbedBytes = 0;
 
@@ -110,7 +119,8 @@ export class Scrub {
     const all = [...replicas.all()].flatMap((partition) =>
       partition.log.tiered.sealedFrom(partition.log.localStartOffset).map((sealed) => ({ partition, sealed })),
     );
-    // Progress is not stored. Start anywhere, so that a broker that restarts often still reaches every segment.
+    // The position within a pass is not saved across restarts. Start at an arbitrary segment, so that even a broker
+    // that restarts often eventually checks all of them.
     const first = Math.floor(clock.now()) % all.length;
     for (const { partition, sealed } of [...all.slice(first), ...all.slice(0, first)]) {
       if (signal.aborted) return;

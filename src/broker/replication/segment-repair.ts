@@ -15,9 +15,12 @@ import type { Segment } from '../log/segments/segment.ts';
 import type { SealedSegment } from '../log/tiered-log.ts';
 import type { Partition } from './partition.ts';
 
-/** A replacement is held in memory until it is known to fit. */
+/**
+ * The maximum size of a corrupt range that can be repaired. The replacement batches are held in memory until they have
+ * been verified to match the range exactly.
+ */
 const MAX_REPAIR_BYTES = 128 * 1024 ** 2;
-/** How long a repair stays in the report. */
+/** How long `samsa cluster` keeps reporting a repair after it has completed. */
 const REPAIR_REPORTED_MS = 24 * 60 * 60_000;
 const MAX_FINDINGS = 10;
 
@@ -32,11 +35,14 @@ export interface SegmentRepairOptions {
   readonly nodeId: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The other copies that should have `offset`. */
+  /** Returns the other copies of the partition that are expected to contain `offset`. */
   readonly sourcesOf: (partition: Partition, offset: number) => readonly RepairSource[];
 }
 
-/** `changed`: the segment was deleted, compacted or truncated in the meantime. */
+/**
+ * The result of verifying a segment. `changed` means that the segment was deleted, compacted or truncated during the
+ * check.
+ */
 export type Verdict = 'intact' | 'corrupt' | 'changed';
 
 interface Check {
@@ -51,7 +57,7 @@ interface Check {
 
 interface Corruption extends Check {
   readonly parts: readonly DamagedPart[];
-  /** Why the parts are not repaired. */
+  /** The reason why the damaged parts have not been repaired. */
   readonly reason: string;
 }
 
@@ -79,7 +85,7 @@ export class SegmentRepair {
     return this.#unrepaired().some(({ sealed }) => sealed.segment === segment);
   }
 
-  /** Whether there is a copy to repair `offset` from, reachable or not. */
+  /** Whether another copy of the records at `offset` exists, even if that copy is currently unreachable. */
   hasOtherCopy(partition: Partition, offset: number): boolean {
     return this.#options.sourcesOf(partition, offset).length > 0;
   }
@@ -126,7 +132,7 @@ export class SegmentRepair {
     }
   }
 
-  /** For `samsa cluster`. */
+  /** Returns the unrepaired corruption and recent repairs that `samsa cluster` displays. */
   findings(): Finding[] {
     const { nodeId, clock } = this.#options;
     const findings = this.#unrepaired()
@@ -158,7 +164,7 @@ export class SegmentRepair {
     const offsets = parts.map(({ offset, nextOffset }) => `${offset} to ${nextOffset - 1}`);
     this.#options.logger.error(
       { partition: partition.name, segment: sealed.segment.path('.log'), offsets, reason },
-      'found corrupt records, and no intact copy; retrying. See "Damaged files" in docs/troubleshooting.md',
+      'found corrupt records but no intact copy to repair them from; will retry. See "Damaged files" in docs/troubleshooting.md',
     );
     return 'corrupt';
   }
@@ -179,7 +185,10 @@ export class SegmentRepair {
     return parts.filter(({ nextOffset }) => nextOffset > log.logStartOffset);
   }
 
-  /** A gap after the last batch is valid in a compacted log, or if every other copy has it too. */
+  /**
+   * Whether missing offsets after a segment's last batch are legitimate rather than a sign of corruption. They are
+   * legitimate if the log is compacted, or if every other copy has the same gap.
+   */
   async #isValidGap({ partition, log }: Check, gap: DamagedPart, signal: AbortSignal): Promise<boolean> {
     if (log.mayHaveGaps) return true;
     for (const source of this.#options.sourcesOf(partition, gap.offset)) {
@@ -196,7 +205,7 @@ export class SegmentRepair {
     return true;
   }
 
-  /** Returns what remains corrupt. */
+  /** Tries to repair each damaged part of a segment, and returns the parts that are still corrupt. */
   async #repair(corruption: Corruption, signal: AbortSignal): Promise<Corruption> {
     const parts: DamagedPart[] = [];
     let { reason } = corruption;
@@ -209,7 +218,7 @@ export class SegmentRepair {
     return { ...corruption, parts, reason };
   }
 
-  /** Returns the reason if the part could not be repaired. */
+  /** Tries to repair one damaged part. Returns undefined on success, or the reason for the failure. */
   async #repairPart(check: Check, part: DamagedPart, signal: AbortSignal): Promise<string | undefined> {
     const { partition, log, sealed, isCurrent } = check;
     if (part.nextOffset <= log.logStartOffset) return undefined;
@@ -266,7 +275,7 @@ async function replacement(check: Check, part: DamagedPart, source: RepairSource
     if (size > MAX_REPAIR_BYTES) throw new Error(`more than ${MAX_REPAIR_BYTES} bytes are missing`);
   }
   const room = part.end - part.position;
-  // A file that has lost its end may grow.
+  // If the end of the segment file was cut off, the replacement may be larger than the damaged range.
   const mayGrow = part.end === check.sizeInBytes && !check.log.mayHaveGaps;
   if (size === 0 || size < room || (size > room && !mayGrow))
     throw new Error(`it has ${size} bytes instead of ${room}`);
@@ -275,9 +284,10 @@ async function replacement(check: Check, part: DamagedPart, source: RepairSource
 
 function belongsAt(batch: BatchView, offset: number, part: DamagedPart, log: Log): boolean {
   const { baseOffset, nextOffset, partitionLeaderEpoch } = batch;
-  // An empty batch may stand for records that the other copy has lost (ADR 0043).
+  // Do not copy an empty batch, which may be a placeholder for records that the other copy has lost too (ADR 0043).
   if (batch.count === 0 && !log.mayHaveGaps) return false;
-  // If compaction left the gap after all, the transaction index no longer covers its aborted records.
+  // Never fill a gap with a transactional batch. The gap may have been caused by compaction, in which case the
+  // transaction index no longer shows whether the batch was aborted.
   if (isGap(part) && batch.isTransactional) return false;
   const epoch = log.epochForOffset(Math.max(baseOffset, log.logStartOffset)) ?? -1;
   return baseOffset >= offset && nextOffset <= part.nextOffset && partitionLeaderEpoch === epoch;

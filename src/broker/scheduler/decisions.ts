@@ -8,22 +8,31 @@ import { scheduleOf } from '../log/appends/scheduled-records.ts';
 import type { Payload, Receipt, SchedulerRecord, SchedulerRequest } from './records.ts';
 import type { SchedulerState } from './scheduler-state.ts';
 
-/** Receipts are kept for as many batches as a log keeps per producer. */
+/**
+ * The number of receipts kept per producer for detecting retries. It equals the number of batches that a partition log
+ * remembers per producer.
+ */
 const RECEIPTS_KEPT = 10;
-/** Delivering a message reads its whole batch, so batches are kept small. */
+/**
+ * The size limit for batches in the scheduler's log. It is small because delivering one message requires reading the
+ * whole batch that contains it.
+ */
 const BATCH_BYTES = 16 * 1024;
 const RECORD_OVERHEAD_BYTES = 64;
 
 export interface Situation {
   readonly state: SchedulerState;
   readonly nowMs: number;
-  /** How far the expiry clock is behind the wall clock after a jump; usually 0. */
+  /** How far the expiry clock is being held behind the wall clock after the system time has jumped. Normally 0. */
   readonly heldMs: number;
   /** Why new messages are refused; null if there is capacity for them. */
   readonly refusal: string | null;
 }
 
-/** Responds with the ID of the first message. The IDs of a batch are consecutive. */
+/**
+ * Returns the records that schedule a batch of messages. The response is the ID of the first message; the other
+ * messages have consecutive IDs.
+ */
 export function schedule(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
   const { state, nowMs, heldMs, refusal } = situation;
   const { topicId, partition } = request;
@@ -50,20 +59,24 @@ export function schedule(situation: Situation, request: SchedulerRequest): Decis
     });
     batchBytes += sizeOf(payload);
     if (batchBytes < BATCH_BYTES && storedCount < count) continue;
-    // A new leader may have only some of the batches, so each has a receipt with the number of messages stored so far.
+    // Add a receipt to every stored batch, with the number of messages stored so far, because a new leader may have
+    // received only some of the batches.
     decided.push(...withReceipt(situation, request, { count, storedCount, result: firstId }));
     batchBytes = 0;
   }
   return { records: decided, response: firstId };
 }
 
-/** Responds with 1 if this request cancelled the message, and with 0 otherwise. */
+/**
+ * Returns the records that cancel a message. The response is 1 if this request cancelled the message, and 0 otherwise.
+ */
 export function cancel(situation: Situation, request: SchedulerRequest): Decision<SchedulerRecord, number> {
   const { state } = situation;
   const { cancelledId: id } = request;
   const earlier = findReceipt(state, request, 1);
   if (earlier !== undefined) return { records: [], response: earlier.result };
-  // Permissions were checked for this target, so the message must belong to it.
+  // The client was authorized only for the target partition named in the request, so check that the message belongs to
+  // that partition.
   const target = state.find(request);
   const isWaiting =
     target !== undefined && state.index.get(id)?.target === target.number && !target.delivery?.ids.includes(id);
@@ -96,11 +109,14 @@ function findReceipt(state: SchedulerState, request: SchedulerRequest, count: nu
   const { producerId, baseSequence } = request;
   throw new KafkaError(
     'OUT_OF_ORDER_SEQUENCE_NUMBER',
-    `the scheduler has already accepted other batches of producer ${producerId} from sequence ${baseSequence} on`,
+    `the scheduler has already accepted different batches from producer ${producerId} at or after sequence ${baseSequence}`,
   );
 }
 
-/** The record that adds a receipt to those of the producer; none if the producer is not idempotent. */
+/**
+ * Returns the record that adds a receipt for this request to the producer's receipts. Returns no record if the producer
+ * is not idempotent.
+ */
 function withReceipt(
   { state, nowMs }: Situation,
   request: SchedulerRequest,
@@ -115,7 +131,10 @@ function withReceipt(
 
 type Position = Pick<Receipt, 'producerEpoch' | 'baseSequence'>;
 
-/** The order in which a producer created its batches. Sequences wrap around at 2^31. */
+/**
+ * Compares two batches by the order in which their producer created them, allowing for sequence numbers wrapping around
+ * at 2^31.
+ */
 function compare(one: Position, other: Position): number {
   return one.producerEpoch - other.producerEpoch || (one.baseSequence - other.baseSequence) << 1;
 }

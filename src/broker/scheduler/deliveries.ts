@@ -1,7 +1,8 @@
 /**
- * Appends due messages to their targets exactly once. Each batch is first committed to the scheduler's log with the
- * producer ID and sequence that it will use. A new leader resends the same batch, and the target deduplicates it.
- * Targets are served independently, so an unavailable one delays no other.
+ * Appends due messages to their target partitions exactly once. Before a batch is sent, the producer ID and sequence
+ * number that it will use are committed to the scheduler's log. After a failover, the new leader resends the same
+ * batch, and the target partition discards it if it is a duplicate. Each target is handled independently, so an
+ * unavailable target does not delay the others.
  */
 import { setMaxListeners } from 'node:events';
 import { type ErrorName, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -24,14 +25,17 @@ import type { SchedulerState, Target } from './scheduler-state.ts';
 const MAX_MESSAGES = 500;
 const MAX_BYTES = 256 * 1024;
 /**
- * A busy target gets one batch per interval, unless it has a backlog. Each batch costs two replicated appends, so
- * delivering back to back would use all CPU time at any rate. All targets use the same boundaries, so that their appends
- * share replica fetches.
+ * The minimum interval between batches to one target partition, unless that target has a backlog. Each batch costs two
+ * replicated appends, so sending batches back to back would saturate the CPU even at low message rates. The intervals
+ * of all targets are aligned, so that their appends can be replicated by the same fetch requests.
  */
 const INTERVAL_MS = 25;
 const FIRST_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 500;
-/** Failures are logged from this attempt on, because most leader changes finish sooner. */
+/**
+ * The number of failed attempts after which failures are logged. Most leader changes complete before this many
+ * attempts.
+ */
 const FIRST_LOGGED_FAILURE = 20;
 /** The delay before retrying a message that its target has rejected. */
 const REJECTED_DELAY_MS = 60_000;
@@ -65,7 +69,7 @@ export interface DeliveryPorts {
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
-  /** Limits the payloads that the broker holds in memory. */
+  /** Limits the number of concurrent deliveries, and therefore how many message payloads the broker holds in memory. */
   readonly permits: Semaphore;
   readonly stats: SchedulerStats;
 }
@@ -74,7 +78,10 @@ export interface DeliveryPorts {
 export interface SchedulerLog {
   /** Resolves when the records, and all earlier ones, are committed. `decide` runs on the current state. */
   write(decide: () => readonly SchedulerRecord[]): Promise<void>;
-  /** Like `write`, but resolves as soon as the state contains the records. */
+  /**
+   * Like `write`, but resolves as soon as the records have been applied to the in-memory state, without waiting for the
+   * commit.
+   */
   apply(records: readonly SchedulerRecord[]): Promise<void>;
   /** Returns a function that reads the message at an offset, and caches the last batch. */
   reader(): (offset: number) => Promise<ScheduledMessage>;
@@ -87,7 +94,10 @@ interface Progress {
   isRunning: boolean;
   /** When the last batch began, on the expiry clock. */
   beganMs: number;
-  /** Reduced after a rejection, to find the message that caused it. */
+  /**
+   * The maximum number of messages in the next batch. It is reduced after the target rejects a batch, to isolate the
+   * message that caused the rejection.
+   */
   maxMessages: number;
 }
 
@@ -188,7 +198,8 @@ export class Deliveries {
       messages.map(({ key, value, headers }) => ({ timestamp, key, value, headers })),
       { producerId, producerEpoch: 0, baseSequence },
     );
-    // If the outcome stays unknown, the next batch must not use this producer.
+    // Take the producer out of the pool during the send. If the outcome remains unknown, so does the producer's next
+    // sequence number, and it must not be reused.
     const name = partitionKey(target.key);
     const isOwn = this.#producers.get(name)?.producerId === producerId;
     this.#producers.delete(name);
@@ -209,13 +220,16 @@ export class Deliveries {
     progress.maxMessages = MAX_MESSAGES;
     stats.delivered += ids.length;
     for (const { dueMs } of messages) stats.lateness.took(Math.max(0, clock.now() - dueMs));
-    // Write these records as one batch, so that no leader sees a delivery without its messages. The next delivery
-    // follows it in the log, and therefore need not wait for it. If it is lost, the partition is loaded again and this
-    // batch is resent.
+    // Delete the messages and their delivery record in one atomic batch, so that a new leader never finds a delivery
+    // whose messages are gone. There is no need to wait for the commit, because the next delivery is written after this
+    // batch in the same log. If this write is lost, the scheduler partition is reloaded and the delivery is repeated.
     await this.#log.apply([...ids.map(tombstone), noDelivery(target)]);
   }
 
-  /** Reads the next due messages, and commits the delivery of those that have not been cancelled in the meantime. */
+  /**
+   * Starts a delivery: reads the next due messages, drops any that were cancelled in the meantime, and commits a
+   * delivery record for the rest.
+   */
   async #begin(target: Target, topic: TopicImage, progress: Progress): Promise<ScheduledMessage[]> {
     const { clock, expiryClock, producerIds, maxMessageBytes } = this.#ports;
     const { index } = this.#state;
@@ -257,7 +271,7 @@ export class Deliveries {
     return [...chosen.values()];
   }
 
-  /** Reads the messages of a delivery that an earlier attempt or leader began. */
+  /** Reads the messages of an unfinished delivery that was started by an earlier attempt or by a previous leader. */
   async #resume({ delivery }: Target): Promise<ScheduledMessage[]> {
     // The delivery record may not be committed yet.
     await this.#log.write(() => []);
@@ -284,8 +298,9 @@ export class Deliveries {
   }
 
   /**
-   * Deletes messages whose topic was deleted. This broker's metadata cannot merely be stale: the leader that accepted
-   * the messages knew the topic, and later leaders have metadata that is at least as recent.
+   * Deletes the messages for a target topic that no longer exists. The topic cannot be missing merely because this
+   * broker's metadata is stale: the leader that accepted the messages knew the topic, and every later leader has
+   * metadata that is at least as recent.
    */
   #drop(target: Target): Promise<void> {
     return this.#log.write(() => {

@@ -1,6 +1,7 @@
 /**
- * Finds scheduled messages by ID, and by due time within each target. It holds no payloads and no object per message:
- * each message is a slot in typed arrays, about 45 bytes in all.
+ * An index of scheduled messages by ID and, within each target partition, by due time. To save memory, it stores no
+ * payloads and creates no object per message: each message occupies one slot in a set of typed arrays, about 45 bytes
+ * in total.
  */
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 import { Heap } from '../../common/collections/heap.ts';
@@ -18,11 +19,12 @@ const NONE = -1;
 const MIN_BUCKETS = 64;
 
 /**
- * A message is stored until its transaction commits, and is then queued. A deleted one is removed from its heap lazily.
+ * The state of a message. It is STORED until its transaction commits, and then QUEUED for delivery. A DELETED message
+ * is removed from its heap lazily.
  */
 const State = { STORED: 0, QUEUED: 1, DELETED: 2 } as const;
 
-/** An array that grows by pages, so that growing neither copies it nor doubles its memory. */
+/** An array that grows one page at a time, so that it never has to copy its contents or double its allocation. */
 class Column {
   readonly #pages: (Float64Array | Int32Array | Uint8Array)[] = [];
   readonly #Page: Float64ArrayConstructor | Int32ArrayConstructor | Uint8ArrayConstructor;
@@ -144,7 +146,10 @@ export class MessageIndex {
     return queue?.slots.first;
   }
 
-  /** A heap cannot remove an arbitrary entry, so deleted slots stay in it until they are half of its entries. */
+  /**
+   * Marks a slot as deleted. A heap cannot remove an arbitrary entry, so deleted slots stay in the heap until they make
+   * up half of it.
+   */
   #dequeue(slot: number): void {
     const target = this.#targets.get(slot);
     const queue = this.#queues.get(target)!;

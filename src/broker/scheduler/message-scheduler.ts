@@ -34,9 +34,9 @@ const EXPIRY_INTERVAL_MS = 60_000;
 const MAX_EXPIRED_RECEIPTS = 20_000;
 const MAX_CONCURRENT_DELIVERIES = 64;
 /**
- * The factor by which the limit may be exceeded if the rest of a batch is already in the target's log. Refusing such
- * records would fail only part of a batch, but a bound is still needed: a producer can add scheduled records to a
- * duplicate.
+ * The factor by which the message limit may be exceeded when the non-scheduled records of the same batch have already
+ * been appended to the target. Rejecting the scheduled records at that point would fail only part of the batch. A limit
+ * is still needed, because a producer could resend an appended batch with additional scheduled records.
  */
 const APPENDED_LIMIT_FACTOR = 1.5;
 
@@ -88,15 +88,17 @@ export class MessageScheduler implements Coordinator {
   }
 
   /**
-   * @param key the target's `partitionName`. A recreated topic thus has the same scheduler, which never reuses an ID.
+   * Returns the scheduler partition that is responsible for a target.
+   * @param key the target's `partitionName`. Using the name means that a recreated topic maps to the same scheduler
+   * partition, so message IDs are never reused.
    */
   partitionFor(key: string): number {
     return partitionForKey(key, this.#options.numPartitions());
   }
 
   /**
-   * Resolves without waiting for the load, because it can take seconds, and requests to other coordinators wait for
-   * all elections.
+   * Starts loading a partition after this broker has become its leader. Does not wait for the load, which can take
+   * seconds, because requests to the other coordinators are blocked until all `elect` calls have resolved.
    */
   async elect(partition: number, leaderEpoch: number): Promise<void> {
     if (this.#mayBeginUpkeep) this.#beginUpkeep();
@@ -150,7 +152,7 @@ export class MessageScheduler implements Coordinator {
       : this.#runtime.writeInTransaction(
           'schedule',
           partition,
-          // Clients do not know this partition, so it is added to the transaction for them.
+          // Clients are unaware of the scheduler's partition, so the broker adds it to the transaction on their behalf.
           { transactionalId, producerId, producerEpoch, addsPartition: true },
           operation,
         ));
@@ -162,12 +164,16 @@ export class MessageScheduler implements Coordinator {
       await this.#runtime.endTransaction(partition, end);
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
-      // The transaction coordinator treats a marker as a partition write, so it does not understand coordinator errors.
+      // Translate retriable errors to NOT_LEADER_OR_FOLLOWER. The transaction coordinator treats writing a marker as an
+      // ordinary partition write, and would not understand coordinator error codes.
       throw isRetriable(error) ? new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { cause: failure }) : failure;
     }
   }
 
-  /** The messages in the loaded partitions, and how long the most overdue one has been due. */
+  /**
+   * Returns the number of scheduled messages per topic in the loaded partitions, and how late the most overdue message
+   * is.
+   */
   summary(): { readonly byTopic: ReadonlyMap<string, number>; readonly overdueMs: number } {
     const { clock, image } = this.#options;
     const byTopic = new Map<string, number>();
@@ -182,7 +188,10 @@ export class MessageScheduler implements Coordinator {
     return { byTopic, overdueMs };
   }
 
-  /** One topic may use only half of the limit, so that it cannot starve other topics. */
+  /**
+   * Returns the reason to reject new messages for a topic, or null if there is capacity. A single topic may use only
+   * half of the limit, so that it cannot starve other topics.
+   */
   #refusal(topicId: string, factor = 1): string | null {
     const { maxMessages } = this.#options;
     const usage = (of?: string): number =>

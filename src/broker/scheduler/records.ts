@@ -17,7 +17,10 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { bodyOf, withPrefix } from '../coordinator/runtime/record-bytes.ts';
 import type { RecordSerde } from '../coordinator/runtime/shard.ts';
 
-/** The partition that a message is scheduled for. The ID distinguishes a recreated topic. */
+/**
+ * The partition to which a scheduled message will be delivered. Using the topic ID distinguishes a recreated topic from
+ * its predecessor.
+ */
 export interface TargetKey {
   readonly topicId: string;
   readonly partition: number;
@@ -173,13 +176,19 @@ const requestSchema = schema('SchedulerRequest', {
   transactionalId: string('0', { nullable: '0', default: null }),
   /** The records to schedule, as one uncompressed batch with their schedule headers. */
   batch: bytes('0', { nullable: '0', default: null }),
-  /** Whether the rest of the batch is already in the target's log, so that it may exceed the scheduler's limit. */
+  /**
+   * Whether the batch's non-scheduled records have already been appended to the target. If so, the scheduled records
+   * may exceed the scheduler's limit.
+   */
   isAppended: bool('0'),
   /** The message to cancel, or −1. */
   cancelledId: int64('0', { default: -1 }),
 });
 
-/** A request with neither a batch nor a cancellation counts the target's messages. */
+/**
+ * A request to schedule a batch or cancel a message. A request that does neither asks for the number of messages
+ * scheduled for the target.
+ */
 export type SchedulerRequest = Omit<Decoded<typeof requestSchema>, 'unknownTaggedFields'>;
 
 export interface SchedulerResponse {

@@ -1,6 +1,7 @@
 /**
- * Sends a partition leader's requests to the partition's scheduler. Each is a Produce request for __scheduled_messages
- * with one record, which the scheduler handles instead of appending it.
+ * Sends requests from the leader of a target partition to the scheduler responsible for that partition. Each request is
+ * encoded as a single record in a Produce request for __scheduled_messages; the scheduler executes the record instead
+ * of appending it.
  */
 import { setMaxListeners } from 'node:events';
 import { ErrorCode, errorName, isRetriable, KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -38,7 +39,10 @@ type TargetPartition = Pick<Partition, 'name' | 'topicId' | 'topicPartition'>;
 export class SchedulerClient {
   readonly #options: SchedulerClientOptions;
   readonly #stopping = new AbortController();
-  /** The targets whose scheduler is full or runs on Apache Kafka. */
+  /**
+   * The target partitions that cannot schedule messages at present, because their scheduler is full or its partition is
+   * led by an Apache Kafka broker.
+   */
   readonly #refusals = new WeakMap<TargetPartition, { readonly error: KafkaError; isProbing: boolean }>();
 
   constructor(options: SchedulerClientOptions) {
@@ -53,8 +57,8 @@ export class SchedulerClient {
   }
 
   /**
-   * Throws if the target's scheduler refused the last request, and rechecks it in the background. Call it before a
-   * batch with scheduled records is appended, because the append cannot be undone.
+   * Throws if the target's scheduler rejected the previous request, and checks in the background whether it has
+   * recovered. Call this before appending a batch that contains scheduled records, because the append cannot be undone.
    */
   checkAccepts(target: TargetPartition): void {
     const refusal = this.#refusals.get(target);
@@ -131,7 +135,8 @@ export class SchedulerClient {
     // The scheduler's broker has not yet received the metadata for __scheduled_messages.
     if (error === 'UNKNOWN_TOPIC_ID') throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${where} is being created`);
     if (error === 'POLICY_VIOLATION') throw refuse(new KafkaError(error, errorMessage ?? `${where} is full`));
-    // The records were validated by this broker, so only a broker without a scheduler rejects them.
+    // This broker has already validated the records, so INVALID_RECORD can only mean that the other broker has no
+    // scheduler.
     if (error !== 'INVALID_RECORD') throw new KafkaError(error, errorMessage ?? `${where} responded with ${error}`);
     const fix = `Reassign ${SCHEDULED_MESSAGES_TOPIC} to Samsa brokers`;
     throw refuse(

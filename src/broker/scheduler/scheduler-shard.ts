@@ -14,12 +14,15 @@ import { SchedulerState } from './scheduler-state.ts';
 export interface ShardHost {
   readonly partition: TopicPartition;
   readonly writer: PartitionWriter;
-  /** The pool that owns the buffers that `writer` reads. */
+  /** The buffer pool to which the buffers returned by `writer` reads must be released. */
   readonly buffers: BufferPool;
   readonly write: SchedulerLog['write'];
   readonly onLoaded: () => void;
   readonly onUnloaded: () => void;
-  /** The state contains records that the log rejected, so the partition must be loaded again. */
+  /**
+   * Called when the in-memory state includes records that could not be written to the log, so that the partition must
+   * be reloaded.
+   */
   readonly onStale: () => void;
 }
 
@@ -50,13 +53,17 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
 
   onLoaded(): void {
     const { writer, partition, onLoaded } = this.#host;
-    // Every message has used an offset, so this never repeats the ID of one that was compacted away.
+    // Start message IDs at or above the log end offset. Every message takes up one offset, so this never reuses the ID
+    // of a message that compaction has removed.
     this.state.nextId = Math.max(this.state.nextId, writer.logEndOffset(partition));
     this.deliveries.start();
     onLoaded();
   }
 
-  /** Reloads instead of reverting, because snapshots of the index would cost more memory than the index itself. */
+  /**
+   * Reloads the partition instead of rolling back its state. A rollback would require snapshots of the index, which
+   * would use more memory than the index itself.
+   */
   onReverted(): void {
     if (!this.#isCurrent) return;
     this.onUnloaded();

@@ -12,19 +12,22 @@ export interface Target {
   /** Identifies the target in the index. */
   readonly number: number;
   readonly receipts: Map<IntegerKey, Receipts & { readonly producerId: number }>;
-  /** Includes the messages of open transactions. */
+  /** The number of messages scheduled for this target, including those in open transactions. */
   count: number;
   delivery: Delivery | null;
 }
 
-/** A producer's receipts count towards the limit as this many messages, which take about as much memory. */
+/**
+ * The receipts kept for one producer use about as much memory as this many messages, so they count as this many
+ * messages toward the scheduler's limit.
+ */
 const RECEIPTS_WEIGHT = 10;
 
 export class SchedulerState {
   readonly index = new MessageIndex();
-  /** Called when a target may have something to deliver sooner than before. */
+  /** Called when the time of a target's next delivery may have moved earlier. */
   onQueued: (target: Target) => void = () => {};
-  /** Higher than any ID in use or reserved by a receipt. */
+  /** The next message ID. It is higher than any ID that is in use or is reserved by a receipt. */
   nextId = 0;
   readonly #targets = new Map<string, Target>();
   readonly #numbered = new Map<number, Target>();
@@ -94,7 +97,10 @@ export class SchedulerState {
     this.#forgetIfEmpty(target);
   }
 
-  /** Receipts apply at once, even in a transaction: they record what was stored, not what will be delivered. */
+  /**
+   * Stores a producer's receipts. They take effect immediately, even inside a transaction, because they record which
+   * batches were stored rather than which messages will be delivered.
+   */
   #setReceipts(target: Target, producerId: number, receipts: Receipts | null): void {
     const { size } = target.receipts;
     if (receipts === null) target.receipts.delete(integerKey(producerId));

@@ -27,8 +27,9 @@ import { type Principal, principalName } from '../../common/security/principal.t
 
 export interface AuthorizerOptions {
   /**
-   * Returns the current ACLs (a new map after each change), or undefined until the metadata is loaded. Until then, only
-   * super users are served, because a DENY might apply to anyone else.
+   * Returns the current ACLs, as a new map after each change. Returns undefined until the metadata has been loaded.
+   * Until then only super users are authorized, because any other user might be subject to a DENY rule that has not
+   * been loaded yet.
    */
   readonly acls: () => ReadonlyMap<string, Acl> | undefined;
   /** `super.users`, as in `User:admin`. */
@@ -53,7 +54,10 @@ export interface AccessDecision {
   readonly by: Acl | 'super.users' | 'no ACL';
 }
 
-/** Maps each operation to the operations whose ALLOW implies it. */
+/**
+ * Maps each operation to the other operations that implicitly allow it. For example, an ACL that allows READ also
+ * allows DESCRIBE.
+ */
 const IMPLIED_BY: ReadonlyMap<number, readonly number[]> = new Map([
   [AclOperation.DESCRIBE, [AclOperation.READ, AclOperation.WRITE, AclOperation.DELETE, AclOperation.ALTER]],
   [AclOperation.DESCRIBE_CONFIGS, [AclOperation.ALTER_CONFIGS]],
@@ -100,7 +104,8 @@ export class Authorizer {
    */
   isAllowedSomewhere(requester: Requester, operation: number, resourceType: number): boolean {
     const principal = principalName(requester.principal);
-    // Probe with an arbitrary name to get the decision for resources without ACLs of their own.
+    // Check an arbitrary resource name first, to find out whether access is allowed to resources that have no ACLs of
+    // their own.
     if (this.isAllowed(requester, operation, resourceType, 'hardcode')) return true;
     const relevant = [...this.#index.ofType(resourceType)].filter((acl) => this.#isAbout(acl, requester, principal));
     const denies = relevant.filter((acl) => acl.permissionType === AclPermission.DENY && coversDeny(acl, operation));
@@ -119,8 +124,8 @@ export class Authorizer {
 
   #follow(): void {
     const acls = this.#options.acls();
-    // As in Kafka, there is no specific error code for ACLs that are not loaded yet. CLUSTER_AUTHORIZATION_FAILED would
-    // make the calling node shut down.
+    // Kafka has no error code for ACLs that are not loaded yet, so use UNKNOWN_SERVER_ERROR as Kafka does.
+    // CLUSTER_AUTHORIZATION_FAILED would make the requesting node shut down.
     if (acls === undefined) throw new KafkaError('UNKNOWN_SERVER_ERROR', 'this node has not loaded the ACLs yet');
     if (acls === this.#acls) return;
     this.#acls = acls;
@@ -216,7 +221,9 @@ class AclIndex {
     }
   }
 
-  /** All ACLs that apply to the resource, in several lists. Callers must not change the lists. */
+  /**
+   * Yields all ACLs that apply to the resource, grouped into one or more arrays. Callers must not modify the arrays.
+   */
   *forResource(resourceType: number, name: string): Generator<readonly Acl[]> {
     const type = this.#types.get(resourceType);
     if (type === undefined) return;

@@ -13,15 +13,16 @@ export interface AcknowledgementBatch extends OffsetRange {
 
 export interface Acknowledgement extends OffsetRange {
   readonly type: number;
-  /** The error that the worker reported. */
+  /** The error message that the consumer reported for these records. */
   readonly error?: Buffer | undefined;
-  /** For a release: whether the records were never passed to a handler (ADR 0109). */
+  /** Set on a release if the consumer never passed the records to its message handler (ADR 0109). */
   readonly isUnused?: boolean;
 }
 
 /**
- * Validates a partition's acknowledgement batches, and returns ascending ranges with a single type each.
- * @param mayRenew whether the request declares that it contains renewals (KIP-1222)
+ * Validates a partition's acknowledgement batches and converts them to offset ranges in ascending order, each with a
+ * single acknowledgement type.
+ * @param mayRenew whether the request declares that it contains lock renewals (KIP-1222)
  * @throws INVALID_REQUEST, or INVALID_RECORD_STATE if an offset is acknowledged twice
  */
 export function parseAcknowledgements(batches: readonly AcknowledgementBatch[], mayRenew: boolean): Acknowledgement[] {

@@ -5,14 +5,18 @@ import type { ReadRecords } from '../replication/partition-read.ts';
 import { inState, isAcquirable, type OffsetRange, RecordState, type Run, sizeOf, type Window } from './window.ts';
 
 /**
- * A log batch is split only if acquiring all of it would exceed the in-flight record limit by more than this many
- * records.
+ * Members normally acquire whole log batches, even if that exceeds the in-flight record limit. A batch is split only if
+ * the limit would be exceeded by more than this many records.
  */
 const MAX_RECORDS_BEYOND_LIMIT = 16_384;
-/** The minimum number of failed deliveries before records are delivered in smaller subsets. */
+/**
+ * The minimum number of failed delivery attempts before a range of records is split up and redelivered in smaller
+ * groups.
+ */
 const MIN_FAILURES_FOR_SUBSETS = 2;
 /**
- * The delivery count is capped at the int16 maximum, because WriteShareGroupState can store any count up to that value.
+ * The delivery count stops increasing at the int16 maximum. It could otherwise overflow, because a WriteShareGroupState
+ * request can store any count up to that value.
  */
 const MAX_DELIVERIES = 0x7fff;
 
@@ -69,8 +73,9 @@ export function foundBatches({ records, abortedTransactions }: ReadRecords): Fou
 }
 
 /**
- * Locks records from `found` until `dueMs`.
- * @param found at least one batch, read from `fetchOffset`, which must not be past the end of the window
+ * Acquires records from `found` for a member, and locks them until `dueMs`.
+ * @param found one or more batches read from `fetchOffset`. That offset must not be beyond the end of the in-flight
+ * window
  */
 export function acquire(
   window: Window,
@@ -111,7 +116,7 @@ function acquirableIn(window: Window, { firstOffset, lastOffset }: OffsetRange):
   return count;
 }
 
-/** The offset ranges from `endOffset` onwards that contain `wanted` records, split at batch boundaries. */
+/** Returns the offset ranges for the next `wanted` records starting at `endOffset`, split at batch boundaries. */
 function newBatches(endOffset: number, found: readonly FoundBatch[], wanted: number, demand: Demand): OffsetRange[] {
   const ranges: OffsetRange[] = [];
   let firstOffset = endOffset;
@@ -147,8 +152,8 @@ function gapsIn(range: OffsetRange, batches: readonly OffsetRange[]): OffsetRang
 }
 
 /**
- * Selects the first acquirable records in `read`. To isolate a poison record, failing records are redelivered in
- * subsets that halve in size with each attempt, and individually on the last attempt. See Kafka's
+ * Selects the first records in `read` that can be acquired. To isolate a poison record, records that keep failing are
+ * redelivered in groups that halve in size with each attempt, and one at a time on the last attempt. See Kafka's
  * `SharePartition.acquireSubsetBatchRecords`.
  */
 function choose(

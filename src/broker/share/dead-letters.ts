@@ -63,7 +63,8 @@ export interface DeadLetterPorts extends FetchPorts {
  */
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
   const { deadLetters } = dead.group.settings();
-  // The dead-letter topic was removed from the group config after the records were marked for archiving.
+  // There is nothing to write if the dead-letter topic was removed from the group config after these records were
+  // marked for archiving.
   if (deadLetters === undefined) return;
   const { topic, copiesRecords } = deadLetters;
   await withRetries(() => prepareTopic(topic, ports), dead.signal, ports.clock);
@@ -130,8 +131,8 @@ function headersOf({ group, partition: { topicPartition } }: DeadRecords, run: R
 }
 
 /**
- * The possible dead letters for a record, fullest first. Only Samsa's clients report an error, so the dead letters of
- * other clients are the same as in Kafka.
+ * Returns the candidate dead-letter records for an original record, from the most to the least detailed. Only Samsa's
+ * clients report an error message, so for other clients the dead-letter records are the same as in Kafka.
  */
 function lettersFor(
   bare: NewRecord & Pick<Record, 'headers'>,
@@ -143,7 +144,8 @@ function lettersFor(
   const withError = { ...bare, headers: [...bare.headers, { key: ERROR_HEADER, value: error }] };
   if (original === undefined) return [withError];
   const headers = [
-    // A record from a mirror or from Apache Kafka can have a schedule header, which would delay or fail this batch.
+    // Drop any schedule header. A record written by a mirror or by Apache Kafka can have one, and it would cause the
+    // dead-letter batch to be delayed or rejected.
     ...original.headers.filter((header) => !isDeadLetterHeader(header) && !isScheduleHeader(header)),
     ...withError.headers,
     { key: TIMESTAMP_HEADER, value: Buffer.from(String(original.timestamp)) },
@@ -203,7 +205,8 @@ async function readOriginals(partition: Partition, offset: number, ports: DeadLe
   }
   try {
     const [batch] = reads[0]!.data.records.flatMap(allBatches);
-    // A copy of a corrupt record would get a valid checksum.
+    // Do not copy records from a corrupt batch, because the copies would get a valid checksum that hides the
+    // corruption.
     if (batch === undefined || !batch.isValid()) return none(offset + 1);
     if (batch.isControl) return none(batch.nextOffset);
     const copy =

@@ -1,4 +1,7 @@
-/** Reports the delivery state that only a share partition's leader has, for queue inspection (ADR 0053). */
+/**
+ * Reports the delivery state of a share partition's records, which only the partition leader knows. It is used to
+ * inspect queues (ADR 0053).
+ */
 import type { Partition } from '../replication/partition.ts';
 import type { SharePartitions } from './share-partitions.ts';
 import { NEVER, RecordState, type Run, sizeOf, Window } from './window.ts';

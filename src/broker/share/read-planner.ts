@@ -1,6 +1,6 @@
 /**
- * Decides where and how much a share partition reads from its log. Requests limit the record count, but log reads are
- * limited by bytes.
+ * Decides from which offset, and how many bytes, a share partition reads from its log. A request limits the number of
+ * records while a log read is limited in bytes, so the read size has to be estimated.
  */
 import type { ShareGroupSettings } from '../config/share-group-config.ts';
 import type { Isolation } from '../log/log.ts';

@@ -13,8 +13,8 @@ import type { SharePorts } from './share-ports.ts';
 import { sizeOf } from './window.ts';
 
 /**
- * How long a fetch may wait for a busy share partition, even past its deadline, so that fetches with short timeouts do
- * not miss records.
+ * How long a fetch may wait for a share partition that is busy loading or reading, even beyond the fetch's own
+ * deadline. Otherwise a fetch with a short timeout could return empty although records are available.
  */
 const BUSY_WAIT_MS = 500;
 /**
@@ -32,7 +32,7 @@ export interface ShareFetchOptions extends Demand {
   readonly maxBytes: number;
   /** How many records may be acquired beyond `maxRecords`. See `SharePartition.allowsPrefetch`. */
   readonly prefetchRecords: number;
-  /** Whether the member's session still exists. Without one, acquired records would never be released. */
+  /** Returns whether the member's session still exists. Records acquired without a session would never be released. */
   readonly mayAcquire: () => boolean;
 }
 
@@ -50,7 +50,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   readonly #response: FetchOutcome;
   readonly #ports: SharePorts;
   readonly #result = new Map<SharePartition, Acquisition | KafkaError>();
-  /** Reads that returned too little data. They are retried only when their offsets change. */
+  /** Previous reads that returned too little data. Such a read is repeated only after its offsets have changed. */
   readonly #tried = new Map<SharePartition, NextRead & { readonly wasEmpty: boolean }>();
   #deadlineMs: number;
   #busyDeadlineMs: number;
@@ -84,7 +84,10 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     this.#wakeUp?.();
   }
 
-  /** Runs `step` and rejects the fetch if it throws, so that errors never reach the append path. */
+  /**
+   * Runs `step`, and rejects the fetch if it throws. Steps can be triggered by a producer's append, and their errors
+   * must not propagate to that append.
+   */
   #guarded(step: () => void): void {
     try {
       step();
@@ -93,7 +96,10 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     }
   }
 
-  /** Synchronous if the records are in memory, so that the next waiting fetch sees which records remain. */
+  /**
+   * Tries to acquire records. This completes synchronously if the records are in memory, so that the next waiting fetch
+   * sees which records are still available.
+   */
   #attempt(): void {
     const read = (isHere: boolean): void =>
       this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
@@ -156,8 +162,8 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
         const read = reads[i]!;
         // OFFSET_OUT_OF_RANGE means that the log start offset advanced during the read. The next attempt catches up.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
-        // If other partitions have already returned data, an empty read may just mean that the fetch ran out of buffer
-        // space.
+        // Count the partition as empty only if no other partition has returned data. Otherwise, the read may have
+        // returned nothing simply because the fetch had reached its size limit.
         const wasEmpty = read.recordsBytes === 0 && !hasBytes;
         hasBytes ||= read.recordsBytes > 0;
         // Do not mark pending remote reads as tried: the next attempt waits for them.

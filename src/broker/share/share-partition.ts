@@ -18,7 +18,8 @@ import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } fro
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 /**
- * Must exceed 2, because a queue with a single attempt also has a delivery count limit of 2, which is Kafka's minimum.
+ * Prefetching is allowed only if the delivery count limit is at least this high. A limit of 2 is not enough: 2 is
+ * Kafka's minimum, so even a queue that is configured for a single attempt has that limit.
  */
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 
@@ -44,7 +45,10 @@ export class SharePartition {
   readonly #isRetryTopic: boolean;
   readonly #planner = new ReadPlanner();
   #leaderEpoch: number;
-  /** Replaced when the state is first loaded, or reloaded after an administrator altered it. */
+  /**
+   * The in-flight records. The window is replaced when the state is first loaded, and when it is reloaded after an
+   * administrator has altered it.
+   */
   #window = new Window(UNINITIALIZED);
   #stateEpoch: number | undefined;
   #storedStartOffset = UNINITIALIZED;
@@ -90,12 +94,12 @@ export class SharePartition {
   // Lifecycle
 
   /**
-   * Call when a session needs the partition. Loads its state, or checks that the state was not altered while there was
-   * no session.
+   * Call this when a session starts using the share partition. It loads the persisted state or, if that is already
+   * loaded, checks that it was not altered while the group had no session.
    */
   open(): void {
-    // Skip reloading while locks are held: a failed load would lose them, and the next write detects altered state
-    // anyway.
+    // Do not reload while members hold locks, because a failed load would discard those locks. If the state was
+    // altered, the next write will detect it anyway.
     const mustCheck = this.#mayBeStale && this.#window.count(({ deliveryState }) => deliveryState === ACQUIRED) === 0;
     this.#mayBeStale = false;
     if (this.#isWanted && !mustCheck) return;
@@ -167,7 +171,8 @@ export class SharePartition {
     if (this.#failure !== undefined) return;
     const { partition } = this;
     try {
-      // Locks survive a leader epoch bump, unless another broker may have been leader in between.
+      // Keep the locks if the leader epoch has increased by only one. After a larger jump, another broker may have been
+      // the leader in between.
       partition.checkLeader(-1);
       if (partition.leaderEpoch > this.#leaderEpoch + 1) {
         throw new KafkaError(
@@ -201,8 +206,9 @@ export class SharePartition {
   }
 
   /**
-   * Whether a member may acquire records before it is ready to process them. A crash would use up one of their
-   * attempts, so this applies only to first deliveries, and only if several attempts remain (ADR 0109).
+   * Whether a member may acquire records before it is ready to process them. If the member crashed, each prefetched
+   * record would lose one delivery attempt, so prefetching is allowed only for first deliveries, and only if several
+   * attempts remain (ADR 0109).
    */
   get allowsPrefetch(): boolean {
     if (this.#isRetryTopic || this.group.settings().deliveryCountLimit < MIN_ATTEMPTS_FOR_PREFETCH) return false;
@@ -247,7 +253,8 @@ export class SharePartition {
     const window = this.#window;
     const { startOffset } = window;
     const ending = this.#begin(memberId, acknowledgements).filter(({ nextState }) => nextState !== undefined);
-    // Persist the start offset before confirming an acknowledgement below it, so that the record is never redelivered.
+    // If the acknowledgement covers offsets below the start offset, persist the start offset before confirming it, so
+    // that those records are never redelivered.
     const reliesOnStart = acknowledgements[0]!.firstOffset < startOffset && this.#storedStartOffset < startOffset;
     try {
       if (ending.length > 0 || reliesOnStart) await this.#write(ending);
@@ -268,7 +275,10 @@ export class SharePartition {
     const { lastOffset } = acknowledgements.at(-1)!;
     if (lastOffset >= this.#window.endOffset) {
       const error = this.#window.size === 0 ? 'INVALID_RECORD_STATE' : 'INVALID_REQUEST';
-      throw new KafkaError(error, `offset ${lastOffset} was not delivered by this leader of ${this.partition.name}`);
+      throw new KafkaError(
+        error,
+        `offset ${lastOffset} was not delivered by the current leader of ${this.partition.name}`,
+      );
     }
     const dueMs = this.#ports.clock.monotonic() + lockDurationMs;
     return this.#window.change(acknowledgements, (run, { type, error, isUnused }) => {
@@ -283,7 +293,8 @@ export class SharePartition {
         case AcknowledgeType.ACCEPT:
           return { ...run, nextState: ACKNOWLEDGED };
         case AcknowledgeType.RELEASE:
-          // An acquisition is not persisted, so undoing it needs no write.
+          // The member never processed these records, so undo their acquisition. No write is needed, because
+          // acquisitions are not persisted.
           if (isUnused) return { ...inState(run, AVAILABLE), deliveryCount: run.deliveryCount - 1 };
           return failing(run, this.#stateAfterFailure(run), error);
         case AcknowledgeType.REJECT:
@@ -336,8 +347,8 @@ export class SharePartition {
   }
 
   /**
-   * Returns a function that applies the redelivery delay to released records. Records released together remain a single
-   * run.
+   * Returns a function that applies the redelivery delay to released records. Records that are released together get
+   * the same delay, so that they can still be stored as one range.
    */
   #delays(): (run: Run) => Run {
     const settings = this.group.settings();
@@ -431,8 +442,8 @@ export class SharePartition {
   }
 
   /**
-   * Schedules the single timer that serves all locks and delays. It is not cancelled when a lock is released, because
-   * nearly every lock is released before it expires.
+   * Sets the single timer that is shared by all lock expirations and redelivery delays. The timer is not reset when a
+   * lock is released, because that would happen for nearly every lock.
    */
   #setTimer(): void {
     const { nextDueMs } = this.#window;
@@ -457,7 +468,10 @@ export class SharePartition {
   }
 }
 
-/** Marks records that were released or rejected. Only those that will be dead-lettered keep the error. */
+/**
+ * Sets the next state of records that were released or rejected. The error is kept only for records that will be
+ * dead-lettered.
+ */
 function failing(run: Run, nextState: number, error: Buffer | undefined): Run {
   return { ...run, nextState, error: nextState === ARCHIVING ? error : undefined };
 }

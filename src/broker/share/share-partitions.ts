@@ -1,4 +1,4 @@
-/** The share partitions and share sessions of a broker. Kafka's `SharePartitionManager`. */
+/** Manages a broker's share partitions and share sessions. Corresponds to Kafka's `SharePartitionManager`. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -128,7 +128,8 @@ export class SharePartitions {
     if (!isGraceful) this.ports.stats.evictions++;
     const shares = [...(this.#groups.get(groupId)?.partitions.values() ?? [])];
     for (const share of shares) share.release(memberId, !isGraceful);
-    // Administrators may alter the offsets of an empty group, so its state must be reloaded.
+    // When the group's last session ends, discard its in-memory state, because an administrator may alter the offsets
+    // of an empty group.
     if (!this.sessions.hasGroup(groupId)) for (const share of shares) share.abandon();
   }
 }

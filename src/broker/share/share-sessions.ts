@@ -9,8 +9,9 @@ import { type PartitionId, partitionKey } from '../../../protocol/topic-partitio
 import { FairPool } from '../../common/collections/fair-pool.ts';
 
 /**
- * Limits the partitions per session and across all sessions, because clients can request nonexistent partitions. The
- * per-session limit exceeds the number of partitions that any broker leads.
+ * Limits on the number of partitions per session and across all sessions. They are needed because clients can request
+ * any number of nonexistent partitions. The per-session limit is higher than the number of partitions that any broker
+ * would lead.
  */
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
@@ -103,8 +104,8 @@ export class ShareSessions {
   }
 
   /**
-   * Looks up the session for a subsequent request. Completes any fetch that is still waiting, because this request's
-   * response may be queued behind it.
+   * Looks up the session for a follow-up request. If an earlier fetch in the session is still waiting, it is completed
+   * now, because this request's response could otherwise be stuck behind it.
    * @throws SHARE_SESSION_NOT_FOUND, INVALID_SHARE_SESSION_EPOCH
    */
   resume({ groupId, memberId }: ShareMember, epoch: number): ShareSession {
@@ -144,7 +145,7 @@ export class ShareSessions {
     throw new KafkaError('SHARE_SESSION_LIMIT_REACHED', message);
   }
 
-  /** Does nothing if the session has ended or was replaced. */
+  /** Closes a session. Does nothing if the session has already ended or been replaced. */
   close(session: ShareSession, isGraceful: boolean): void {
     if (!session.isOpen) return;
     this.#remove(session);

@@ -1,6 +1,7 @@
 /**
- * The in-flight records of a share partition, from the first incomplete record to the last record read for a member
- * (KIP-932). Consecutive records with the same state form one run, so the cost of a gap does not depend on its length.
+ * The in-flight records of a share partition, from the first record that is not yet completed to the last record read
+ * for any member (KIP-932). Consecutive records in the same state are stored as a single range, called a run, so a long
+ * gap in the offsets costs no more than a short one.
  */
 import type { StateBatch } from '../coordinator/share/persister.ts';
 
@@ -17,7 +18,7 @@ const NEXT_STATES: Readonly<Record<number, readonly number[]>> = {
 
 export const NEVER = Number.POSITIVE_INFINITY;
 
-/** Both offsets are inclusive. */
+/** A range of offsets that includes both `firstOffset` and `lastOffset`. */
 export interface OffsetRange {
   readonly firstOffset: number;
   readonly lastOffset: number;
@@ -34,7 +35,10 @@ export interface Run extends StateBatch {
   readonly batch: OffsetRange;
   /** Whether a member rejected the records. Not persisted. */
   readonly isRejected: boolean;
-  /** The error that the worker reported, kept only until the records are dead-lettered. Not persisted. */
+  /**
+   * The error that the consumer reported for these records. It is not persisted, and is kept only until the records are
+   * dead-lettered.
+   */
   readonly error: Buffer | undefined;
 }
 
@@ -80,7 +84,10 @@ export class Window {
   #firstAcquirable: number | undefined;
   #nextDueMs = NEVER;
 
-  /** @param stored batches in ascending order. Offsets between them were never delivered. */
+  /**
+   * @param stored the persisted state batches, in ascending order. Offsets that fall between two batches have never
+   * been delivered.
+   */
   constructor(startOffset: number, stored: readonly StateBatch[] = []) {
     this.#startOffset = startOffset;
     const runs: Run[] = [];
@@ -95,7 +102,10 @@ export class Window {
     this.#adopt(runs);
   }
 
-  /** Sorted and contiguous. The first run is never complete. */
+  /**
+   * The runs, in offset order and without gaps. The first run is never in a terminal state, because completed records
+   * are dropped from the start of the window.
+   */
   get runs(): readonly Run[] {
     return this.#runs;
   }

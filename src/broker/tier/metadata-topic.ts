@@ -1,6 +1,7 @@
 /**
- * Writes and reads `__remote_log_metadata`. Each partition is read on demand, up to its current end. The state changes
- * only when records are read back, so all brokers see the same transitions in the same order.
+ * Writes to and reads from `__remote_log_metadata`. Each partition is read on demand, up to its current end. A write
+ * changes the in-memory state only once it has been read back from the topic, so all brokers see the same state
+ * transitions in the same order.
  */
 import { CONSUMER_REPLICA_ID, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, NO_LEADER } from '../../../protocol/constants.ts';
 import { ErrorCode, errorName, KafkaError } from '../../../protocol/errors.ts';
@@ -44,7 +45,9 @@ export interface MetadataTopicPorts {
   ) => Promise<Decoded<Res>>;
 }
 
-/** Kept small, because the records of one fetch are applied in a single event loop turn. */
+/**
+ * The maximum fetch size. It is kept small because all records from one fetch are applied in a single event loop turn.
+ */
 const FETCH_BYTES = 64 * 1024;
 const READING = 'remote metadata reader';
 
@@ -68,7 +71,10 @@ export class MetadataTopic {
     this.#ports = ports;
   }
 
-  /** A partition's segments in all states, by start offset. Returns the same array until a segment changes. */
+  /**
+   * Returns a partition's remote segments, whatever their state, sorted by start offset. The same array is returned
+   * until one of the segments changes.
+   */
   segmentsOf(partition: TopicIdPartition): readonly RemoteSegment[] {
     const segments = this.#state.of(partition);
     if (segments === undefined) return NO_SEGMENTS;
@@ -95,8 +101,8 @@ export class MetadataTopic {
   }
 
   /**
-   * Catches up on the metadata partitions that this broker leads or has read before, skipping unavailable ones. Returns
-   * the tiered partitions whose metadata partition this broker leads.
+   * Reads any new records from the metadata partitions that this broker leads or has read before, skipping those that
+   * are unavailable. Returns the tiered partitions whose metadata is stored in a partition that this broker leads.
    */
   async catchUpWithOwn(): Promise<TopicIdPartition[]> {
     const own = new Set<number>();
@@ -113,8 +119,9 @@ export class MetadataTopic {
   }
 
   /**
-   * Writes a segment's state transition, and reads it back. Another broker's transition may have won, so check `find`
-   * afterwards. The transition may have been written even if this rejects.
+   * Writes a segment's state transition and reads it back. A conflicting transition from another broker may have been
+   * written first, so use `find` to check the resulting state. Even if this rejects, the transition may have been
+   * written.
    */
   async record(segment: RemoteSegment, state: SegmentState): Promise<void> {
     const value = { ...segment, state, brokerId: this.#ports.nodeId, eventTimestampMs: this.#ports.clock.now() };
@@ -126,7 +133,10 @@ export class MetadataTopic {
     return this.#state.of(partition)?.markedForDeletionMs;
   }
 
-  /** Records that the partition's topic has been deleted, which starts its grace period. */
+  /**
+   * Records that the partition's topic has been deleted. This starts the grace period after which its remote segments
+   * are deleted.
+   */
   markForDeletion(partition: TopicIdPartition): Promise<void> {
     const event = { brokerId: this.#ports.nodeId, eventTimestampMs: this.#ports.clock.now() };
     return this.#write({ type: 'partitionDeletion', value: { ...partition, ...event, state: 'marked' } });
@@ -187,7 +197,8 @@ export class MetadataTopic {
   async #read(index: number, followed: Followed): Promise<void> {
     const { topicId, leader, leaderEpoch } = this.#leaderOf(index);
     if (topicId !== followed.topicId) Object.assign(followed, { topicId, nextOffset: 0 });
-    // A fetch is not enough: a new leader's high watermark can lag, and only ListOffsets waits for it to catch up.
+    // Get the end offset with ListOffsets rather than from a fetch response. A new leader's high watermark can be out
+    // of date, and only ListOffsets waits for it to catch up.
     const endOffset = await this.#offsetAt(index, LATEST_TIMESTAMP);
     // The end offset can move backwards after an unclean leader election.
     followed.nextOffset = Math.min(followed.nextOffset, endOffset);
@@ -246,8 +257,8 @@ export class MetadataTopic {
 const NO_SEGMENTS: readonly RemoteSegment[] = [];
 
 /**
- * Throws REPLICA_NOT_AVAILABLE for any error. A follower would mistake a code such as FENCED_LEADER_EPOCH for an error
- * on its own partition, and stop fetching.
+ * Throws REPLICA_NOT_AVAILABLE for any error code from the metadata topic. If a code such as FENCED_LEADER_EPOCH were
+ * passed on to a follower, the follower would assume that it concerned its own partition, and would stop fetching.
  */
 function check(errorCode: number | undefined, index: number): void {
   if (errorCode === ErrorCode.NONE) return;

@@ -13,7 +13,7 @@ import type { SegmentDeletion } from './segment-deletion.ts';
 export interface TierPorts {
   readonly nodeId: number;
   readonly clock: Clock;
-  /** Decides what has expired. */
+  /** The clock used to decide which segments have expired. */
   readonly expiryClock: Pick<Clock, 'now'>;
   readonly random: Random;
   readonly logger: Logger;

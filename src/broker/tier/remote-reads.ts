@@ -12,7 +12,10 @@ import { type FetchMemory, THIS_BROKER } from '../replication/fetch-memory.ts';
 
 /** How long an unclaimed result is kept. */
 const KEPT_MS = 10_000;
-/** How many expired reads are remembered, to detect repeated fetches. */
+/**
+ * The number of expired results whose keys are remembered, in order to recognize a fetch that requests the same records
+ * again.
+ */
 const REMEMBERED_READS = 4096;
 
 export interface RemoteReadsPorts {
@@ -23,9 +26,12 @@ export interface RemoteReadsPorts {
 
 /** A tiered partition. */
 export interface ReadSource {
-  /** Unique per partition, and changes with each truncation of its log. */
+  /**
+   * A key that identifies the partition's current contents. It is unique per partition, and changes whenever the log is
+   * truncated.
+   */
   readonly readKey: string;
-  /** The first offset that is read locally. */
+  /** The first offset that is read from the local log instead of from remote storage. */
   readonly localStartOffset: number;
   read(from: number, limits: ReadLimits): Promise<FetchData>;
   /** Called when a read completes. */
@@ -102,7 +108,7 @@ export class RemoteReads {
     const wantedBytes = Math.floor(Math.min(limits.maxBytes, this.#limitBytes / 4));
     for (const [key, read] of this.#reads) {
       if (this.#availableBytes(client) >= wantedBytes) break;
-      // A client that is over its share must not evict other clients' read-ahead.
+      // A client that already holds memory may evict only its own prefetched results, not those of other clients.
       const mayDrop = read.client === client || this.#memory.heldBy(client) === 0;
       if (read.isAhead && !read.isRunning && mayDrop) this.#drop(key);
     }
@@ -176,7 +182,10 @@ function keyOf({ readKey }: ReadSource, from: number, { isolation }: ReadLimits)
   return `${readKey} ${from} ${isolation}`;
 }
 
-/** Trims a result to fit this fetch. Consumers ignore aborted transactions that start after the returned records. */
+/**
+ * Trims a read result to this fetch's size limit. The list of aborted transactions need not be trimmed, because
+ * consumers ignore transactions that start after the returned records.
+ */
 function cut(data: FetchData, from: number, { maxBytes, minOneMessage }: ReadLimits): FetchData {
   const [bytes] = data.records;
   if (bytes === undefined || bytes.length <= maxBytes) return data;

@@ -9,8 +9,8 @@ import type { MetadataTopic } from './metadata-topic.ts';
 import type { SegmentStorage } from './objects/segment-storage.ts';
 
 /**
- * A former leader may still be uploading an unfinished copy. Its objects are therefore deleted a second time after this
- * delay, before the segment's metadata is dropped.
+ * The delay before an unfinished upload's objects are deleted a second time. A former leader may still be uploading
+ * them during the first deletion, so the segment's metadata is removed only after the second.
  */
 const LATE_UPLOAD_MS = 5 * 60 * 1000;
 

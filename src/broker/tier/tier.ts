@@ -1,6 +1,6 @@
 /**
- * A broker's tiered storage (KIP-405, ADR 0058): attaches a `RemotePart` to each tiered replica. Kafka's
- * `RemoteLogManager`.
+ * Manages a broker's tiered storage (KIP-405, ADR 0058) by attaching a `RemotePart` to each tiered replica. Corresponds
+ * to Kafka's `RemoteLogManager`.
  */
 import { setMaxListeners } from 'node:events';
 import { MAX_FAILING_TOPICS, type TierFailure, type TierReport } from '../../../protocol/broker-reports.ts';
@@ -60,7 +60,9 @@ export class Tier {
   readonly #leftovers: Rounds;
   #hasStarted = false;
 
-  /** Does not contact the store. Rejects with a `StoreError` for invalid settings. */
+  /**
+   * Opens tiered storage without contacting the remote store. Rejects with a `StoreError` if the settings are invalid.
+   */
   static async open(options: TierOptions): Promise<Tier> {
     const { config, fs, clock, logger, buffers, store } = options;
     const closing = new AbortController();
@@ -204,8 +206,8 @@ const MAX_SIZES_CHARS = 20_000;
 const MAX_REASON_CHARS = 1000;
 
 /**
- * @param lasting the partitions with persistent failures. Brief failures are normal during elections, so they are
- * reported only if the store caused them.
+ * @param lasting the partitions that have been failing for a long time. Failures of other partitions are reported only
+ * if remote storage caused them, because brief failures are normal during leader elections.
  * @param nowMs the current monotonic time
  */
 function tierReport(all: Iterable<TieredPartition>, lasting: readonly TieredPartition[], nowMs: number): TierReport {
@@ -249,8 +251,9 @@ interface LeftoversPorts
 }
 
 /**
- * Deletes the remote segments of topics that were deleted or are no longer tiered. This is done by the leader of their
- * `__remote_log_metadata` partition. Those of a deleted topic are kept for a grace period first (ADR 0096).
+ * Deletes the remote segments of topics that have been deleted or are no longer tiered. For each partition, this is
+ * done by the broker that leads the corresponding `__remote_log_metadata` partition. The segments of a deleted topic
+ * are kept for a grace period first (ADR 0096).
  */
 async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Promise<void> {
   const { clock, expiryClock, logger, config, metadata, deletion, image } = ports;
@@ -267,8 +270,8 @@ async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Prom
     .flatMap((partition) => metadata.segmentsOf(partition))
     .filter((segment) => !deletion.isWaiting(segment));
   if (segments.length === 0 && unmarked.length === 0) return;
-  // With stale metadata, a new topic would look deleted. So wait long enough for a deposed controller to step down,
-  // then catch up with the active one.
+  // If this broker's metadata were stale, a newly created topic would appear to have been deleted. Wait long enough for
+  // a deposed controller to step down, and then catch up with the active controller.
   await sleep(clock, 2 * config().controllerQuorumFetchTimeoutMs, signal);
   await ports.catchUpWithController();
   for (const partition of unmarked.filter(isProtected)) {
@@ -286,7 +289,10 @@ async function deleteLeftovers(ports: LeftoversPorts, signal: AbortSignal): Prom
   for (const result of results) if (result.status === 'rejected') throw result.reason;
 }
 
-/** Leaves most deletion slots free for the retention of existing topics. */
+/**
+ * The maximum number of concurrent deletions for topics that are deleted or no longer tiered. It is low, so that most
+ * deletion slots remain available for enforcing retention on other topics.
+ */
 const MAX_CONCURRENT_DELETIONS = 4;
 
 function isLeftOver({ topicId }: TopicIdPartition, image: MetadataImage): boolean {

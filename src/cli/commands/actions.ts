@@ -1,6 +1,6 @@
 /**
- * The command implementations. They are loaded as one chunk, since a chunk per command would add many files to the
- * package.
+ * Re-exports all command implementations so that they are bundled and loaded as one chunk. A separate chunk per command
+ * would add many files to the package.
  */
 export { addAcls, listAcls, removeAcls } from './acl.ts';
 export { backup, listBackups, pruneBackups, restore, verifyBackups } from './backup.ts';

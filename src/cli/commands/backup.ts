@@ -113,7 +113,8 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
   return withStore(session, flags.from, async (store, transfer) => {
     const result = await restoreFrom(cluster, store, { ...options, ...transfer }).catch((failure: unknown) => {
       if (!(failure instanceof DamagedObject)) throw failure;
-      const advice = 'samsa backup verify lists all damaged objects. Use --topics or --backup to restore without them';
+      const advice =
+        'Run samsa backup verify to list all damaged objects. To restore without them, use --topics or --backup';
       throw new BackupError(`${failure.message}. ${advice}`, { cause: failure });
     });
     const { backupId, topics, groups, acls, schemaRecords, warnings } = result;
@@ -131,7 +132,10 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
   });
 }
 
-/** Opens an `s3://` or `file://` URL, or a path. Exits with a failure code if a signal interrupts the work. */
+/**
+ * Opens the backup store at `location` (an `s3://` URL, a `file://` URL or a path) and runs `work` on it. If a signal
+ * interrupts the work, the command exits with a non-zero code.
+ */
 async function withStore(
   session: Session,
   location: string,
@@ -157,7 +161,10 @@ async function withStore(
   }
 }
 
-/** Warnings go to standard error, so that they show with --json and in the mail of a cron job. */
+/**
+ * Prints the result and any warnings. Warnings go to standard error, so that they are still visible with --json and are
+ * included in cron's email output.
+ */
 function finish({ output, progress, stderr }: Session, result: object, warnings: readonly string[]): void {
   progress.clear();
   for (const warning of warnings) stderr.write(`samsa: warning: ${warning}\n`);

@@ -112,18 +112,18 @@ function addGroupCommands(program: Command, run: Run): void {
 function addQueueCommands(program: Command, run: Run): void {
   const queue = program.command('queue').description('list queues; list, retry and discard dead letters');
   withClientOptions(queue.command('list'))
-    .description('list queues with their waiting, active, delayed and dead messages')
+    .description('list queues with their counts of waiting, active, delayed and dead-lettered messages')
     .action(run((actions) => actions.listQueues));
   withClientOptions(queue.command('dead-letters'))
     .description('list the dead letters of a queue, with their errors')
     .argument('<queue>')
-    .option('--limit <n>', 'the maximum number (default: 100)', integer)
-    .option('--after <id>', 'only those after this dead letter')
+    .option('--limit <n>', 'the maximum number of dead letters to list (default: 100)', integer)
+    .option('--after <id>', 'list only the dead letters that come after this ID')
     .action(run((actions) => actions.showDeadLetters));
   const selecting = (name: string) =>
     withClientOptions(queue.command(name)).argument('<queue>').argument('[id...]').option('--all', 'all dead letters');
   selecting('retry')
-    .description('deliver dead letters again, only to this queue')
+    .description('redeliver dead letters to this queue only')
     .action(run((actions) => actions.retryDeadLetters));
   selecting('discard')
     .description('discard dead letters')
@@ -182,8 +182,8 @@ function addConfigCommands(program: Command, run: Run): void {
     .argument('<type>')
     .argument('<name>')
     .argument('<key=value...>')
-    .option('--append', 'add the values to the current lists')
-    .option('--subtract', 'remove the values from the current lists')
+    .option('--append', 'append the values to list-type settings instead of replacing them')
+    .option('--subtract', 'remove the values from list-type settings instead of replacing them')
     .option('--validate-only', 'only check whether the change would be accepted')
     .option(...FORCE)
     .action(run((actions) => actions.setConfig));
@@ -206,7 +206,10 @@ function addAclCommands(program: Command, run: Run): void {
     .action(run((actions) => actions.addAcls));
   withAclOptions(withClientOptions(acl.command('remove')))
     .description('remove matching ALLOW rules, or DENY rules with --deny')
-    .option('--yes', 'confirm removal without a resource or principal filter; on its own, removes all ACLs')
+    .option(
+      '--yes',
+      'required to remove ACLs without a resource or principal filter; with no filter at all, removes every ACL',
+    )
     .action(run((actions) => actions.removeAcls));
 }
 
@@ -262,15 +265,18 @@ function addClusterCommands(program: Command, run: Run, host: CommandHost): void
     .argument('<id>', 'its node.id', integer)
     .action(run((actions) => actions.replaceNode));
   withDryRun(cluster.command('recover'))
-    .description('continue with the stopped nodes on this machine after a majority of the voters is permanently lost')
+    .description(
+      'recover the cluster from the stopped nodes on this machine after a majority of the voters is permanently lost',
+    )
     .argument('[server.properties]', 'the configuration file, as for samsa start')
     .option(...DATA_DIR)
     .option(...PORT)
     .option('-s, --set <key=value>', 'a configuration value, as for samsa start', collect)
-    .option('--keep <id,…>', 'surviving nodes on other machines', (text, earlier: number[] = []) => [
-      ...earlier,
-      ...text.split(',').map(integer),
-    ])
+    .option(
+      '--keep <id,…>',
+      'the IDs of surviving nodes on other machines to keep in the cluster',
+      (text, earlier: number[] = []) => [...earlier, ...text.split(',').map(integer)],
+    )
     .option('--rejoin <cluster-id>', 'move nodes that were named with --keep into the recovered cluster')
     .option('--yes', 'skip the confirmation prompt')
     .option('-J, --json', 'print JSON')
@@ -295,7 +301,7 @@ function addMirrorCommands(program: Command, run: Run): void {
     .option('--all-acls', 'copy ACLs unchanged, even if they also cover topics and groups that are not mirrored')
     .option('--no-schemas', 'do not copy schemas')
     .option(...SCHEMAS_TOPIC)
-    .option('--no-check', 'do not contact the source from this machine')
+    .option('--no-check', 'skip checking the source cluster from this machine')
     .action(run((actions) => actions.startMirror));
   withClientOptions(mirror.command('status'))
     .description('show the state and lag of each topic')
@@ -304,7 +310,7 @@ function addMirrorCommands(program: Command, run: Run): void {
   withDryRun(withClientOptions(mirror.command('promote')))
     .description('wait until the mirror has caught up, then make its topics writable')
     .argument('<name>')
-    .option('--force', 'promote what has been copied so far; for a source that is gone')
+    .option('--force', 'promote with the data copied so far; use this if the source cluster is gone')
     .option(
       '--timeout <time>',
       'give up if the mirror has not caught up by then: seconds, or a duration such as 5m',
@@ -338,11 +344,11 @@ function addBackupCommands(program: Command, run: Run): void {
     .description('list the backups in a location')
     .action(run((actions) => actions.listBackups));
   offline('verify')
-    .description('read all objects of the backups, or of a tiered storage bucket, and name the damaged ones')
+    .description('read every object in the backups, or in a tiered storage bucket, and report the damaged ones')
     .option('--backup <id>', 'only this backup')
     .action(run((actions) => actions.verifyBackups));
   withDryRun(offline('prune'))
-    .description('delete old backups, after verifying those that stay')
+    .description('delete old backups, after verifying the backups that will be kept')
     .option('--keep <n>', 'keep this many of the newest backups', integer)
     .option('--keep-since <time>', 'keep what a restore to this time or later needs: a date, or 30d for 30 days ago')
     .action(run((actions) => actions.pruneBackups));
@@ -357,8 +363,15 @@ function addBackupCommands(program: Command, run: Run): void {
     .option('-r, --replication-factor <n>', 'number of replicas (default: the cluster default)', integer)
     .option('--no-schemas', 'leave the schema registry as it is')
     .option(...SCHEMAS_TOPIC)
-    .option('--partitions <topic=n>', 'from tiered storage: the number of partitions that a topic had', collect)
-    .option('--partial-transactions', 'from tiered storage: also restore transactions that were only partly uploaded')
+    .option(
+      '--partitions <topic=n>',
+      "when restoring from tiered storage, a topic's original number of partitions",
+      collect,
+    )
+    .option(
+      '--partial-transactions',
+      'when restoring from tiered storage, also restore transactions that were only partly uploaded',
+    )
     .action(run((actions) => actions.restore));
 }
 
@@ -382,13 +395,13 @@ function addProduceCommand(program: Command, run: Run): void {
     .option('--at <date>', 'deliver the messages at this time, such as 2030-01-31T09:00Z, and print their IDs')
     .option('-Z, --empty-as-null', 'send empty keys and values as null')
     .option('--schema <subject>', 'encode JSON values with a schema: SUBJECT, SUBJECT@VERSION or a schema ID')
-    .option('--key-schema <subject>', 'encode JSON keys with a schema, specified the same way')
+    .option('--key-schema <subject>', 'encode JSON keys with a schema; takes the same values as --schema')
     .option('--proto-message <name>', 'the Protobuf message type (default: the first in the schema)')
     .option(...SCHEMAS_TOPIC)
     .action(run((actions) => actions.produce));
   withClientOptions(program.command('cancel'))
     .description('cancel delayed messages')
-    .argument('<id...>', 'as printed by samsa produce --delay')
+    .argument('<id...>', 'the message IDs printed by samsa produce --delay')
     .action(run((actions) => actions.cancel));
 }
 
@@ -408,7 +421,7 @@ function addConsumeCommands(program: Command, run: Run): void {
     .description('print the last messages of each partition, then new ones')
     .argument('<topic...>')
     .option('-n, --lines <n>', 'number of messages per partition', integer, 10)
-    .option('--no-follow', 'exit after the last messages')
+    .option('--no-follow', 'exit after printing the last messages instead of waiting for new ones')
     .action(run((actions) => actions.tail));
 }
 
@@ -435,7 +448,7 @@ function withMessageOptions(command: Command): Command {
       "kcat's tokens: %s value, %k key, %t topic, %p partition, %o offset, %T time, %h headers",
       '%s\\n',
     )
-    .option('--values <as>', 'with --json: text, json or base64', choice('text', 'json', 'base64'), 'text')
+    .option('--values <as>', 'how --json prints values: text, json or base64', choice('text', 'json', 'base64'), 'text')
     .option('--decode', 'print keys and values that have a schema as JSON (default, except with --json)')
     .option('--no-decode', 'print keys and values as raw bytes')
     .option(...SCHEMAS_TOPIC)
@@ -457,7 +470,7 @@ export function processEnvironment(): ClientEnvironment {
   });
   const signal = (): AbortSignal => {
     for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, stop);
-    // A closing terminal sends SIGHUP more than once.
+    // A terminal that is closing sends SIGHUP more than once, so this listener stays registered after the first signal.
     process.on('SIGHUP', stop);
     return controller.signal;
   };
@@ -500,7 +513,10 @@ function addMoveCommands(cluster: Command, run: Run): void {
     .action(run((actions) => actions.listMoves));
   withMoveOptions(withClientOptions(moves.command('start')))
     .description('reassign partitions and wait until the new replicas are in sync')
-    .argument('[partition=brokers...]', 'such as orders-0=2,3; the first broker is the preferred leader')
+    .argument(
+      '[partition=brokers...]',
+      'the new assignments, such as orders-0=2,3; the first broker is the preferred leader',
+    )
     .option('-f, --file <path>', 'a kafka-reassign-partitions JSON file, or - for standard input')
     .action(run((actions) => actions.startMoves));
   withDryRun(withClientOptions(moves.command('cancel')))
@@ -518,7 +534,7 @@ function addControllerCommands(cluster: Command, run: Run): void {
   withDryRun(withClientOptions(controllers.command('add')))
     .description('make a running controller a voter')
     .argument('<id>', 'its node.id', integer)
-    .argument('[host:port]', 'its controller listener; required only if the node is not a broker')
+    .argument('[host:port]', "the node's controller listener; required only if the node is not a broker")
     .action(run((actions) => actions.addVoter));
   withDryRun(withClientOptions(controllers.command('remove')))
     .description('remove a voter; use `samsa cluster remove` to remove the node entirely')
@@ -558,7 +574,7 @@ function addThrottleCommands(cluster: Command, run: Run): void {
     .action(run((actions) => actions.throttle));
   withDryRun(withClientOptions(throttle.command('remove')))
     .description('remove the throttles of all live brokers and all topics')
-    .option('-t, --topic <topic>', 'only the throttles of these topics; a name or a pattern', collect)
+    .option('-t, --topic <topic>', 'remove only the throttles of this topic (a name or a pattern)', collect)
     .action(run((actions) => actions.unthrottle));
 }
 

@@ -30,7 +30,10 @@ const SOURCES: Readonly<Record<number, string>> = {
   [ConfigSource.GROUP_CONFIG]: 'group',
 };
 const DYNAMIC: number[] = [ConfigSource.DYNAMIC_BROKER_CONFIG, ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG];
-/** Sources of inherited values (a file, the environment or a default), as opposed to values set on the resource. */
+/**
+ * Config sources that mean a value is inherited (from a file, the environment or a default) rather than set on the
+ * resource itself.
+ */
 const NOT_SET = [ConfigSource.UNKNOWN, ...DYNAMIC, ConfigSource.STATIC_BROKER_CONFIG, ConfigSource.DEFAULT_CONFIG];
 
 export interface ConfigEntry {

@@ -9,7 +9,7 @@ export async function isConfirmed(
   if (stdin.isTTY !== true) throw new UsageError(`add --yes to confirm ${action}`);
   stderr.write(`Type yes to confirm ${action}: `);
   for await (const line of createInterface({ input: stdin, terminal: false })) {
-    // An unpaused stdin would keep the process alive.
+    // Pause stdin, which would otherwise keep the process alive.
     stdin.pause();
     if (line.trim() === 'yes') return true;
     break;

@@ -20,8 +20,8 @@ export interface ConsumeFlags {
   readonly format?: string;
   readonly values?: ValueFormat;
   /**
-   * Whether to decode schema-encoded data. Defaults to true, except for JSON output, which must round-trip through
-   * `samsa produce` byte for byte.
+   * Whether to decode keys and values that were encoded with a schema. Defaults to true, except with `--json`, so that
+   * piping the JSON output to `samsa produce` reproduces the original bytes.
    */
   readonly decode?: boolean;
   readonly schemasTopic?: string;
@@ -34,7 +34,10 @@ const DEFAULT_FORMAT = '%s\\n';
 /** Resolves to false if standard output has been closed. */
 type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
 
-/** Prints messages until it reaches the log end (`--exit-at-end`) or `--count`, or is interrupted. */
+/**
+ * Prints messages until it reaches the end of the partitions (`--exit-at-end`), has printed `--count` messages, or is
+ * interrupted.
+ */
 export async function consume(session: Session, topics: readonly string[], flags: ConsumeFlags): Promise<void> {
   const print = printer(session, flags);
   if (flags.group !== undefined) await consumeAsMember(session, topics, { ...flags, group: flags.group }, print);
@@ -151,8 +154,8 @@ async function consumeAsMember(
 }
 
 /**
- * Prints at most `left` messages and returns the remaining count, or 0 if standard output has been closed. Only printed
- * messages count as consumed.
+ * Prints at most `left` messages. Returns how many more may be printed, or 0 if standard output has been closed. Only
+ * the messages that were printed count as consumed.
  */
 async function printBatch(
   { messages }: ReadBatch,

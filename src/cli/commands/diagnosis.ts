@@ -1,6 +1,6 @@
 /**
- * Diagnoses why a client cannot connect. Repeats a Kafka client's steps for the given address and then for every
- * advertised address, and suggests a fix for each step that fails.
+ * Diagnoses why a client cannot connect. It follows the steps that a Kafka client takes to connect, first to the given
+ * address and then to every advertised address, and suggests a fix for each step that fails.
  */
 
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
@@ -70,7 +70,7 @@ async function* resolve({ host }: Address, { network }: DiagnosisPorts): AsyncGe
   }
 }
 
-/** Whether the address accepts connections. */
+/** Checks whether the address accepts connections. Yields the findings and returns true if it does. */
 async function* reach(address: Address, config: ClientConfig, ports: DiagnosisPorts): AsyncGenerator<Finding, boolean> {
   try {
     (await openSocket(address, config, ports)).close();
@@ -170,7 +170,7 @@ async function* examineCluster(
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
     yield* await reportedFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
-    // Metadata lists only live brokers, so the others may just be down.
+    // A Metadata response lists only live brokers, so a broker that is missing from it may simply be down.
     const isReplicated = topics.some(({ partitions }) =>
       partitions.some(({ replicaNodes }) => replicaNodes.length > 1),
     );
@@ -295,7 +295,7 @@ function saslAdvice({ error }: KafkaError): string {
     case 'SASL_AUTHENTICATION_FAILED':
       return 'Correct the username and password in sasl.jaas.config, or create the user: samsa user add NAME.';
     case 'UNSUPPORTED_SASL_MECHANISM':
-      return 'Set sasl.mechanism to one that is offered, or enable it on the broker (sasl.enabled.mechanisms).';
+      return 'Set sasl.mechanism to a mechanism that the broker offers, or enable yours on the broker (sasl.enabled.mechanisms).';
     case 'ILLEGAL_SASL_STATE':
     case 'UNSUPPORTED_VERSION':
       return 'This listener does not use SASL: set security.protocol=PLAINTEXT or SSL, or use another port.';

@@ -1,4 +1,4 @@
-/** `samsa group`: list, describe, delete, reset. */
+/** `samsa group`: lists, describes and deletes groups, and resets their offsets. */
 
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import { count } from '../../admin/health/finding.ts';
@@ -75,7 +75,9 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
   return `${unknown > 0 ? 'at least ' : ''}${totalLag(known) ?? 0}${notes.length > 0 ? ` (${notes.join('; ')})` : ''}`;
 }
 
-/** Prints a share group's queue. On Apache Kafka, in-flight records count as waiting. */
+/**
+ * Prints the state of a share group's queue. When connected to Apache Kafka, in-flight records are counted as waiting.
+ */
 function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));
   output.table(rows, ['topic', 'partition', 'offset', 'waiting', 'in-flight', 'retrying']);

@@ -1,4 +1,7 @@
-/** `samsa mirror`: copies topics from another cluster with their offsets, and promotes them. */
+/**
+ * `samsa mirror`: copies topics from another cluster, preserving their offsets, and promotes the copies to writable
+ * topics.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { count } from '../../admin/health/finding.ts';
 import { type MirrorDefinition, sourceConfig } from '../../admin/mirror/definition.ts';
@@ -42,7 +45,7 @@ export async function startMirror({ cluster, output }: Session, name: string, fl
   const rows = topics?.map(({ name: topic, partitions }) => ({ topic, partitions })) ?? null;
   output.json({ mirror: name, source: from, topics: rows, warnings, dryRun });
   if (output.isJson) return;
-  if (rows?.length === 0) output.line('no topic of the source matches yet');
+  if (rows?.length === 0) output.line('no topics in the source cluster match yet');
   else if (rows !== null) output.table(rows, ['topic', 'partitions']);
   for (const text of warnings) output.finding({ status: 'warning', text });
   output.line(
@@ -110,7 +113,7 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   let mostLag = 0;
   let warnings: readonly string[] = [];
   const onProgress = ({ state, lag, waitingFor, problems, notes }: MirrorStatus): void => {
-    // Brokers stop reporting notes once the promotion is decided.
+    // Save the notes now, because brokers stop reporting them once the outcome of the promotion is decided.
     if (state !== 'stopping') warnings = notes;
     if (dryRun) return;
     for (const line of [...notes, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {

@@ -33,7 +33,7 @@ export class Output {
     this.#hasColors = !isJson && stream.isTTY === true && (stream.hasColors?.() ?? false);
   }
 
-  /** `text` in colour if the terminal supports it. Print the result with `line`. */
+  /** Returns `text` in colour if the terminal supports it. The result must be printed with `line`. */
   style(style: Style, text: string): string {
     return this.#hasColors ? styleText(style, printableLine(text)).replaceAll('\x1b', this.#ownEscape) : text;
   }

@@ -33,7 +33,10 @@ export interface ProduceFlags extends SchemaFlags {
 const BATCH_MESSAGES = 10_000;
 const BATCH_BYTES = 4 * 1024 * 1024;
 
-/** Each line is a message. With `--json`, lines have the format of `samsa consume --json`. */
+/**
+ * Sends each line of standard input as a message. With `--json`, each line must be in the format that `samsa consume
+ * --json` prints.
+ */
 export async function produce(session: Session, topic: string, flags: ProduceFlags): Promise<void> {
   const { cluster, output, stdin } = session;
   const acks = parseAcks(flags.acks ?? 'all');
@@ -67,7 +70,7 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   output.json({ topic, written, ...(ids.length > 0 && { ids }) });
 }
 
-/** `samsa cancel` */
+/** `samsa cancel`: cancels delayed messages by ID. */
 export async function cancel({ cluster, output }: Session, ids: readonly string[]): Promise<void> {
   const producer = new Producer(cluster);
   for (const id of ids) {
@@ -123,7 +126,10 @@ function textMessage(flags: ProduceFlags): (line: Buffer) => Message {
   };
 }
 
-/** Returns a parser for JSON lines. It ignores their `partition` and `offset`, which refer to the source cluster. */
+/**
+ * Returns a parser for JSON input lines. The parser ignores each line's `partition` and `offset`, which refer to the
+ * cluster that the message was consumed from.
+ */
 function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Message {
   const { partition, key: givenKey, keyDelimiter, header, emptyAsNull } = flags;
   if ([givenKey, keyDelimiter, header, emptyAsNull].some((flag) => flag !== undefined)) {
@@ -141,8 +147,8 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
 }
 
 /**
- * The error for a line that was decoded with a schema when no schema flag is given. Producing it would write JSON text
- * instead of Avro or Protobuf.
+ * Creates the error for an input line that was decoded with a schema but has no schema flag to encode it again. Sending
+ * the line as it is would write JSON text instead of Avro or Protobuf.
  */
 function lacksSchema(where: string, part: string, flag: string): UsageError {
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;
@@ -180,7 +186,8 @@ function parseJson(line: Buffer, where: string): JsonLine {
     throw new UsageError(`${where} is not JSON: ${cause instanceof Error ? cause.message : cause}`, { cause });
   }
   if (isMessage(value)) {
-    // Reject unknown properties: a misspelled `value` would write a tombstone.
+    // Reject unknown properties. Otherwise a misspelled `value` property would leave the message without a value,
+    // making it a tombstone.
     const unknown = Object.keys(value).find((name) => !PROPERTIES.includes(name));
     if (unknown === undefined) return value;
     throw new UsageError(`${where} has the unknown property ${unknown}; valid properties are ${PROPERTIES.join(', ')}`);

@@ -1,4 +1,4 @@
-/** `samsa queue`: list, dead-letters, retry, discard. */
+/** `samsa queue`: lists queues, and lists, retries and discards their dead letters. */
 import { count } from '../../admin/health/finding.ts';
 import { listGroups } from '../../client/groups/groups.ts';
 import { headersByKey } from '../../client/messages.ts';
@@ -52,7 +52,7 @@ function resolving(action: 'retry' | 'discard', done: string) {
     ids: readonly string[],
     { all = false },
   ): Promise<void> => {
-    if (all === ids.length > 0) throw new UsageError('give either dead letter IDs or --all');
+    if (all === ids.length > 0) throw new UsageError('specify either dead letter IDs or --all');
     const resolved = await resolveDeadLetters(cluster, queue, action, all ? 'all' : ids);
     output.line(`${count(resolved, 'dead letter')} ${done}`);
     output.json({ queue, count: resolved });

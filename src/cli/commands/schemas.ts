@@ -26,7 +26,7 @@ export interface SchemaFlags {
 const PIECE_BYTES = 8 * 1024 * 1024;
 /** Limits the encoded size of the messages in one produce call. */
 const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
-/** The timeout is generous: values may be large, and no other task is waiting. */
+/** The timeout is long because values may be large, and because in the CLI a slow task does not hold up any other. */
 const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
 export class Schemas {
@@ -54,8 +54,8 @@ export class Schemas {
   }
 
   /**
-   * Returns a function that encodes a batch of messages, given its first line number. Rejects immediately if a schema
-   * does not exist.
+   * Returns a function that encodes a batch of messages; that function also takes the input line number of the batch's
+   * first message. Rejects immediately if a requested schema does not exist.
    */
   async encoder(flags: SchemaFlags): Promise<(messages: Message[], firstLine: number) => Promise<Message[]>> {
     const { schema, keySchema, protoMessage: message } = flags;

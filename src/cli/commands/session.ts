@@ -35,18 +35,21 @@ export interface ClientEnvironment {
    * terminate the process.
    */
   readonly signal: () => AbortSignal;
-  /** Like `signal`, but also aborted when standard output is closed. For commands that only print. */
+  /**
+   * Like `signal`, but the returned signal is also aborted when standard output is closed. Used by commands that do
+   * nothing but print.
+   */
   readonly printSignal: () => AbortSignal;
 }
 
 export interface Session extends ClientEnvironment {
   readonly cluster: Cluster;
   readonly output: Output;
-  /** Erased when the command ends. */
+  /** The progress bar, which is cleared from the terminal when the command ends. */
   readonly progress: ProgressBar;
 }
 
-/** Invalid arguments. The message describes the correct usage. */
+/** Thrown when the command-line arguments are invalid. The message describes the correct usage. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }
@@ -88,7 +91,10 @@ export async function withCluster(
   }
 }
 
-/** Throws `ClientConfigError` or `UsageError` with a message that explains the fix. */
+/**
+ * Loads the client configuration. If it is invalid, throws a `ClientConfigError` or `UsageError` whose message explains
+ * how to fix it.
+ */
 export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEnv): Promise<ClientConfig> {
   return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
 }
@@ -175,7 +181,7 @@ async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise
   if (identity) {
     changed.set('ssl.keystore.certificate.chain', identity.cert);
     changed.set('ssl.keystore.key', identity.key);
-    // The key has already been decrypted.
+    // The private key has already been decrypted, so its password is no longer needed.
     changed.delete('ssl.key.password');
   }
   return changed;

@@ -21,7 +21,7 @@ export async function schemasTopicOf(cluster: Cluster): Promise<string> {
 export function brokerSetting(cluster: Cluster, key: string): Promise<string | undefined> {
   return cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);
-    // Prefer a bootstrap broker: any other may be down but not yet fenced.
+    // Prefer a bootstrap broker, because any other broker in the metadata may be down without having been fenced yet.
     const isBootstrap = ({ host, port }: (typeof brokers)[number]): boolean =>
       cluster.config.bootstrapServers.some((each) => each.host === host && each.port === port);
     const broker = brokers.find(isBootstrap) ?? brokers[0];

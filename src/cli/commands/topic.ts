@@ -1,4 +1,4 @@
-/** `samsa topic`: list, describe, create, alter, delete. */
+/** `samsa topic`: lists, describes, creates, alters and deletes topics. */
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';

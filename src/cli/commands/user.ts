@@ -1,4 +1,4 @@
-/** `samsa user`: SCRAM users and quotas. */
+/** `samsa user`: manages SCRAM users and quotas. */
 import { type ScramMechanism, scramMechanism, scramMechanisms } from '../../../protocol/sasl/scram.ts';
 import { alterQuotas, describeQuotas } from '../../admin/quotas.ts';
 import { describeUsers, removePassword, setPassword } from '../../admin/users.ts';
@@ -61,7 +61,10 @@ export interface QuotaFlags {
   readonly ip?: string;
 }
 
-/** `key=value` sets a quota, `key=` removes it. Without arguments, shows all quotas. */
+/**
+ * Shows or changes quotas. A `key=value` argument sets a quota and `key=` removes it. Without arguments, all quotas are
+ * shown.
+ */
 export async function quota(
   { cluster, output }: Session,
   changes: readonly string[],

@@ -1,4 +1,4 @@
-/** Formats a batch as Kafka's tool does. */
+/** Formats a record batch the same way as `kafka-dump-log`. */
 import type { BatchView } from '../../../protocol/records/batch.ts';
 import { BASE_TIMESTAMP, COMPRESSION_MASK, LAST_OFFSET_DELTA, PRODUCER_ID } from '../../../protocol/records/layout.ts';
 import { int64Text, optionalLong } from './java-text.ts';
@@ -23,7 +23,7 @@ function fieldsOfBatch(batch: BatchView): string {
   );
 }
 
-/** Uses 64-bit addition with overflow, as Java does. */
+/** Formats the batch's last offset. The addition wraps around at 64 bits, as it does in Java. */
 export function lastOffsetText(batch: BatchView): string {
   const { buffer, start, lastOffset } = batch;
   if (Number.isSafeInteger(lastOffset)) return String(lastOffset);
@@ -31,7 +31,9 @@ export function lastOffsetText(batch: BatchView): string {
   return String(BigInt.asIntN(64, buffer.readBigInt64BE(start) + BigInt(delta)));
 }
 
-/** Tolerates unknown codec numbers, unlike Kafka's tool. */
+/**
+ * Returns the name of the batch's compression codec. Unlike `kafka-dump-log`, it does not fail on an unknown codec ID.
+ */
 function codecName(batch: BatchView): string {
   const code = batch.attributes & COMPRESSION_MASK;
   return code <= 4 ? batch.compression : `unknown(${code})`;

@@ -1,6 +1,6 @@
 /**
- * Iterates over the batches of a possibly corrupt file for as long as their sizes are valid. Like Kafka's
- * `FileLogInputStream`, but reports corruption instead of throwing.
+ * Iterates over the batches of a possibly corrupt file, stopping at the first batch with an invalid size. This is like
+ * Kafka's `FileLogInputStream`, but it reports corruption instead of throwing.
  */
 import { BATCH_HEADER_BYTES, BatchView, frameFault, LOG_OVERHEAD_BYTES } from '../../../protocol/records/batch.ts';
 import { DEFAULT_MAX_DECOMPRESSED_BYTES } from '../../../protocol/records/compression.ts';
@@ -19,7 +19,9 @@ export interface WalkEnd {
   readonly fault?: string;
 }
 
-/** Header size up to and including the magic byte, which determines the remaining layout. */
+/**
+ * The size of the batch header up to and including the magic byte. The magic byte determines the layout of the rest.
+ */
 const FRAME_BYTES = 17;
 const MIN_LENGTH = 14;
 /** Header size of a legacy message, including its timestamp. */

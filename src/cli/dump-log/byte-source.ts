@@ -1,4 +1,4 @@
-/** Reads a file through a window of limited size, since segments can be larger than memory. */
+/** Reads a file through a buffer of limited size, because a segment can be larger than the available memory. */
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 
 const WINDOW_BYTES = 1024 ** 2;
@@ -46,7 +46,7 @@ export class ByteSource {
   }
 }
 
-/** Keeps `path` open while `use` runs. */
+/** Opens the file at `path`, runs the `use` generator on it, and closes the file afterwards. */
 export function* reading<T, R>(path: string, use: (source: ByteSource) => Generator<T, R>): Generator<T, R> {
   const source = new ByteSource(path);
   try {

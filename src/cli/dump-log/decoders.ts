@@ -21,12 +21,12 @@ export interface DecodedRecord {
   readonly payload?: string | undefined;
 }
 
-/** Formats a record. If it cannot be decoded, returns an error message instead of throwing. */
+/** Formats a record's key and value. If the record cannot be decoded, returns an error message instead of throwing. */
 export type Decoder = (record: LogRecord) => DecodedRecord;
 
 export type BytesDecoder = (bytes: Buffer) => string;
 
-/** Kafka's decoder classes by name, without the package. */
+/** Equivalents of Kafka's decoder classes, keyed by class name without the Java package. */
 export const bytesDecoders: ReadonlyMap<string, BytesDecoder> = new Map<string, BytesDecoder>([
   ['StringDecoder', javaString],
   ['IntegerDecoder', (bytes) => String(sized(bytes, 4).readInt32BE())],
@@ -106,7 +106,10 @@ function coordinatorDecoder(types: RecordTypes): Decoder {
   };
 }
 
-/** Formats a decoding error, including the `RangeError` of an unknown version. Rethrows other errors. */
+/**
+ * Formats a decoding error, or the `RangeError` that is thrown for an unknown record version. Any other error is
+ * rethrown.
+ */
 function skipping({ offset }: LogRecord, error: unknown): string {
   if (error instanceof DecodeError || error instanceof RangeError) {
     return `Error at offset ${offset}, skipping. ${error.message}`;
@@ -143,7 +146,7 @@ function unwrap(member: { [name: string]: JavaJson }, field: string, message: Me
   try {
     const reader = new Reader(Buffer.from(base64, 'base64'));
     const { low, high } = versionRange(message.versions);
-    // Like Kafka, use the nearest known version.
+    // If the version is unknown, decode with the nearest known version, as Kafka does.
     const version = Math.max(low, Math.min(high, reader.int16()));
     member[field] = decoded(message, version, reader);
   } catch (error) {

@@ -14,21 +14,27 @@ import type { Verdict } from './verdict.ts';
 
 type Lines = Generator<string, Verdict | undefined>;
 
-/** Size limit for files that are read into memory in full. No index is larger. */
+/** The size limit for files that are read into memory whole. Index files never exceed it. */
 const MAX_WHOLE_BYTES = 512 * 1024 ** 2;
 
 interface FileName {
   readonly directory: string;
   /** The file name without the `transient` suffix. */
   readonly name: string;
-  /** `.deleted`, `.cleaned`, `.swap`, a `KeptSuffix` or empty. All files of a segment share this suffix. */
+  /**
+   * The extra suffix that marks the state of the segment: `.deleted`, `.cleaned`, `.swap`, a `KeptSuffix`, or an empty
+   * string. All files of a segment have the same one.
+   */
   readonly transient: string;
   /** The part before the first dot. */
   readonly stem: string;
   readonly suffix: string;
 }
 
-/** Yields the lines that follow "Dumping …". Returns `undefined` for an unknown file type. Never throws. */
+/**
+ * Dumps a file, yielding the output lines that follow its "Dumping …" heading. Returns `undefined` if the file type is
+ * unknown. Never throws.
+ */
 export function* dumpFile(path: string, options: DumpOptions, report: KafkaReport): Lines {
   try {
     return yield* dumperOf(path, options, report);

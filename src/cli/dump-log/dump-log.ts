@@ -1,6 +1,7 @@
 /**
- * `samsa dump-log`. Standard output matches Kafka's `DumpLogSegments`; some small files that Kafka's tool does not
- * support are dumped too. Each file's verdict and the final mismatch report go to standard error.
+ * `samsa dump-log`. Standard output matches that of Kafka's `DumpLogSegments`, but this command also dumps some small
+ * files that Kafka's tool does not support. The validation result for each file and the final mismatch report go to
+ * standard error.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Reproduces the Java value formatting of Kafka's tool. */
+/** Formats values the way Java does, so that the output matches `kafka-dump-log`. */
 import { type JsonWith, type ScalarToJson, scalarToJson, toJsonWith } from '../../../protocol/json.ts';
 import type { Message } from '../../../protocol/schema/table.ts';
 import { readInt64 } from '../../../protocol/wire/integers.ts';
@@ -56,8 +56,9 @@ function quoted(text: string): string {
 }
 
 /**
- * Equivalent of Java's `new String(bytes, UTF_8)`. Differs from `toString` for surrogates encoded in three bytes: Java
- * emits one replacement character, Node.js three. 0xED is always a lead byte.
+ * The equivalent of Java's `new String(bytes, UTF_8)`. It differs from `Buffer.toString` for a surrogate encoded in
+ * three bytes, which Java turns into one replacement character and Node.js into three. Such a sequence starts with
+ * 0xED, a byte that never occurs in the middle of a character.
  */
 export function javaString(bytes: Buffer): string {
   if (!bytes.includes(0xed)) return bytes.toString('utf8');

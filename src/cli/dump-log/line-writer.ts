@@ -33,7 +33,7 @@ export class LineWriter {
         if (error === undefined || error === null) resolve();
         else if ('code' in error && error.code === 'EPIPE') {
           this.#isClosed = true;
-          // The stream emits the error again, so it still needs a listener.
+          // The stream also emits this error as an event, which would crash the process if there were no listener.
           this.#stream.on('error', () => {});
           resolve();
         } else reject(error);

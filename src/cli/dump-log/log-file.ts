@@ -18,7 +18,7 @@ import { counted, Faults, type Verdict } from './verdict.ts';
 
 export interface LogOptions extends RecordOptions {
   readonly isDeepIteration: boolean;
-  /** Bytes to read from the start of the file; `Infinity` reads all of it. */
+  /** The maximum number of bytes to read from the start of the file; `Infinity` reads the whole file. */
   readonly maxBytes: number;
 }
 
@@ -28,7 +28,7 @@ export interface LogFile {
   /** The offset in the file's name; 0 for checkpoints. */
   readonly baseOffset: number;
   readonly isCheckpoint: boolean;
-  /** Whether the file preserves records that recovery removed from a log. */
+  /** Whether this is a file in which log recovery saved the records that it removed from a log. */
   readonly isKept: boolean;
 }
 
@@ -41,7 +41,7 @@ class LogDump {
   readonly #file: LogFile;
   readonly #options: LogOptions;
   readonly #report: KafkaReport;
-  /** Where recovery would truncate the log: before the first invalid batch. */
+  /** The point at which log recovery would truncate the log, just before the first invalid batch. */
   #cut: { readonly position: number; readonly nextOffset: number } | undefined;
   #hasValidBatchesAfter = false;
   #nextOffset: number;
@@ -160,7 +160,7 @@ class LogDump {
 
   #remedy(): string {
     if (this.#file.isCheckpoint) {
-      return 'A broker that needs it cannot start: replace it with a copy from another node or a backup.';
+      return 'A broker that needs this file cannot start. Replace it with a copy from another node or a backup.';
     }
     if (this.#file.isKept) return 'No broker uses this file. Delete it once you no longer need its records.';
     if (this.#cut === undefined) {
@@ -189,7 +189,10 @@ function* recordsAtOffsets(batch: BatchView): Generator<[Record, bigint]> {
   for (const record of records(atZero)) yield [record, BigInt.asIntN(64, baseOffset + BigInt(record.offset))];
 }
 
-/** Detects offsets and producer IDs that are not safe integers, which the broker rejects. */
+/**
+ * Describes the fault if the batch has an offset or producer ID that is not a safe JavaScript integer. The broker
+ * rejects such batches.
+ */
 function unsafeFault({ lastOffset, baseOffset, producerId }: BatchView): string | undefined {
   if (!Number.isSafeInteger(baseOffset) || !Number.isSafeInteger(lastOffset)) return 'an offset outside ±(2^53 − 1)';
   return Number.isSafeInteger(producerId) ? undefined : 'a producer ID outside ±(2^53 − 1)';
@@ -197,7 +200,7 @@ function unsafeFault({ lastOffset, baseOffset, producerId }: BatchView): string 
 
 interface RecordOptions {
   readonly skipRecordMetadata: boolean;
-  /** Formats keys and values; undefined to omit them. */
+  /** The decoder that formats keys and values. If undefined, keys and values are not printed. */
   readonly decoder: Decoder | undefined;
 }
 

@@ -28,8 +28,9 @@ export const ZERO_WITHIN = 'a zeroed entry is followed by more entries';
 export const NO_LOG = 'the matching .log file is missing';
 
 /**
- * The number of entries before the trailing zeros. An index has trailing zeros while it is open, after a crash, and
- * always in the metadata log. They are not corruption: the index is rebuilt at the next startup.
+ * Returns the number of index entries before the trailing zeros. An index ends in zeros while it is open and after a
+ * crash, and the metadata log's indexes always do. The zeros are not a sign of corruption; the index is rebuilt at the
+ * next startup.
  */
 export function entriesBeforeZeros(bytes: Buffer, entryBytes: number): number {
   let end = bytes.length;
@@ -41,14 +42,17 @@ export function entriesText(used: number, count: number): string {
   return `${counted(used, 'entry', 'entries')}${used < count ? ', followed by preallocated zeros' : ''}`;
 }
 
-/** @param isSane whether the index passes the broker's sanity check, which inspects only its end */
+/**
+ * Explains what the broker does with a damaged index, or how to repair it.
+ * @param isSane whether the index passes the broker's sanity check, which inspects only the end of the index
+ */
 export function remedyFor(log: ByteSource | undefined, isSane: boolean): string {
   if (log === undefined) return 'Orphaned indexes are removed at startup.';
   if (!isSane) return 'The index is rebuilt from the log when it is first needed.';
-  return 'Startup does not detect this: stop the broker and delete the file, and it will be rebuilt from the log.';
+  return 'The broker does not detect this at startup. Stop the broker and delete the file, and it will be rebuilt from the log.';
 }
 
-/** Yields the same lines as Kafka's tool. */
+/** Dumps a time index, yielding the same lines as `kafka-dump-log`. */
 export function* dumpOffsetIndex(
   file: IndexFile,
   options: IndexOptions,
@@ -115,7 +119,7 @@ interface TimeIndexFile extends IndexFile {
   readonly offsetIndexBytes: Buffer;
 }
 
-/** Yields the same lines as Kafka's tool. */
+/** Dumps a time index, yielding the same lines as `kafka-dump-log`. */
 export function* dumpTimeIndex(
   file: TimeIndexFile,
   options: IndexOptions,

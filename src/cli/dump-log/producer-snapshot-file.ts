@@ -9,13 +9,13 @@ import { counted, type Verdict } from './verdict.ts';
 const VERSION = 1;
 const VERSION_BYTES = 2;
 const REMEDY =
-  'If startup needs it, the broker deletes it and rebuilds producer state from an older snapshot and the log.';
+  'If the broker needs this snapshot at startup, it deletes the file and rebuilds producer state from an older snapshot and the log.';
 
-/** Yields the same lines as Kafka's tool. */
+/** Dumps a producer snapshot, yielding the same lines as `kafka-dump-log`. */
 export function* dumpProducerSnapshot(bytes: Buffer): Generator<string, Verdict> {
   const what = faultOf(bytes);
   if (what !== undefined) return { faults: [{ what }], content: '', remedy: REMEDY };
-  // Use the exact codec, since timestamps can be any 64-bit value.
+  // Decode in exact mode, which keeps full 64-bit precision, because a timestamp can be any 64-bit value.
   const { producerEntries } = codec(producerSnapshot, VERSION, { exact: true }).decode(
     new Reader(bytes, VERSION_BYTES),
   );

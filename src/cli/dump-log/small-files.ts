@@ -18,11 +18,12 @@ export type SmallFileDumper = (bytes: Buffer, path: string) => Generator<string,
 
 const OFFSETS_REMEDY: Readonly<Record<string, string>> = {
   'recovery-point-offset-checkpoint':
-    'Startup warns and treats all offsets as 0: after a crash every log is fully recovered.',
+    'At startup, the broker logs a warning and treats all offsets as 0, so after a crash every log is fully recovered.',
   'replication-offset-checkpoint':
-    'Startup warns and treats all offsets as 0: the leaders recompute the high watermarks.',
-  'log-start-offset-checkpoint': 'Startup warns and treats all offsets as 0: deleted records may reappear.',
-  'cleaner-offset-checkpoint': 'Startup warns, and all logs are compacted from the beginning.',
+    'At startup, the broker logs a warning and treats all offsets as 0, so the leaders recompute the high watermarks.',
+  'log-start-offset-checkpoint':
+    'At startup, the broker logs a warning and treats all offsets as 0, so deleted records may reappear.',
+  'cleaner-offset-checkpoint': 'At startup, the broker logs a warning, and all logs are compacted from the beginning.',
 };
 
 const dumpers = new Map<string, SmallFileDumper>([
@@ -33,7 +34,10 @@ const dumpers = new Map<string, SmallFileDumper>([
   [
     LEADER_EPOCH_CHECKPOINT,
     (bytes, path) =>
-      parsed(() => epochLines(parseEpochs(bytes.toString(), path)), 'Startup rebuilds the epochs from the batches.'),
+      parsed(
+        () => epochLines(parseEpochs(bytes.toString(), path)),
+        'At startup, the broker rebuilds the leader epochs from the batches in the log.',
+      ),
   ],
   [
     PARTITION_METADATA,
@@ -41,7 +45,7 @@ const dumpers = new Map<string, SmallFileDumper>([
       parsed(() => {
         const topicId = parsePartitionMetadata(bytes.toString(), path);
         return { lines: [`version: 0 topicId: ${topicId ?? 'none'}`], content: 'a topic ID' };
-      }, 'Startup rewrites it with the topic ID from the cluster metadata.'),
+      }, 'At startup, the broker rewrites this file with the topic ID from the cluster metadata.'),
   ],
   [
     META_PROPERTIES,
@@ -63,7 +67,8 @@ const dumpers = new Map<string, SmallFileDumper>([
   ],
   [
     '.kafka_cleanshutdown',
-    (bytes) => parsed(() => cleanShutdown(bytes.toString()), 'Startup treats the shutdown as clean.'),
+    (bytes) =>
+      parsed(() => cleanShutdown(bytes.toString()), 'At startup, the broker still treats the shutdown as clean.'),
   ],
 ]);
 
@@ -76,7 +81,10 @@ interface Parsed {
   readonly content: string;
 }
 
-/** Converts parse errors to faults; their messages already name the offending line or value. */
+/**
+ * Runs `parse` and reports a parse error as a fault in the file. The error message already names the offending line or
+ * value.
+ */
 function* parsed(parse: () => Parsed, remedy: string): Generator<string, Verdict> {
   let result: Parsed;
   try {

@@ -1,4 +1,7 @@
-/** The verdict on a file: either valid, or its faults and how the next startup handles them. */
+/**
+ * The result of validating a file. The file is either valid, or has faults, in which case the result also explains how
+ * the broker handles them at its next startup.
+ */
 
 export interface Fault {
   /** Position in the file; undefined if the fault concerns the whole file. */
@@ -15,7 +18,7 @@ export interface Verdict {
   readonly remedy?: string;
 }
 
-/** Limits the output, since a damaged file may have a fault at every byte. */
+/** The maximum number of faults listed per file. A damaged file could otherwise report one for every byte. */
 const MAX_FAULTS = 8;
 
 /** Collects faults, keeping the first few and counting the rest. */

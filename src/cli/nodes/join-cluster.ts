@@ -25,7 +25,10 @@ import type { Network } from '../../common/platform/network/network.ts';
 import { controllerListener } from './node-settings.ts';
 
 const REQUEST_TIMEOUT_MS = 5000;
-/** The join timeout. Long enough to start all machines of a new cluster concurrently. */
+/**
+ * The timeout for joining a cluster. It is long enough that all machines of a new cluster can be started at the same
+ * time.
+ */
 const TIMEOUT_MS = 30_000;
 
 export interface JoinPorts extends ClientPorts {
@@ -78,14 +81,15 @@ export class Controllers {
       );
     }
     throwIfFailed(response, `the cluster at ${name}`);
-    if (response.clusterId === '') throw new ConnectionError(`the controller at ${name} belongs to no cluster yet`);
+    if (response.clusterId === '')
+      throw new ConnectionError(`the controller at ${name} does not belong to a cluster yet`);
     const controllers = response.brokers.map(({ brokerId: id, host, port }) => ({ id, host, port }));
     return { clusterId: response.clusterId, activeId: response.controllerId, controllers };
   }
 
   /**
-   * Registers a controller before its first start. Resolves to false if another node already uses an ID from this
-   * machine's range.
+   * Reserves this machine's range of node IDs by registering a controller before its first start. Resolves to false if
+   * another node already uses an ID in that range.
    * @param incarnationId must be the same for each attempt, so that retries are idempotent
    */
   async reserve(cluster: FoundCluster, controllerId: number, incarnationId: string, own: Address): Promise<boolean> {
@@ -135,7 +139,7 @@ function adviceFor(failure: ConnectionError | KafkaError, { host }: Address): st
   if (failure instanceof KafkaError && failure.error === 'CLUSTER_AUTHORIZATION_FAILED') {
     return "Nodes must authenticate with SASL or certificates. Add the nodes' principal to super.users on every machine.";
   }
-  if (failure instanceof KafkaError) return 'Start a majority of its controllers; samsa cluster lists them.';
+  if (failure instanceof KafkaError) return "Start a majority of the cluster's controllers; samsa cluster lists them.";
   return (
     `Check the address, the firewall, and that both machines have the same settings for TLS and SASL. A cluster that ` +
     `listens only on localhost must be restarted with --host ${host}.`

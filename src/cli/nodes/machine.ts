@@ -29,7 +29,7 @@ import {
 export interface MachineOptions {
   readonly host?: string | undefined;
   readonly join?: string | undefined;
-  /** Whether the user has chosen the listeners' hosts. `--port` alone does not. */
+  /** Whether the user has configured the hosts that the listeners bind to. Setting only `--port` does not count. */
   readonly hasListeners: boolean;
   /** Loads the configuration with additional defaults. */
   readonly load: (defaults: readonly string[]) => BrokerConfig;
@@ -43,14 +43,14 @@ export interface MachinePorts extends JoinPorts {
 interface MachineState {
   readonly host: string;
   readonly controllers: readonly Address[];
-  /** The latest request to reserve node IDs. It is retried after an interrupted startup. */
+  /** The most recent request to reserve node IDs. If startup was interrupted, the next startup retries this request. */
   readonly claim?: { readonly number: number; readonly incarnationId: string };
 }
 
 /**
- * Determines this machine's identity, or resolves to undefined for a local-only cluster. A new machine started with
- * `--join` obtains its node IDs from the cluster. Rejects with a user-facing `ConfigError` or `DirectoryError`, or with
- * an `Error` if the cluster does not respond.
+ * Determines this machine's identity in the cluster, or resolves to undefined if the cluster runs only on this machine.
+ * A new machine started with `--join` obtains its node IDs from the cluster. Rejects with a user-facing `ConfigError`
+ * or `DirectoryError`, or with an `Error` if the cluster does not respond.
  */
 export async function findMachine(options: MachineOptions, ports: MachinePorts): Promise<Machine | undefined> {
   const { fs } = ports;
@@ -83,7 +83,7 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
       const joining = { config, controllers, ownHost, claim: remembered?.claim };
       return await controllers.withRetries(known, (address) => joinAt(address, joining, ports));
     }
-    // A restart does not wait for the other machines, which may also be starting.
+    // On a restart, do not wait for the other machines to respond, because they may be starting too.
     let cluster = given && (await controllers.describe(given).catch(rethrowConfigError));
     if (cluster !== undefined && !sameClusterId(cluster.clusterId, stored?.clusterId ?? '')) {
       const conflict =
@@ -94,8 +94,8 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
           `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --data-dir`,
         );
       }
-      // Only warn: the operator probably reran the original join command, and this machine may be needed for its own
-      // cluster's quorum.
+      // Log a warning instead of failing. The operator probably just reran the original join command, and the cluster
+      // that this machine already belongs to may need it for a quorum.
       ports.logger.warn(
         {},
         `${conflict}. This machine stays in its cluster. If the other one has lost its disk, empty its directory, and ` +
@@ -130,7 +130,7 @@ async function joinAt(address: Address, joining: Joining, { fs, random }: Machin
   const { clusterId } = cluster;
   if (config.clusterId !== null && !sameClusterId(config.clusterId, clusterId)) {
     throw new ConfigError(
-      `CLUSTER_ID (or --cluster-id) is ${config.clusterId}, and --join leads to cluster ${clusterId}. Correct one of them.`,
+      `CLUSTER_ID (or --cluster-id) is ${config.clusterId}, but --join points to cluster ${clusterId}. Correct one of them.`,
     );
   }
   const host = await joining.ownHost(address);
@@ -157,7 +157,7 @@ function configuredHost(config: BrokerConfig): string | undefined {
   return isLoopback(advertised) ? undefined : advertised;
 }
 
-/** The local address of a connection to the other machine. */
+/** Detects this machine's address by connecting to the other machine and reading the socket's local address. */
 function localHostFor(other: Address, { network }: MachinePorts): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = network.connect(other, () => {

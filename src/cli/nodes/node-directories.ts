@@ -1,4 +1,6 @@
-/** Data directories of several nodes under one parent: `node1`, `node2` … */
+/**
+ * Manages the data directories of several nodes, which are named `node1`, `node2` and so on under one parent directory.
+ */
 import { join } from 'node:path';
 import type { BrokerConfig } from '../../broker/config/broker-config.ts';
 import { refuseForeignContent } from '../../broker/metadata/directories/foreign-content.ts';
@@ -35,7 +37,7 @@ export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): 
   }
 }
 
-/** Throws a `DirectoryError` if a new cluster would be created among another program's files. */
+/** Throws a `DirectoryError` if a new cluster would be created in a directory that contains another program's files. */
 export function checkNoForeignContent(fs: FileSystem, config: BrokerConfig): void {
   if (storedNodes(fs, config).length > 0) return;
   const isOwn = (name: string): boolean => nodeIdOf(name) !== undefined || (replacedBy(name) ?? name) === MACHINE_FILE;
@@ -87,12 +89,15 @@ export function storedNodes(fs: FileSystem, { logDirs }: BrokerConfig): { nodeId
   );
 }
 
-/** Derives the node count from the highest node ID that has data, since other nodes may have lost their disks. */
+/**
+ * Derives the number of nodes from the highest node ID that has data. Counting the nodes that have data would miss any
+ * that lost their disks.
+ */
 function nodeCount(fs: FileSystem, config: BrokerConfig): number {
   return Math.max(0, ...storedNodes(fs, config).map(({ nodeId }) => nodeId - firstNodeOf(machineOf(nodeId)) + 1));
 }
 
-/** Returns an empty list if the directory does not exist yet. */
+/** Lists the names in a directory, or returns an empty list if the directory does not exist yet. */
 export function namesIn(fs: FileSystem, directory: string): string[] {
   try {
     return fs.startup.list(directory).map(({ name }) => name);

@@ -8,7 +8,7 @@ import { controllerCount, MAX_NODES } from '../../common/config/cluster-size.ts'
 import { ConfigError } from '../../common/config/config-error.ts';
 import { hostAndPort } from '../../common/net/address.ts';
 
-/** Minimum offset between the ports of consecutive nodes. */
+/** The minimum difference between the port numbers of consecutive nodes. */
 const MIN_PORT_STEP = 10;
 const HIGHEST_PORT = 65_535;
 /** Kafka's default client port. */
@@ -20,7 +20,7 @@ export const MACHINE_FILE = 'machine.json';
 export const FIRST_MACHINE = 1;
 const IDS_PER_MACHINE = MAX_NODES + 1;
 
-/** A machine that other machines can reach. */
+/** A machine in a multi-machine cluster. */
 export interface Machine {
   /** The machine number, starting at 1 for the machine that bootstrapped the cluster. */
   readonly number: number;
@@ -147,8 +147,8 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
 }
 
 /**
- * The default controller port: the first one above the listener ports that HTTP does not use (normally 9093, as in
- * Kafka).
+ * Returns the default controller port: the lowest port that is above all listener ports and is not used for HTTP. This
+ * is normally 9093, as in Kafka.
  */
 function portAfter({ ofListeners, ofHttp }: ReturnType<typeof portsOf>): number {
   let port = (Math.max(...ofListeners) || CLIENT_PORT) + 1;

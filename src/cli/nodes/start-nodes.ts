@@ -65,8 +65,8 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {
       const { settings } = nodes.find((node) => node.nodeId === nodeId)!;
-      // Pass the HTTP listener with `--default` unless the user set it, so that the node still starts if the port is in
-      // use.
+      // Unless the user configured the HTTP listener, pass it with `--default`. A node still starts if its default HTTP
+      // port is in use.
       const isDefault = (setting: string): boolean => hasDefaultHttp && setting.startsWith(HTTP_LISTENERS);
       return startNode({
         args: [
@@ -118,7 +118,7 @@ interface NodeProcessOptions {
   readonly args: readonly string[];
   /** Receives each line of the node's output. */
   readonly onLine: (line: string) => void;
-  /** Receives the node's HTTP URL, if it has one, just before the node counts as ready. */
+  /** Called with the node's HTTP URL, if it has one, just before the node is reported as ready. */
   readonly onHttp: (url: string) => void;
 }
 
@@ -142,7 +142,7 @@ function startNode({ args, onLine, onHttp }: NodeProcessOptions): NodeProcess {
       });
     }),
     ended: new Promise((resolve, reject) => {
-      // `close` fires after the last line of output.
+      // Wait for `close` rather than `exit`, because `close` fires only after the last line of output has been read.
       child.once('close', (code, signal) => resolve({ code, signal }));
       child.once('error', reject);
     }),
@@ -172,7 +172,7 @@ interface PreparedNodes {
 export async function prepareNodes(options: NodesOptions, ports: MachinePorts): Promise<PreparedNodes> {
   const { brokers, sources } = options;
   const { defaults: given = [] } = sources;
-  // Ignore warnings here; the nodes log them.
+  // Ignore configuration warnings here, because each node logs them itself.
   const load = (more: readonly string[]) => loadBrokerConfig({ ...sources, defaults: [...given, ...more] }).config;
   const configured = givenProperties({ ...sources, port: undefined }, false).given;
   const hasListeners = configured.has('listeners') || configured.has('advertised.listeners');
@@ -189,7 +189,7 @@ export async function prepareNodes(options: NodesOptions, ports: MachinePorts): 
   const { host, port } = nodes[0]!.controllerEndpoint;
   const joinAddress = machine && hostAndPort(host, port);
   if (machine !== undefined) {
-    ports.logger.info({}, `this is machine ${machine.number}; others join with --join ${joinAddress}`);
+    ports.logger.info({}, `this is machine ${machine.number}; other machines can join with --join ${joinAddress}`);
   }
   return { config, defaults: [...given, ...more], nodes, joinAddress };
 }

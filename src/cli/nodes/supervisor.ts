@@ -83,7 +83,8 @@ export class Supervisor {
       }
       const how = end.signal === null ? `exited with code ${end.code}` : `was killed by ${end.signal}`;
       if (!this.#ready.has(nodeId) && end.signal === null) {
-        // The node has logged the reason, and a retry would fail the same way.
+        // Do not restart the node. It has already logged why it failed to start, and another attempt would fail the
+        // same way.
         this.#failed.add(nodeId);
         this.#exitCode = end.code ?? ExitCode.FAILED;
         if (this.#isTolerable(end)) {

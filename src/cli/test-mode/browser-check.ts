@@ -1,4 +1,7 @@
-/** The control interface has no authentication, so web pages must not reach it, cross-origin or by DNS rebinding. */
+/**
+ * Rejects requests from web pages. The control interface has no authentication, so a page must not be able to reach it,
+ * either with a cross-origin request or through DNS rebinding.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { isAddress } from '../../common/platform/network/ip-address.ts';
 import { isLocalName } from '../../services/http/server/local-names.ts';
@@ -6,12 +9,15 @@ import { isLocalName } from '../../services/http/server/local-names.ts';
 const LOOPBACK_ADDRESS = /^(?:::ffff:)?127\.|^::1$/;
 /** Browsers resolve these names without DNS (RFC 6761). */
 const LOCALHOST = /(?:^|\.)localhost\.?$/;
-/** Any machine on the LAN can claim an mDNS name. Kubernetes also uses `.local`, for its services. */
+/**
+ * Matches mDNS names, which are not trusted because any machine on the LAN can claim one. Kubernetes service names,
+ * which end in `.cluster.local`, are excluded.
+ */
 const MDNS_NAME = /(?<!\.cluster)\.local\.?$/;
 
 /**
- * After DNS rebinding, a page sends its GET requests without `Origin` or `Sec-Fetch-Site`, so only its host name
- * reveals it.
+ * Throws if a request may come from a web page. After DNS rebinding, a page's GET requests carry no `Origin` or
+ * `Sec-Fetch-Site` header, so the host name is the only way to detect them.
  * @param host the host of `--control`
  * @param boundAddress the IP address that the server listens on
  */
@@ -36,7 +42,8 @@ export function rejectBrowsers(
     if (!isLocalName(name) || MDNS_NAME.test(name))
       reject(`the host name ${name}; use an IP address or a service name`);
   }
-  // A LAN host can also spoof a service name, and a container's port may be published on a desktop's loopback address.
+  // Reject browsers even when they use a service name. Another host on the LAN can spoof such a name too, and a
+  // container's port may be published on a desktop's loopback address, where a browser can reach it.
   if (String(headers['user-agent']).startsWith('Mozilla/'))
     reject(`browsers that use the name ${name}; use an IP address`);
 }

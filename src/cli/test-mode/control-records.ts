@@ -37,7 +37,10 @@ export function readSchema(request: Fields, name: string) {
   });
 }
 
-/** Reads the request's `format` first, so that an invalid one fails before any waiting. */
+/**
+ * Calls `read` and formats the records as a response. The request's `format` is validated first, so that an invalid
+ * format fails immediately instead of after waiting for records.
+ */
 export async function recordsResponse(request: Fields, read: () => Promise<readonly ConsumedMessage[]>) {
   const format = request.has('format') ? request.oneOf('format', ['text', 'json', 'base64']) : 'text';
   const records = (await read()).map((message) => {

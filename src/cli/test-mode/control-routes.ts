@@ -18,7 +18,7 @@ export type Target = EmbeddedBroker | EmbeddedCluster;
 
 export interface ControlOptions {
   readonly target: Target;
-  /** The current content of the ready line. */
+  /** Returns the current status, in the form of the JSON line that is printed when the broker is ready. */
   status(): object;
   /** Starts a graceful shutdown of the process. */
   stop(): void;
@@ -65,7 +65,9 @@ export function controlRoutes({ target, status, stop }: ControlOptions): Route[]
   ];
 }
 
-/** The addresses of the target, as in the ready line. */
+/**
+ * Describes the addresses of the broker or cluster, in the same form as the JSON line that is printed when it is ready.
+ */
 export function describe(target: Target) {
   const { bootstrapServers, brokers } = target;
   return { bootstrapServers, ...urlsOf(target), brokers: brokers.map(describeBroker) };
@@ -88,7 +90,10 @@ function urlsOf(source: Pick<ClusterBroker, 'httpUrl' | 'schemaRegistryUrl'>) {
   return { httpUrl: urlOrNull('httpUrl'), schemaRegistryUrl: urlOrNull('schemaRegistryUrl') };
 }
 
-/** A wait rejects with the last reason why its condition was not met. Any such rejection is reported as a timeout. */
+/**
+ * Runs one of the embedded API's wait methods. Such a method rejects with the most recent reason that its condition was
+ * not met; this function reports any such rejection as a timeout.
+ */
 async function waiting<T>(request: Fields, wait: (options: WaitOptions) => Promise<T>): Promise<T> {
   const options = request.has('timeoutMs') ? { timeout: request.integer('timeoutMs') } : {};
   try {

@@ -34,7 +34,8 @@ export class ControlServer {
 
   /** Binds the port. Requests fail with status 503 until `serve` is called. */
   static async listen({ host, port }: { readonly host: string; readonly port: number }): Promise<ControlServer> {
-    // Closing idle connections would race with clients that reuse them between slow tests.
+    // Never close idle connections. Otherwise the server could close a connection just as a client reuses it after a
+    // slow test.
     const server = createServer({ keepAliveTimeout: 0 });
     try {
       await once(server.listen(port, host), 'listening');
@@ -110,7 +111,8 @@ function isInvalidInput(failure: unknown): failure is Error {
 async function readBody(request: IncomingMessage): Promise<object> {
   const chunks: Buffer[] = [];
   let bytes = 0;
-  // Drain an oversized body, because most clients read the response only after they have sent everything.
+  // Read the body to the end even if it is too large, because most clients do not read the response until they have
+  // sent the whole request.
   for await (const chunk of request) {
     bytes += chunk.length;
     if (bytes <= MAX_BODY_BYTES) chunks.push(chunk);

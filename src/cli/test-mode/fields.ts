@@ -1,8 +1,9 @@
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 
 /**
- * Typed access to the fields of a control request. A null field counts as absent, so that wrappers can pass optional
- * arguments through. All methods throw a `TypeError` that names the field.
+ * Provides typed access to the fields of a control request. A null field is treated as absent, so that client libraries
+ * can forward their optional arguments unchanged. If a field is invalid, each method throws a `TypeError` that names
+ * it.
  */
 export class Fields {
   readonly values: Readonly<Record<string, unknown>>;
@@ -23,7 +24,7 @@ export class Fields {
     return typeof value === 'string' ? value : this.reject(name, 'a string');
   }
 
-  /** Also accepts digits in a string, as in paths and query strings. */
+  /** Reads an integer field. A string of digits is accepted too, because path and query parameters are strings. */
   integer(name: string, min = 0): number {
     const given = this.values[name];
     const value = typeof given === 'string' && /^-?\d+$/.test(given) ? Number(given) : given;
@@ -40,7 +41,10 @@ export class Fields {
     return choices.find((each) => each === this.values[name]) ?? this.reject(name, `one of ${choices.join(', ')}`);
   }
 
-  /** @param known the allowed fields; by default, any */
+  /**
+   * Reads a nested object.
+   * @param known the fields that the object may have; if omitted, any field is allowed
+   */
   object(name: string, known?: readonly string[]): Fields {
     return this.#nested(name, this.values[name], known);
   }
@@ -52,7 +56,7 @@ export class Fields {
     return value.map((each, index) => this.#nested(`${name}[${index}]`, each, known));
   }
 
-  /** Reads those of the given fields that are present, for use as the options of a method. */
+  /** Reads the given fields into an options object, skipping any that are absent. */
   optional<T extends Record<string, (name: string) => unknown>>(readers: T): { [K in keyof T]?: ReturnType<T[K]> } {
     const present = Object.entries(readers).flatMap(([name, read]) => (this.has(name) ? [[name, read(name)]] : []));
     return Object.fromEntries(present);

@@ -21,15 +21,18 @@ export interface TestModeOptions
   readonly losesWrites?: boolean | undefined;
   /** `host:port` of the control interface. */
   readonly control?: string | undefined;
-  /** The process whose exit stops the broker; 0 for none. */
+  /** The ID of a process to watch: the broker stops when that process exits. 0 disables this. */
   readonly parentPid: number;
-  /** Receives the ready line and nothing else. */
+  /** The only output written here is the JSON line which announces that the broker is ready. */
   readonly stdout: Pick<NodeJS.WritableStream, 'write' | 'on'>;
   readonly stderr: Pick<NodeJS.WritableStream, 'write' | 'on'>;
   readonly onReady?: () => void;
 }
 
-/** Incremented only for incompatible changes to the ready line or the routes. */
+/**
+ * The version of the control interface. It is incremented only for incompatible changes to the routes or to the JSON
+ * line that announces readiness.
+ */
 const CONTROL_VERSION = 1;
 const TEST_DEFAULTS = [
   'listeners=PLAINTEXT://127.0.0.1:0',
@@ -46,7 +49,8 @@ export async function runTestMode(options: TestModeOptions): Promise<number> {
   });
   const stopSignals = new StopSignals(signals, stop, (signal) => signals.exit(exitCodeOf(signal)));
   const stopWatching = watchParent(options.parentPid, stop);
-  // The parent's pipes close when it dies. If nobody can read the ready line, nobody can use the broker either.
+  // Stop if standard output fails, which happens when the parent process dies. If nobody can read the line that
+  // announces the broker's addresses, nobody can use the broker either.
   stdout.on('error', stop);
   stderr.on('error', () => {});
   let target: Target | undefined;
@@ -85,10 +89,12 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
   const { file, set = [], defaults = [], env, brokers, storage, losesWrites = false, stderr, port, httpPort } = options;
   if (brokers === undefined && losesWrites) throw new ConfigError('--loses-writes needs a cluster: add --brokers 3');
   if (brokers !== undefined && storage === 'temporary') {
-    throw new ConfigError('a test cluster always runs in memory: remove --storage or --brokers');
+    throw new ConfigError('a test cluster always runs in memory, so --storage temporary cannot be used with --brokers');
   }
   if (brokers !== undefined && (port || httpPort)) {
-    throw new ConfigError('the brokers of a test cluster use free ports: remove --port and --http-port, or --brokers');
+    throw new ConfigError(
+      'the brokers of a test cluster pick free ports, so --port and --http-port cannot be used with --brokers',
+    );
   }
   const files = file === undefined ? [] : [file];
   const { given, warnings } = givenProperties({
@@ -99,7 +105,8 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
     httpPort,
     defaults: [...defaults, ...TEST_DEFAULTS],
   });
-  // Files and variables are often written for other brokers, so their unknown keys only cause warnings.
+  // Reject unknown keys only if they come from `--set`. Configuration files and environment variables are often written
+  // for other brokers, so unknown keys there only cause warnings.
   rejectUnknownKeys([...givenProperties({ set }).given.keys()]);
   // A reset deletes all data, so a test broker must never open a real log directory.
   for (const key of ['log.dir', 'log.dirs', 'metadata.log.dir']) if (storage === 'temporary') given.delete(key);

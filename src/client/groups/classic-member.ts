@@ -26,7 +26,10 @@ const HEARTBEATS_PER_SESSION = 3;
 /** A member of a classic consumer group with the range assignor. Sends heartbeats while it is in a generation. */
 export class ClassicMember implements MemberProtocol {
   readonly #cluster: Cluster;
-  /** Separate connections for JoinGroup and SyncGroup, whose responses wait for other members. */
+  /**
+   * Separate connections for JoinGroup and SyncGroup, because the coordinator delays those responses until the other
+   * members are ready.
+   */
   readonly #joins: Cluster;
   readonly #options: GroupMemberOptions;
   readonly #leader: GroupLeader;
@@ -191,7 +194,7 @@ export class ClassicMember implements MemberProtocol {
 
   async #beat(timer: Timer): Promise<void> {
     const error = await this.#sendHeartbeat();
-    // Ignore responses from an earlier generation or after closing.
+    // Ignore the response if it belongs to an earlier generation or arrives after the member was closed.
     if (this.#heartbeat !== timer) return;
     const isLost = error !== null && this.#lostMembership(error);
     // Keep sending heartbeats during a rebalance.

@@ -90,7 +90,9 @@ export function topicsToCommit(offsets: readonly OffsetToCommit[]) {
   }));
 }
 
-/** The committing member. Committing without a member is allowed only while the group is empty. */
+/**
+ * The group member that commits the offsets. A commit from outside the group is allowed only while the group is empty.
+ */
 export interface Committer {
   readonly generationId: number;
   readonly memberId: string;
@@ -113,7 +115,7 @@ export interface CommitOptions {
   readonly retryTimeoutMs?: number;
 }
 
-/** Commits the next offset of each partition whose offset is known. Rejects with the first error. */
+/** Commits the given offsets, skipping partitions whose offset is not known yet. Rejects with the first error. */
 export async function commitOffsets(
   cluster: Cluster,
   groupId: string,

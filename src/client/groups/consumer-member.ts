@@ -23,7 +23,10 @@ import {
 /** The initial backoff before retrying a heartbeat that did not reach the coordinator. Doubles with each failure. */
 const RETRY_MS = 200;
 
-/** Keyed by topic ID and partition index, because a recreated topic has the same name but different partitions. */
+/**
+ * A set of partitions, keyed by topic ID and partition index. Topic names are not used as keys, because a topic that is
+ * deleted and recreated keeps its name but has different partitions.
+ */
 type Partitions = ReadonlyMap<string, TopicPartition & { readonly topicId: string }>;
 
 const NONE: Partitions = new Map();
@@ -39,7 +42,8 @@ export class ConsumerMember implements MemberProtocol {
   /** The coordinator's latest assignment. */
   #assigned = NONE;
   /**
-   * The partitions that the caller is consuming. Each entry keeps its object identity until its partition is revoked.
+   * The partitions that the caller is consuming. Each entry remains the same object until its partition is revoked, so
+   * a revocation can be detected by comparing references.
    */
   #owned = NONE;
   /** The partitions that the caller retains across `join`. Undefined when no join is in progress. */
@@ -51,7 +55,10 @@ export class ConsumerMember implements MemberProtocol {
   /** Serializes heartbeats. */
   readonly #beating = new Mutex();
   #failure: unknown;
-  /** Whether the coordinator may know about this member, even if no response has arrived. */
+  /**
+   * Whether a heartbeat has been sent. If so, the coordinator may have registered this member even though no response
+   * has arrived.
+   */
   #hasSent = false;
   #isStopped = false;
 
@@ -155,7 +162,7 @@ export class ConsumerMember implements MemberProtocol {
     this.#timer = this.#cluster.ports.clock.after(delayMs, () => void this.#keepAlive());
   }
 
-  /** Sends a heartbeat without joining, and schedules the next one. Never rejects. */
+  /** Sends a periodic heartbeat and schedules the next one. It never joins the group and never rejects. */
   async #keepAlive(): Promise<void> {
     try {
       await this.#beat({ mayJoin: false });
@@ -198,7 +205,7 @@ export class ConsumerMember implements MemberProtocol {
     const topics = await this.#options.topics();
     this.#coordinator ??= await this.#heartbeats.coordinator(groupId);
     if (memberEpoch !== this.#epoch || (this.#isStopped && !this.hasId)) return;
-    // Version 0 is the preview from Apache Kafka 3.7.
+    // Require version 1 or later, because version 0 was only a preview in Apache Kafka 3.7.
     if ((this.#coordinator.versionOf(consumerGroupHeartbeatRequest) ?? 0) < 1) {
       throw new KafkaError(
         'UNSUPPORTED_VERSION',
@@ -219,7 +226,8 @@ export class ConsumerMember implements MemberProtocol {
     });
     throwIfFailed(response, `group ${groupId}`);
     const assigned = await this.#withNames(response.assignment?.topicPartitions, topics);
-    // A concurrent commit may have revealed that the member was fenced.
+    // Ignore the response if the epoch has changed in the meantime, which happens when a concurrent commit finds that
+    // the member was fenced.
     if (memberEpoch !== this.#epoch) return;
     this.#epoch = response.memberEpoch;
     this.#intervalMs = response.heartbeatIntervalMs;

@@ -1,4 +1,7 @@
-/** The data that classic consumers exchange in JoinGroup and SyncGroup (`ConsumerProtocol`): a version and a body. */
+/**
+ * Encodes and decodes the data that classic consumers exchange in JoinGroup and SyncGroup (`ConsumerProtocol`). The
+ * data consists of a version number followed by a body.
+ */
 import { decodePayload, encodeWhole } from '../../../protocol/codec.ts';
 import {
   consumerProtocolAssignment,
@@ -9,7 +12,10 @@ import { byTopic, type TopicPartition } from '../../../protocol/topic-partition.
 import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 
-/** The first subscription version that lists owned partitions. The list is always empty under eager rebalancing. */
+/**
+ * Version 1 is the first subscription version that lists the member's owned partitions. With eager rebalancing, that
+ * list is always empty.
+ */
 const VERSION = 1;
 
 export function writeSubscription(topics: readonly string[]): Buffer {

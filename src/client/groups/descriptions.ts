@@ -30,7 +30,7 @@ export interface Member {
   readonly instanceId: string | null;
   readonly clientId: string;
   readonly host: string;
-  /** Null in classic groups. */
+  /** The group epoch, or null for a classic group. */
   readonly epoch: number | null;
   /** The topics that the member subscribes to by name. */
   readonly topics: readonly string[];
@@ -40,7 +40,7 @@ export interface Member {
   readonly partitions: readonly TopicPartition[];
   /** The target assignment. Null if the broker does not report it. */
   readonly target: readonly TopicPartition[] | null;
-  /** Null except in streams groups. */
+  /** The member's tasks in a streams group, or null in any other type of group. */
   readonly tasks: Tasks | null;
 }
 
@@ -49,7 +49,7 @@ export interface Description {
   /** The group type in lower case, such as `classic`, `consumer` or `streams`. */
   readonly type: string;
   readonly state: string;
-  /** Null in classic groups. */
+  /** The group epoch, or null for a classic group. */
   readonly epoch: number | null;
   /** Empty if the group has no assignor. */
   readonly assignor: string;
@@ -67,7 +67,7 @@ interface Describer {
   describe(link: BrokerLink, groupIds: string[]): Promise<Described[]>;
 }
 
-/** Keyed by group type, in the order in which they are tried for a group of unknown type. */
+/** The describe API for each group type. If a group's type is unknown, the APIs are tried in this order. */
 const DESCRIBERS: ReadonlyMap<string, Describer> = new Map([
   ['consumer', { request: consumerGroupDescribeRequest, describe: consumerGroups }],
   ['classic', { request: describeGroupsRequest, describe: classicGroups }],

@@ -12,8 +12,8 @@ const AUTO_COMMIT_INTERVAL_MS = 5000;
 /** The delay between polls when the member has no partitions. */
 const IDLE_PAUSE_MS = 300;
 /**
- * How long a poll waits for a join to complete. The wait must be bounded, since the group may be waiting for other
- * members that are polled in the same loop.
+ * The maximum time that a poll waits for a join to complete. The wait must be limited, because the join may depend on
+ * other members that the same loop has yet to poll.
  */
 const MAX_JOIN_WAIT_MS = 500;
 
@@ -27,8 +27,8 @@ export interface GroupConsumerOptions extends PartitionReaderOptions {
 }
 
 /**
- * Consumes as a member of a consumer group. Messages are considered processed at the next poll. Offsets are committed
- * every five seconds, before partitions are revoked, and on close.
+ * Consumes messages as a member of a consumer group. The messages returned by one poll are considered processed once
+ * the next poll begins. Offsets are committed every five seconds, before partitions are revoked, and on close.
  */
 export class GroupConsumer {
   readonly #cluster: Cluster;
@@ -126,7 +126,7 @@ export class GroupConsumer {
 
   /** Commits, leaves the group and stops. The cluster's connections stay open. */
   async close(): Promise<void> {
-    // A join in progress may still return the member ID needed to leave the group.
+    // Wait for any join in progress, because its response may contain the member ID that is needed to leave the group.
     if (!this.#member.hasId) await this.#joinOrLate();
     const isJoining = this.#joining !== undefined;
     this.#member.stop();
@@ -171,7 +171,8 @@ export class GroupConsumer {
       const known = new Set(this.assignment().map(partitionName));
       const added = await this.#startingAt(assigned.filter((each) => !known.has(partitionName(each))));
       this.#reader.assign([...this.assignment(), ...added]);
-      // Resolve the offsets now. Otherwise `latest` would skip messages that arrive before the next poll.
+      // Look up the starting offsets now. If this were left to the next poll, `latest` would skip the messages that
+      // arrive in between.
       await this.#reader.locate();
     } catch (failure) {
       // The next poll retries the join.
@@ -180,7 +181,7 @@ export class GroupConsumer {
     }
   }
 
-  /** Each partition with its committed offset, or −1. */
+  /** Returns each assigned partition with its committed offset, or with −1 if it has none. */
   async #startingAt(assigned: readonly TopicPartition[]) {
     const committed = await committedOffsets(this.#cluster, this.#options.groupId, assigned);
     return assigned.map((each) => ({ ...each, offset: committed.get(partitionName(each))?.offset ?? -1 }));

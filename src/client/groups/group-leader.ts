@@ -13,7 +13,10 @@ export type DescribeTopics = (names: readonly string[]) => Promise<{
   readonly topics: readonly { readonly name: string | null; readonly partitions: readonly unknown[] }[];
 }>;
 
-/** The leader role in a classic group: assigns partitions and detects new ones. */
+/**
+ * Performs the duties of a classic group's leader: assigns partitions to the members and watches for newly added
+ * partitions.
+ */
 export class GroupLeader {
   readonly #describe: DescribeTopics;
   readonly #clock: Clock;
@@ -43,8 +46,8 @@ export class GroupLeader {
   }
 
   /**
-   * Whether partition counts have changed since the last assignment, so that the leader must rejoin. Checks only
-   * periodically.
+   * Whether any topic's partition count has changed since the last assignment, in which case the leader must rejoin.
+   * The counts are refreshed periodically, not on every call.
    */
   async isOutdated(): Promise<boolean> {
     if (this.#partitionCounts === null) return false;

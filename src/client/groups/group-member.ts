@@ -15,8 +15,9 @@ const REFUSALS: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * A group member that picks its protocol each time it joins as a new member (ADR 0048). It uses KIP-848 unless the
- * broker does not support it or the group has classic members. `group.protocol` overrides the choice.
+ * A group member that chooses between the classic and consumer (KIP-848) protocols whenever it joins as a new member
+ * (ADR 0048). It uses the consumer protocol unless the broker does not support it or the group already has classic
+ * members. Setting `group.protocol` overrides this choice.
  */
 export class GroupMember implements MemberProtocol {
   readonly #groupId: string;
@@ -90,7 +91,10 @@ export class GroupMember implements MemberProtocol {
     return (await this.#hasClassicMembers()) ? [classic, consumer] : [consumer, classic];
   }
 
-  /** Whether the group has classic members. Ignores non-retriable errors, which the join reports more clearly. */
+  /**
+   * Whether the group has classic members. Non-retriable errors are ignored here, because the join that follows reports
+   * them with a clearer message.
+   */
   #hasClassicMembers(): Promise<boolean> {
     return this.#cluster.retrying(async () => {
       if (this.#isStopped) return false;

@@ -9,16 +9,19 @@ import { describeGroups, type Member } from './descriptions.ts';
 import { consumerLags, type ListedGroup, listGroups, totalLag } from './groups.ts';
 
 export interface GroupSummary extends ListedGroup {
-  /** The member count. Null if the group cannot be described because of its type or missing permissions. */
+  /**
+   * The number of members. Null if the group cannot be described, either because its type is not supported or because
+   * the user lacks permission.
+   */
   readonly members: number | null;
-  /** See `totalLag`. */
+  /** The group's lag summed over its partitions, as computed by `totalLag`. */
   readonly lag: number | null;
 }
 
 /**
- * All groups with their member counts and lag. Sends only a few requests per broker, regardless of the number of
- * groups.
- * @param topic restricts the result to groups that consume this topic, and to their lag on it
+ * Returns all groups with their member counts and lag. Sends only a few requests per broker, regardless of the number
+ * of groups.
+ * @param topic if given, only groups that consume this topic are returned, and only their lag on this topic is counted
  */
 export function summarizeGroups(cluster: Cluster, topic?: string): Promise<GroupSummary[]> {
   // Retry the whole operation, in case a coordinator has become unavailable.

@@ -1,4 +1,4 @@
-/** Lists and describes groups of all types, with their members and lags. */
+/** Lists and describes groups of all types, including their members and lag. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -26,7 +26,7 @@ export interface ListedGroup {
   readonly coordinator: number;
 }
 
-/** `members` is empty if the broker cannot describe groups of this type. */
+/** A group's description and coordinator. `members` is empty if the broker cannot describe groups of this type. */
 export interface Group extends Description {
   /** The coordinator's broker ID. */
   readonly coordinator: number;
@@ -34,11 +34,14 @@ export interface Group extends Description {
 
 /** A group's position in a partition. */
 export interface Lag extends TopicPartition {
-  /** Null if nothing was committed. */
+  /** The committed offset, or null if the group has not committed one. */
   readonly offset: number | null;
-  /** Null if the partition does not exist or has no leader. */
+  /** The partition's end offset, or null if the partition does not exist or has no leader. */
   readonly end: number | null;
-  /** Measured from the log start offset if nothing was committed. Null if unknown. */
+  /**
+   * The number of records that the group has yet to consume, or null if it is unknown. If the group has no committed
+   * offset, the lag is measured from the log start offset.
+   */
   readonly lag: number | null;
   readonly member: Member | undefined;
 }
@@ -77,8 +80,8 @@ export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
 }
 
 /**
- * Deletes a group and its offsets and, for a queue, its settings. Rejects with GROUP_ID_NOT_FOUND, or with
- * NON_EMPTY_GROUP if the group has members.
+ * Deletes a group and its offsets. If the group is a queue, its settings are deleted too. Rejects with
+ * GROUP_ID_NOT_FOUND if the group does not exist, or with NON_EMPTY_GROUP if it has members.
  */
 export async function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
   const mayBeQueue = await isShareGroup(cluster, groupId);
@@ -90,7 +93,10 @@ export async function deleteGroup(cluster: Cluster, groupId: string): Promise<vo
   await deleteRetryTopic(cluster, groupId);
 }
 
-/** The lag of a share group, excluding completed messages. `member` is unset, since partitions are shared. */
+/**
+ * Returns a share group's lag per partition, not counting messages that have already been completed. `member` is
+ * undefined, because a partition is shared by several members.
+ */
 async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
   const offsets = await shareOffsets(cluster, groupId);
   const ends = await listOffsets(cluster, await existing(cluster, offsets, { isLed: true }), LATEST_TIMESTAMP);
@@ -122,9 +128,9 @@ export interface Progress {
 }
 
 /**
- * Batch version of `lagsOf` for consumer groups. As in franz-go's kadm, the lag of a partition without a committed
- * offset is measured from its log start offset.
- * @param offsetsAt `listOffsets`, with or without retries
+ * Like `lagsOf`, but for several consumer groups at once. As in franz-go's kadm package, the lag of a partition without
+ * a committed offset is measured from its log start offset.
+ * @param offsetsAt looks up offsets with `listOffsets`; the caller decides whether it retries
  */
 export async function consumerLags(
   cluster: Cluster,

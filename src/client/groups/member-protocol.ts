@@ -16,8 +16,9 @@ export interface GroupMemberOptions {
 }
 
 /**
- * A group member in either protocol. When `isJoinDue` is true, call `beginJoin`, commit and stop consuming the revoked
- * partitions, and then call `join`.
+ * The interface shared by members of the classic and consumer group protocols. When `isJoinDue` returns true, the
+ * caller must call `beginJoin`, then stop consuming the revoked partitions and commit their offsets, and finally call
+ * `join`.
  */
 export interface MemberProtocol {
   /** Whether the coordinator has registered the member. */

@@ -23,8 +23,8 @@ export interface ResetScope {
 const OCCUPIED: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION', 'NON_EMPTY_GROUP']);
 
 /**
- * The offset changes for a reset to `spec`, by topic and partition. Rejects with GROUP_ID_NOT_FOUND if there are no
- * topics to reset.
+ * Computes the offset changes needed to reset a group to `spec`, ordered by topic and partition. Rejects with
+ * GROUP_ID_NOT_FOUND if there are no topics to reset.
  */
 export async function planReset(
   cluster: Cluster,

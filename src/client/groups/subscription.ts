@@ -22,8 +22,8 @@ export class Subscription {
   }
 
   /**
-   * The subscribed topics, as the same array instance unless they have changed. Refreshed only periodically, as in the
-   * Java consumer (`metadata.max.age.ms`).
+   * Returns the subscribed topics. The same array instance is returned until they change. The list is refreshed
+   * periodically rather than on every call, as in the Java consumer (`metadata.max.age.ms`).
    */
   async topics(): Promise<readonly string[]> {
     const wanted = this.#wanted;

@@ -81,7 +81,7 @@ export class LocalClient {
     });
   }
 
-  /** A `Cluster` that retries transient errors. It is closed together with the client. */
+  /** A `Cluster` that retries requests after transient errors. It is closed together with this client. */
   get cluster(): Cluster {
     this.#retryingCluster ??= new Cluster(this.#config, this.#options, (...broker) =>
       this.#open(new AbortController(), ...broker),

@@ -60,8 +60,8 @@ export class LocalConnection implements Connection {
 }
 
 /**
- * A request's slot in the response order. A local request never waits for its turn, since there is no socket. The
- * broker still limits fetch memory.
+ * A local request's position in the order of responses. Because there is no socket, a local request never has to wait
+ * for earlier responses to be sent. The broker's limit on fetch memory still applies.
  */
 export class LocalTurn implements ResponseTurn {
   readonly acceptsFileRegions = false;

@@ -12,8 +12,10 @@ export class LocalLink implements BrokerLink {
   readonly #closing: AbortController | null;
 
   /**
-   * @param newest the highest version of each API that the broker supports; null if it supports all schema versions
-   * @param closing aborts pending requests when the link closes; null if they are aborted when the client closes
+   * @param newest the highest version of each API that the broker supports, or null if it supports every version in the
+   * schemas
+   * @param closing aborts pending requests when the link closes; if null, they are aborted when the client closes
+   * instead
    */
   constructor(
     request: LocalRequests['send'],
@@ -23,7 +25,7 @@ export class LocalLink implements BrokerLink {
     this.#request = request;
     this.#newest = newest;
     this.#closing = closing;
-    // Each pending request adds a listener.
+    // Remove the listener limit, because each pending request adds a listener to this signal.
     if (closing !== null) setMaxListeners(0, closing.signal);
   }
 

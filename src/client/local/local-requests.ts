@@ -57,7 +57,7 @@ export class LocalRequests {
     opensSession = false,
   ): Promise<Decoded<Res>> {
     const [request, response] = schemasOf(api);
-    // A cancellable request gets its own connection.
+    // A cancellable request gets its own connection, so that it can be cancelled by closing that connection.
     const connection = signal === undefined ? this.#connection : new LocalConnection(this.#options.identity);
     if (opensSession && signal !== undefined) {
       const close = (): void => connection.close('the client was closed');

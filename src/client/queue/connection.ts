@@ -1,4 +1,4 @@
-/** Connection options for a queue, named as in kafkajs. */
+/** Connection options for a queue. The option names are the same as in kafkajs. */
 
 import { rejectUnknown } from '../../common/collections/refuse-unknown.ts';
 import type { ClientTls } from '../../common/platform/network/network.ts';
@@ -59,7 +59,10 @@ export interface ConnectionOptions {
 
 export const CONNECTION_OPTIONS = ['brokers', 'clientId', 'ssl', 'sasl'];
 
-/** Throws a `TypeError` that explains how to fix an invalid option. */
+/**
+ * Converts connection options to a client configuration. If an option is invalid, throws a `TypeError` that explains
+ * how to fix it.
+ */
 export function configOf({ brokers, clientId = DEFAULT_CLIENT_ID, ssl, sasl }: ConnectionOptions): ClientConfig {
   const defaults = clientConfig(new Map(), () => '');
   try {

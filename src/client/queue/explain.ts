@@ -37,7 +37,8 @@ function adviceFor(failure: ConnectionError, { bootstrapServers, tls, sasl }: Cl
   if (code === 'ECONNREFUSED' || code === 'ENOTFOUND') return connectAdvice(failure, address);
   if (failure.received?.toString('latin1').startsWith('HTTP'))
     return 'An HTTP server responded: use the port for Kafka clients.';
-  // ApiVersions is the first request on a connection, so a later timeout is not caused by missing options.
+  // ApiVersions is the first request on a connection. If a later request timed out, the connection worked, so a missing
+  // `ssl` or `sasl` option cannot be the cause.
   if (failure.isWithoutResponse && !failure.message.includes('ApiVersions')) return '';
   const missing = [...(tls === undefined ? ['ssl'] : []), ...(sasl === undefined ? ['sasl'] : [])];
   return missing.length === 0 ? '' : `The listener may need the option ${missing.join(' or ')}.`;

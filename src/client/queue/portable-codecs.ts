@@ -3,8 +3,8 @@ import { uncompress } from 'snappyjs';
 import { fallbacks } from '../../../protocol/records/compression/native.ts';
 
 /**
- * Provides decompressors in plain JavaScript, for a bundled worker that is deployed without the native packages.
- * Without them, each delivery of a compressed message would use up an attempt.
+ * Registers pure JavaScript decompressors, for a worker that is bundled and deployed without the native compression
+ * packages. Without them, every delivery of a compressed message would fail and count against its attempt limit.
  */
 export function providePortableCodecs(): void {
   Object.assign(fallbacks, { snappy: uncompress, zstd: decompress });

@@ -1,16 +1,23 @@
 /** Decides how many messages a worker locks in advance (ADR 0109). */
 
 const MAX_PREFETCH = 32;
-/** The number of consecutive fast handlers after which prefetching begins. */
+/** Prefetching begins after this many consecutive handler calls have been fast. */
 const WARM_UP = 32;
-/** The threshold for a fast handler. A fetch takes about this long, so slower handlers gain little from prefetching. */
+/**
+ * A handler call counts as fast if it takes less than this. A fetch takes about as long, so slower handlers would gain
+ * little from prefetching.
+ */
 const FAST_MS = 1;
-/** A single slow run is tolerated, because garbage collection or the operating system may have paused the handler. */
+/**
+ * The most credit that one handler call can cost. The cap keeps a single slow call from stopping prefetching, since
+ * garbage collection or the operating system may have paused the handler.
+ */
 const MAX_COST = 16;
 
 /**
- * Each handler earns one credit, and spends one for each `FAST_MS` that it runs. Prefetching therefore stops when the
- * handlers are slower than that on average, and after three very slow ones in a row.
+ * Controls prefetching with a credit balance. Each handler call earns one credit and costs one credit for every
+ * `FAST_MS` that it runs. Prefetching therefore stops when calls take longer than `FAST_MS` on average, or after three
+ * very slow calls in a row.
  */
 export class Prefetch {
   readonly #maxCredit: number;

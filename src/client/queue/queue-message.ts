@@ -10,17 +10,18 @@ import { Reject } from './reject.ts';
  * @example emails.process((message) => console.log(message.json().to, message.deliveryCount));
  */
 export interface QueueMessage<T = unknown> extends ConsumedMessage {
-  /** 1 for the first delivery, 2 for the second … */
+  /** How many times the message has been delivered, including this delivery. The first delivery is 1. */
   readonly deliveryCount: number;
   /**
-   * Aborted when the message may be redelivered to another worker: its lock was lost, `timeoutMs` elapsed, or the
-   * worker was force-closed. Pass it to `fetch` and similar functions.
+   * Aborted when the message may be redelivered to another worker, which happens if its lock is lost, `timeoutMs`
+   * elapses, or the worker is force-closed. Pass this signal to `fetch` and other cancellable functions.
    */
   readonly signal: AbortSignal;
   /** The value as UTF-8; empty if it is null. */
   text(): string;
   /**
-   * Parses the value as JSON without validating `T`. Throws `Reject` if it is not JSON, since retrying would not help.
+   * Parses the value as JSON, without checking that it matches `T`. Throws `Reject` if the value is not valid JSON,
+   * since retrying would not help.
    */
   json(): T;
 }
@@ -31,9 +32,9 @@ export interface QueueMessage<T = unknown> extends ConsumedMessage {
  */
 export interface DeadLetter<T = unknown> extends Omit<QueueMessage<T>, 'signal'> {
   readonly id: string;
-  /** The handler's last error. Null if the worker died, and on Apache Kafka. */
+  /** The last error that the handler threw. It is null if the worker died, and is always null on Apache Kafka. */
   readonly error: string | null;
-  /** Milliseconds since the epoch. */
+  /** When the message was dead-lettered, in milliseconds since the epoch. */
   readonly deadLetteredAt: number;
 }
 

@@ -25,7 +25,7 @@ export interface QueueOptions extends QueueSettings {
  * @example await emails.send({ value: 'tea' }, { topic: 'orders' });
  */
 export interface SendOptions {
-  /** Required if the queue has multiple topics. */
+  /** The topic to send to. Required if the queue has more than one topic. */
   readonly topic?: string | undefined;
 }
 
@@ -143,7 +143,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
     return this.#using((cluster) => jobCounts(cluster, this.name, this.topics, this.#settings.startAt));
   }
 
-  /** The dead letters that are neither retried nor discarded, oldest first in each partition. */
+  /** Lists the dead letters that have not been retried or discarded. Within each partition, the oldest comes first. */
   async deadLetters(options: DeadLetterOptions = {}): Promise<DeadLetter<T>[]> {
     rejectUnknown('deadLetters', options, ['limit', 'after']);
     const { limit = 1 } = options;
@@ -152,15 +152,15 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 
   /**
-   * Delivers dead letters again, only to this queue. Resolves with their number, which excludes those that someone else
-   * has retried or discarded. It is safe to repeat after any error.
-   * @param ids one ID, several, or `'all'`
+   * Redelivers dead letters to this queue only. Resolves with the number that were retried, not counting any that
+   * another client had already retried or discarded. It is safe to call again after any error.
+   * @param ids one ID, an array of IDs, or `'all'`
    */
   retryDeadLetters(ids: string | readonly string[]): Promise<number> {
     return this.#resolve('retry', ids);
   }
 
-  /** Like `retryDeadLetters`, but without delivering them. */
+  /** Discards dead letters without redelivering them. Otherwise it behaves like `retryDeadLetters`. */
   discardDeadLetters(ids: string | readonly string[]): Promise<number> {
     return this.#resolve('discard', ids);
   }
@@ -188,7 +188,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 
   async #close(workers: Promise<unknown>): Promise<void> {
-    // Running handlers may still send messages.
+    // Wait for the workers before refusing new sends, because running handlers may still send messages.
     await workers;
     this.#isEnded = true;
     await this.#sender?.idle();
@@ -208,7 +208,7 @@ export class Queue<T = unknown> implements AsyncDisposable {
 
 /** A replacer that throws where `JSON.stringify` would silently lose data by writing null or `{}`. */
 function throwOnDataLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
-  // `value` is the result of `toJSON`, which is null for an invalid date.
+  // Check the original property too, because `value` is the result of `toJSON`, which returns null for an invalid date.
   const isInvalidDate = value === null && this[key] instanceof Date;
   const isCollection = value instanceof Map || value instanceof Set;
   if (!isInvalidDate && !isCollection && (typeof value !== 'number' || Number.isFinite(value))) return value;

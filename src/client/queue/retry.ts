@@ -1,6 +1,9 @@
 import { checkedDelayMs } from '../messages.ts';
 
-/** Holds the delay. `instanceof` is unreliable, because each build of the package has its own copy of the class. */
+/**
+ * The key of the property that holds a `Retry` error's delay. It also identifies such errors: `instanceof` is
+ * unreliable, because each build of the package has its own copy of the class.
+ */
 const DELAY = Symbol.for('samsa.queue.Retry');
 
 /**

@@ -30,7 +30,10 @@ export type Handler<T = unknown> = (message: QueueMessage<T>) => unknown;
 export interface WorkerOptions {
   /** The maximum number of messages that the worker processes concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
-  /** Whether to lock up to 32 messages in advance while handlers take less than 1 ms. Default: true. */
+  /**
+   * Whether to fetch and lock up to 32 messages in advance, as long as the handler takes less than 1 ms per message.
+   * Default: true.
+   */
   readonly prefetch?: boolean | undefined;
   /**
    * The time limit for one attempt. When it expires, `message.signal` is aborted and the message is released. Default:
@@ -64,7 +67,10 @@ export interface WorkerEvents<T = unknown> {
   lost: [message: QueueMessage<T>, error: Error];
   /** A recoverable problem, such as an unavailable broker. */
   warning: [warning: Error];
-  /** A fatal error, such as a wrong password. The worker closes. Without a listener, the process exits. */
+  /**
+   * Emitted on a fatal error, such as a wrong password. The worker then closes. If this event has no listener, the
+   * process exits.
+   */
   error: [error: Error];
   closed: [];
 }
@@ -197,8 +203,8 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
           await new Promise<void>((proceed, reject) => {
             unconfirmed.push(this.#handle(delivery, proceed).then(proceed, reject));
           });
-          // Stop taking messages while earlier outcomes are unconfirmed. They are normally confirmed along with this
-          // delivery.
+          // Stop taking new messages while too many earlier acknowledgements are unconfirmed. Normally the broker
+          // confirms them in the same response that delivers the current message.
           while (unconfirmed.length > 1 + this.#prefetch.count) await unconfirmed.shift();
         }
       }
@@ -210,7 +216,11 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     await Promise.all(unconfirmed);
   }
 
-  /** @param receiveNext called early if the next message is prefetched, or its fetch can carry the acknowledgement */
+  /**
+   * Runs the handler for one message and reports the outcome.
+   * @param receiveNext starts receiving the next message; it is called early if that message has been prefetched, or if
+   * its fetch request can also carry this message's acknowledgement
+   */
   async #handle(delivery: Delivery, receiveNext: () => void): Promise<void> {
     if (this.#isForced) return;
     const { lock } = delivery;
@@ -274,7 +284,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
     let timer: Timer | undefined;
     let isStopped = false;
     const refused = (failure: unknown): void => {
-      // A lost lock is reported when its handler finishes.
+      // Do not warn about a lost lock here; that is reported when the handler finishes.
       if (lock.refusal === undefined) this.#warn(toError(failure));
     };
     const next = (): void => {

@@ -31,7 +31,7 @@ export async function recordsAt(
 ): Promise<AcquiredRecords> {
   const found = new Map<number, Record | 'too large' | 'corrupt'>();
   let next = 0;
-  // The header of a corrupt batch cannot be trusted, so it covers all offsets up to the next valid batch.
+  // The header of a corrupt batch cannot be trusted, so all offsets up to the next valid batch are treated as corrupt.
   let isAfterCorrupt = false;
   const skipTo = (offset: number): void => {
     for (; next < offsets.length && offsets[next]! < offset; next++) {
@@ -70,7 +70,10 @@ export async function recordsAt(
   return { found, count: offsets.length };
 }
 
-/** Skips earlier records without decoding them, because a broker sends the whole batch for each acquired record. */
+/**
+ * Returns a batch's records starting at `fromOffset`. Earlier records are skipped without being decoded, because the
+ * broker sends the whole batch even if only one of its records was acquired.
+ */
 function recordsFrom(batch: BatchView, fromOffset: number): Iterable<Record> {
   if (batch.magic < 2 || batch.count === 0 || batch.baseOffset >= fromOffset) return records(batch);
   const body = recordBytes(batch);

@@ -1,6 +1,6 @@
 /**
- * Reads a queue's dead-letter topic, and the record of which dead letters have been retried or discarded (ADR 0099).
- * Nothing here retries transient errors.
+ * Reads a queue's dead-letter topic, and the state that tracks which dead letters have been resolved, that is, retried
+ * or discarded (ADR 0099). The functions in this module do not retry after transient errors.
  */
 import { ConfigResourceType, EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { DLQ_HEADER_PREFIX } from '../../../protocol/dead-letters.ts';
@@ -15,7 +15,10 @@ import { type Isolation, listOffsetsOnce } from '../offsets.ts';
 import { contains, type Range, without } from './offset-ranges.ts';
 import { CONFIG_OF } from './queue-settings.ts';
 
-/** The maximum number of dead letters in one read, and so in one transaction. */
+/**
+ * The maximum number of dead letters per read. Each read is processed in one transaction, so this also limits the
+ * transaction size.
+ */
 const CHUNK_MESSAGES = 500;
 
 export interface DeadLetterLog {
@@ -30,7 +33,7 @@ export interface DeadLetterLog {
   readonly startsAtEarliest: boolean;
 }
 
-/** Offsets in each partition of a dead-letter topic, by index. */
+/** A list of offset ranges for each partition of a dead-letter topic, indexed by partition. */
 export type Offsets = readonly (readonly Range[])[];
 
 /** One read from a partition of the dead-letter topic. */
@@ -43,7 +46,10 @@ export interface Chunk {
   readonly bytes: number;
 }
 
-/** Undefined if the queue has no dead-letter topic, or if that topic does not exist. */
+/**
+ * Looks up a queue's dead-letter topic. Resolves with undefined if none is configured or if the configured topic does
+ * not exist.
+ */
 export async function findLog(cluster: Cluster, queue: string): Promise<DeadLetterLog | undefined> {
   const keys = [CONFIG_OF.deadLetterTopic, CONFIG_OF.isolation, CONFIG_OF.startAt];
   const configs = await describeConfigs(cluster, { type: ConfigResourceType.GROUP, name: queue }, { keys });
@@ -86,12 +92,15 @@ export async function boundsOf(
   return starts.map((start, index) => [start, ends[index]!]);
 }
 
-/** The compacted topic that records which letters of a dead-letter topic are resolved. */
+/** The name of the compacted topic that tracks which dead letters have been retried or discarded. */
 export function resolvedTopicOf({ topic }: DeadLetterLog): string {
   return `${topic}.resolved`;
 }
 
-/** The key has the topic ID, so that the state does not hide the letters of a recreated topic. */
+/**
+ * The key includes the topic ID. Otherwise, if the dead-letter topic were recreated, the old state would mark its new
+ * dead letters as resolved.
+ */
 function keyOf({ queue, topicId }: DeadLetterLog, partition: number): string {
   return JSON.stringify({ queue, topicId, partition });
 }
@@ -102,9 +111,9 @@ export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: re
 }
 
 /**
- * The offsets that have been retried or discarded.
- * @param isForUpdate fails with a retriable error instead of returning a state that may be stale, because an open
- * transaction hides later records or the broker does not know the topic yet
+ * Reads the offsets of the dead letters that have been retried or discarded.
+ * @param isForUpdate if true, fail with a retriable error rather than return state that may be stale. The state may be
+ * stale if an open transaction hides later records, or if the broker does not know about the topic yet.
  */
 export async function readResolved(cluster: Cluster, log: DeadLetterLog, isForUpdate = false): Promise<Offsets> {
   const state = { topic: resolvedTopicOf(log), partition: 0 };
@@ -133,7 +142,9 @@ function parseRanges(value: Buffer | null | undefined, topic: string): Range[] {
   throw new KafkaError('INVALID_RECORD', sentence, { cause });
 }
 
-/** The offsets of `wanted` that are not resolved. Default: the whole topic. */
+/**
+ * Returns the offsets in `wanted` that have not been retried or discarded. By default, `wanted` covers the whole topic.
+ */
 export async function unresolved(
   cluster: Cluster,
   log: DeadLetterLog,

@@ -31,10 +31,13 @@ import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRet
 import { shareOffsets } from './share-offsets.ts';
 
 const DEFAULT_PAGE_SIZE = 100;
-/** Each count, page or transaction stops reading after this many offsets or bytes. */
+/** The maximum number of offsets and bytes to read for one count, one page of results or one transaction. */
 const MAX_SCANNED_OFFSETS = 5000;
 const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
-/** Small segments keep the compacted topic short, since every count reads all of it. */
+/**
+ * Use small segments so that compaction keeps this topic short, because the whole topic is read each time the dead
+ * letters are counted.
+ */
 const RESOLVED_TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': 1024 * 1024, 'segment.ms': 3_600_000 };
 /** The errors of a transaction that another producer with the same transactional ID has fenced. */
 const FENCED = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH', 'INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE'];
@@ -45,7 +48,7 @@ export interface StoredDeadLetter {
   readonly id: string;
   /** The original message. Its key and value are null if they were not copied and the original has been deleted. */
   readonly message: ConsumedMessage;
-  /** Null if the worker reported none. */
+  /** The error that the worker reported, or null if it did not report one. */
   readonly error: string | null;
   readonly deliveryCount: number;
   readonly deadLetteredAt: number;
@@ -53,7 +56,10 @@ export interface StoredDeadLetter {
 
 export interface DeadLetterPage {
   readonly letters: readonly StoredDeadLetter[];
-  /** The `after` of the next page; null if this is the last. A page can be short or empty even if more follow. */
+  /**
+   * The value to pass as `after` to get the next page, or null if this is the last page. A page can be short or even
+   * empty although more pages follow.
+   */
   readonly next: string | null;
 }
 
@@ -71,7 +77,10 @@ export interface DeadLetterOptions {
 /** Dead letter IDs, or all that exist when the operation starts. */
 export type Selection = readonly string[] | 'all';
 
-/** Unresolved dead letters, partition by partition, oldest first. Reads a bounded amount. */
+/**
+ * Returns one page of unresolved dead letters, ordered by partition and then oldest first. The amount of data read per
+ * page is limited.
+ */
 export function deadLetterPage(
   cluster: Cluster,
   queue: string,
@@ -93,7 +102,8 @@ export function deadLetterPage(
       for (const letter of chunk.letters) {
         if (letters.length === limit || originals.bytes >= MAX_SCANNED_BYTES)
           return { letters, next: letters.at(-1)!.id };
-        // Without Read on the queue's topic, a user still sees the data that the dead letter itself contains.
+        // Ignore a failure to read the original. A user without Read permission on the queue's topic can still see the
+        // data in the dead letter itself.
         const original = await originals.of(letter).catch((failure: unknown) => void requestError(failure));
         letters.push(describe(letter, original));
       }
@@ -121,9 +131,9 @@ export async function listDeadLetters(
 }
 
 /**
- * The number of unresolved dead letters. Reads a bounded amount and counts the remaining offsets without reading them,
- * so the result is too high if another queue has thousands of dead letters in the same topic. Does not retry transient
- * errors.
+ * Counts the unresolved dead letters. It reads only a limited amount of the topic and assumes that every remaining
+ * offset is one of this queue's dead letters. The count is therefore too high if another queue has thousands of dead
+ * letters in the same topic. Does not retry after transient errors.
  */
 export async function countDeadLetters(cluster: Cluster, queue: string): Promise<number> {
   const log = await findLog(cluster, queue);
@@ -140,9 +150,9 @@ export async function countDeadLetters(cluster: Cluster, queue: string): Promise
 }
 
 /**
- * Retries or discards dead letters, and resolves with their number. Skips those that are already resolved. A retried
- * message goes to the queue's retry topic, with its attempt count reset. If some cannot be found or restored, resolves
- * the others and then rejects with RESOURCE_NOT_FOUND.
+ * Retries or discards dead letters, skipping any that are already resolved, and returns how many it processed. A
+ * retried message goes to the queue's retry topic with its attempt count reset. If some dead letters cannot be found or
+ * restored, it processes the rest and then rejects with RESOURCE_NOT_FOUND.
  */
 export async function resolveDeadLetters(
   cluster: Cluster,
@@ -156,7 +166,10 @@ export async function resolveDeadLetters(
   if (log === undefined) throw new KafkaError('RESOURCE_NOT_FOUND', `queue ${queue} has no dead-letter topic`);
   if (action === 'retry' && !log.isReadCommitted) {
     const fix = `set isolation to read_committed, or run \`samsa config set group ${queue} share.isolation.level=read_committed\``;
-    throw new KafkaError('INVALID_CONFIG', `queue ${queue} would run an interrupted retry twice: ${fix}`);
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `queue ${queue} would process messages twice if the retry were interrupted: ${fix}`,
+    );
   }
   const resolution = new Resolution(cluster, log, action, signal);
   await resolution.run(places);
@@ -167,9 +180,10 @@ export async function resolveDeadLetters(
 }
 
 /**
- * One retry or discard operation. Each chunk is one transaction that writes the retried messages together with the new
- * state. All operations on a dead-letter topic use the same transactional ID and read the state after they have
- * acquired it, so of two concurrent transactions at most one commits.
+ * A single operation that retries or discards dead letters. Each chunk is processed in one transaction, which writes
+ * the retried messages together with the new state. All operations on a dead-letter topic use the same transactional
+ * ID, and read the state only after acquiring that ID. If two transactions run concurrently, at most one of them can
+ * therefore commit.
  */
 class Resolution {
   count = 0;
@@ -190,7 +204,7 @@ class Resolution {
     this.#originals = new Originals(cluster, log.queue);
   }
 
-  /** @param places undefined for all */
+  /** @param places the positions of the dead letters to process, or undefined to process all of them */
   async run(places: readonly Omit<Position, 'topic'>[] | undefined): Promise<void> {
     const [cluster, log] = [this.#cluster, this.#log];
     const unknown = (place: Omit<Position, 'topic'>) => this.#fail(place, `does not exist in queue ${log.queue}`);
@@ -218,7 +232,8 @@ class Resolution {
   }
 
   /**
-   * Returns the offsets that were processed, which are only a prefix of the chunk if the original records are large.
+   * Retries or discards the dead letters in a chunk, and returns the offsets that were processed. If the original
+   * records are large, only the first part of the chunk is processed.
    */
   async #resolve({ partition, covered, letters }: Chunk): Promise<readonly Range[]> {
     const maxBytes = this.#originals.bytes + MAX_SCANNED_BYTES;
@@ -235,7 +250,8 @@ class Resolution {
         this.#fail(letter, `${original}, so it can only be discarded`);
       } else retries.set(letter.offset, toRetry(original, 0));
     }
-    // This includes the offsets of other queues' letters, which keeps the ranges few and the count exact.
+    // Also mark the offsets of other queues' dead letters as resolved for this queue. This keeps the number of ranges
+    // small and the dead letter count exact.
     const done = without(covered, rangesOf(kept));
     if (done.length === 0) return covered;
     const producer = await this.#prepare();
@@ -246,7 +262,8 @@ class Resolution {
         const open = without(done, resolved);
         if (open.length === 0) return 0;
         const fresh = letters.filter(({ offset }) => contains(open, offset));
-        // Deleted offsets count as resolved, so that the ranges of old letters merge into one.
+        // Treat offsets that have been deleted from the log as resolved, so that the ranges of old dead letters merge
+        // into a single range.
         const deleted: Range = [0, log.bounds[partition]![0]];
         const state = resolvedRecord(log, partition, merged([deleted, ...resolved, ...done]));
         await transaction.send(resolvedTopicOf(log), [state]);
@@ -275,7 +292,7 @@ class Resolution {
     if (startsAtEarliest || (await isLedBySamsa(cluster, { topic: retryTopicOf(queue), partition: 0 }))) return;
     if (await storeRetryStartOffset(cluster, queue)) return;
     const why = `Apache Kafka would skip the retried messages, because queue ${queue} does not start at earliest`;
-    throw new KafkaError('NON_EMPTY_GROUP', `${why}: stop its workers for the first retry`);
+    throw new KafkaError('NON_EMPTY_GROUP', `${why}: stop its workers before retrying dead letters for the first time`);
   }
 
   /** The backoff is random, so that two operations do not keep fencing each other. */
@@ -310,8 +327,9 @@ class Budget {
 }
 
 /**
- * Restores the messages behind dead letters. A letter lacks the original headers if Apache Kafka wrote it or if the
- * worker died, and also the key and value if they were too large. Those are read from the queue's topic.
+ * Restores the original messages of dead letters, reading any missing parts from the queue's topic. A dead letter lacks
+ * the original headers if Apache Kafka wrote it or if the worker died. It also lacks the key and value if they were too
+ * large to copy.
  */
 class Originals {
   /** How much has been read from the queue's topics. */
@@ -347,7 +365,10 @@ class Originals {
     return 'has no copy of its message, and the original was deleted';
   }
 
-  /** Anyone who may write to the dead-letter topic can forge its headers, so trust only the queue's own partitions. */
+  /**
+   * Whether the dead letter refers to one of this queue's own partitions. Other partitions are not trusted, because
+   * anyone who can write to the dead-letter topic can forge its headers.
+   */
   async #isOfQueue(letter: ConsumedMessage): Promise<boolean> {
     this.#partitions ??= new Set((await shareOffsets(this.#cluster, this.#queue)).map(partitionName));
     return this.#partitions.has(partitionName(originOf(letter)));
@@ -381,7 +402,7 @@ function describe(letter: ConsumedMessage, original: ConsumedMessage | undefined
   };
 }
 
-/** The record that was dead-lettered, which may be in the retry topic. */
+/** The position of the record that was dead-lettered. That record may be in the queue's retry topic. */
 function originOf(letter: ConsumedMessage): Position {
   const [partition = -1, offset = -1] = ['partition', 'offset'].map((name) => integerOf(dlqHeader(letter, name)));
   return { topic: dlqHeader(letter, 'topic') ?? '', partition, offset };

@@ -8,13 +8,16 @@ import type { Receiver } from './receivers.ts';
 const LONG_WAIT_MS = 500;
 /** The maximum fetch wait time with multiple brokers and at least one receiver per broker. */
 const SHARED_WAIT_MS = 100;
-/** The maximum fetch wait time when there are fewer receivers than brokers, so receivers rotate between brokers. */
+/**
+ * The maximum fetch wait time when there are fewer receivers than brokers, in which case the receivers must poll the
+ * brokers in turn.
+ */
 const TURN_WAIT_MS = 25;
-/** How often to poll a broker that had no messages while another broker has some. */
+/** How often to poll a broker that returned no messages, while another broker is still delivering messages. */
 const PROBE_MS = 50;
 /**
- * The maximum fetch wait time while locks are held. Acknowledgements queue behind the fetch, so the wait is short right
- * after a delivery and then grows to this limit.
+ * The maximum fetch wait time while the consumer holds locks. Acknowledgements cannot be sent until the fetch returns,
+ * so the wait time is short right after a delivery and then grows to this limit.
  */
 const HOLDING_WAIT_MS = 100;
 const MIN_HOLDING_WAIT_MS = 5;
@@ -39,7 +42,7 @@ export interface PlannedFetch<S extends Source> {
 
 export interface FetchPlan<S extends Source> {
   readonly fetches: readonly PlannedFetch<S>[];
-  /** When to replan if no other event occurs first. */
+  /** When to plan the fetches again if nothing else triggers planning first. */
   readonly againMs: number;
 }
 

@@ -13,7 +13,10 @@ import { deliveriesOf } from './queue-state.ts';
 import { retryTopicOf } from './retry-topic.ts';
 import { isShareGroup, shareOffsets } from './share-offsets.ts';
 
-/** A backlog in the retry topic up to this size is read, so that transaction markers are not counted. */
+/**
+ * If the retry topic's backlog has at most this many offsets, its messages are counted by reading them, so that
+ * transaction markers are excluded.
+ */
 const MAX_READ = 1000;
 
 /**
@@ -21,17 +24,23 @@ const MAX_READ = 1000;
  * @example const { waiting, active, delayed, dead }: JobCounts = await emails.counts();
  */
 export interface JobCounts {
-  /** Ready for a worker. */
+  /** The number of messages that are ready to be delivered to a worker. */
   readonly waiting: number;
-  /** Held by a worker. Apache Kafka does not report these, so there they count as waiting. */
+  /**
+   * The number of messages that are currently locked by a worker. Apache Kafka does not report this, so on Apache Kafka
+   * these messages are counted as waiting.
+   */
   readonly active: number;
-  /** Scheduled for later, or waiting for a retry. */
+  /** The number of messages that are scheduled for later delivery or are waiting to be retried. */
   readonly delayed: number;
   /** Dead letters that are neither retried nor discarded. */
   readonly dead: number;
 }
 
-/** @param startAt applies if the group does not exist yet */
+/**
+ * Counts the messages of a queue by state.
+ * @param startAt where the queue will start reading; used only if its group does not exist yet
+ */
 export function jobCounts(
   cluster: Cluster,
   queue: string,
@@ -70,7 +79,10 @@ export function jobCounts(
   });
 }
 
-/** The topics that the workers of a queue subscribe to or, without workers, that it has read. */
+/**
+ * Returns the topics that a queue's workers subscribe to. If the queue has no workers, returns the topics that it has
+ * read in the past.
+ */
 export async function topicsOfQueue(cluster: Cluster, queue: string): Promise<string[]> {
   const subscribed = (await findGroup(cluster, queue)).members.flatMap(({ topics }) => topics);
   const topics = subscribed.length > 0 ? subscribed : (await shareOffsets(cluster, queue)).map(({ topic }) => topic);
@@ -89,7 +101,8 @@ export async function checkDrained(cluster: Cluster, queue: string): Promise<Job
     const advice = delayed > 0 ? '. Advance the clock to deliver delayed messages' : '';
     throw new Error(`queue ${queue} has ${waiting} waiting, ${active} active and ${delayed} delayed messages${advice}`);
   }
-  // A message that moved between the reads, for example from the scheduler to its topic, changes an end offset.
+  // The counts are not read atomically. If a message moved while they were being read, for example from the scheduler
+  // to its topic, an end offset will have changed.
   if (before !== (await ends())) throw new Error(`queue ${queue} is still receiving messages`);
   return counts;
 }
@@ -98,7 +111,8 @@ async function partitionsOf(cluster: Cluster, queue: string, topics: readonly st
   const partitions: TopicPartition[] = [];
   for (const topic of new Set([...topics, retryTopicOf(queue)])) {
     const found = await existingTopic(cluster, topic).catch((failure: unknown) => {
-      // A queue that uses no retry topic needs no permission for it.
+      // Ignore an authorization error for the retry topic, because a queue that does not use it needs no permission for
+      // it.
       const isDenied = failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED';
       if (isDenied && !topics.includes(topic)) return undefined;
       throw failure;

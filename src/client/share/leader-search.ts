@@ -11,8 +11,9 @@ export interface FoundLeaders {
 }
 
 /**
- * Finds the partition leaders of topics. Queries brokers round-robin, because an isolated broker still reports itself
- * as leader and serves fetches without error. Leader epochs determine which response is newer.
+ * Finds the partition leaders of a set of topics. It queries the brokers in turn, because a broker that is cut off from
+ * the cluster still reports itself as the leader and serves fetches without error. When responses disagree, the one
+ * with the higher leader epoch wins.
  */
 export class LeaderSearch {
   readonly #cluster: Cluster;
@@ -50,7 +51,7 @@ export class LeaderSearch {
     this.#ignoresRetryTopic = true;
   }
 
-  /** Looks up the retry topic again, because the user may have been granted access. */
+  /** Resumes looking up the retry topic, because the user may since have been granted access to it. */
   resumeRetryTopic(): void {
     if (this.#ignoresRetryTopic) this.#hasRetryTopic = false;
     this.#ignoresRetryTopic = false;
@@ -102,7 +103,7 @@ export class LeaderSearch {
       const isOwn = ({ name }: TopicMetadata): boolean => this.#topics.includes(name ?? '');
       const isMissing = (topic: TopicMetadata): boolean => topic.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
       if (!this.#createsTopics || !found.topics.filter(isOwn).some(isMissing)) return found;
-      // The retry topic is created only by the first retry.
+      // Auto-create only the queue's own topics. The retry topic is not created until a message is first retried.
       const created = await this.#cluster.metadata(this.#topics, true, nodeId);
       return { ...created, topics: [...created.topics, ...found.topics.filter((topic) => !isOwn(topic))] };
     };

@@ -4,7 +4,10 @@ import { partitionName, type TopicIdPartition } from '../../../protocol/topic-pa
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { ConsumedMessage } from '../messages.ts';
 
-/** `unused` releases a message that was never passed to a handler. */
+/**
+ * The ways to acknowledge a message: Kafka's acknowledge types plus `unused`, which releases a message that was never
+ * passed to a handler.
+ */
 export type Acknowledge = Lowercase<keyof typeof AcknowledgeType> | 'unused';
 
 /** The outcome of a delivery: processed, released for redelivery, or permanently rejected. */
@@ -13,7 +16,7 @@ export type Outcome = 'accept' | 'release' | 'reject';
 export interface SettleOptions {
   /** Why the message failed. Samsa adds it to the dead letter; Apache Kafka ignores it. */
   readonly error?: string | undefined;
-  /** For a release: the delay before the next attempt, instead of the queue's. */
+  /** When releasing a message, the delay before its next attempt. It overrides the queue's retry delay. */
   readonly delayMs?: number | undefined;
 }
 
@@ -34,11 +37,17 @@ export interface LockOptions {
   readonly send: (lock: Lock, type: Acknowledge, error?: string) => Promise<void>;
 }
 
-/** The client's view of a record's acquisition lock, which is eventually settled or lost. */
+/**
+ * The client's view of a record's acquisition lock. The lock ends either when the broker confirms an outcome or when
+ * the lock is lost.
+ */
 export class Lock {
   readonly partition: TopicIdPartition;
   readonly offset: number;
-  /** Can intercept a release, in which case it resolves with the outcome to send instead. See `Retries`. */
+  /**
+   * A hook that runs before the message is released. If it returns a promise, the outcome that the promise resolves
+   * with is sent instead of the release. See `Retries`.
+   */
   beforeRelease: ((delayMs: number | undefined) => Promise<Outcome> | undefined) | undefined;
   #releasing: Promise<Outcome> | undefined;
   readonly #clock: Clock;
@@ -86,7 +95,7 @@ export class Lock {
 
   /** Releases a message that was never passed to a handler. Apache Kafka counts that as an attempt; Samsa does not. */
   releaseUnused(): void {
-    // If the release fails, the lock expires.
+    // A failure can be ignored, because the lock will then expire by itself.
     this.#send(this, 'unused').catch(() => {});
   }
 
@@ -102,8 +111,8 @@ export class Lock {
   }
 
   /**
-   * Called by the session when the leader confirms a renewal. Ignored after expiry, because Apache Kafka also confirms
-   * renewals of messages that another consumer has already completed.
+   * Extends the lock. The session calls this when the leader confirms a renewal. It has no effect once the lock has
+   * expired, because Apache Kafka confirms a renewal even if another consumer has already completed the message.
    */
   extend(durationMs: number): void {
     if (this.#clock.monotonic() >= this.#expiresMs) this.#expire();

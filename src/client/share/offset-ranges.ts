@@ -3,7 +3,7 @@
 /** The start is inclusive and the end is exclusive. */
 export type Range = readonly [start: number, end: number];
 
-/** The union of ranges in any order. */
+/** Returns the union of the given ranges, which may be in any order. */
 export function merged(ranges: readonly Range[]): Range[] {
   const result: [number, number][] = [];
   for (const [start, end] of ranges.toSorted((a, b) => a[0] - b[0])) {
@@ -23,7 +23,7 @@ export function without(ranges: readonly Range[], removed: readonly Range[]): Ra
       const [from, to] = removed[at]!;
       if (from > start) result.push([start, from]);
       start = Math.max(start, to);
-      // This range may overlap the next one, too.
+      // Do not advance past this removed range, because it may also overlap the next entry of `ranges`.
       if (to > end) break;
     }
     if (start < end) result.push([start, end]);

@@ -66,8 +66,9 @@ export const CONFIG_OF = {
 } as const satisfies Record<keyof QueueSettings, string>;
 
 /**
- * A value outside the broker's default range is stored under `key`, and Samsa's workers apply it. Kafka's own key gets
- * the closest value, for other clients.
+ * Settings that may exceed the range that brokers allow by default. An out-of-range value is stored under `key` and
+ * applied by Samsa's workers. The standard Kafka config is set to the closest allowed value, for the benefit of other
+ * clients.
  */
 const LONG_SETTINGS = [
   { setting: 'attempts', key: 'samsa.retry.attempts', least: 1, min: 2, max: 10 },
@@ -81,14 +82,17 @@ export const RETRY_POLICY_KEYS = [
 ];
 
 export interface RetryPolicy {
-  /** Whether the broker cannot apply the policy itself. */
+  /** Whether the policy exceeds the broker's limits, so that the worker has to apply it. */
   readonly isLong: boolean;
   readonly attempts: number;
   readonly firstMs: number;
   readonly maxMs: number;
 }
 
-/** @param configs the group's values for `RETRY_POLICY_KEYS` */
+/**
+ * Derives the retry policy from a group's configs.
+ * @param configs the group's values for `RETRY_POLICY_KEYS`
+ */
 export function retryPolicyOf(
   configs: readonly { readonly name: string; readonly value: string | null }[],
 ): RetryPolicy {
@@ -163,7 +167,7 @@ export async function prepareQueue(
   } catch (cause) {
     if (cause instanceof KafkaError && cause.message.startsWith('Unknown group config name: samsa.retry')) {
       const fix = 'use 2 to 10 attempts, and omit maxRetryDelayMs and retryDelayMs';
-      throw new KafkaError(cause.error, `long retries need Samsa: ${fix}`, { cause });
+      throw new KafkaError(cause.error, `retry settings beyond Apache Kafka's limits require Samsa: ${fix}`, { cause });
     }
     if (cause instanceof KafkaError && /^Unknown group config name: share\.release/.test(cause.message)) {
       throw new KafkaError(
@@ -187,9 +191,9 @@ export async function prepareQueue(
 }
 
 /**
- * Removes the configs written by `prepareQueue`, which outlive the group. Does nothing if the user lacks permission or
- * the configs do not look like a queue's, since other clients would skip records once `share.auto.offset.reset` is
- * gone.
+ * Removes the group configs that `prepareQueue` wrote, because deleting the group does not remove them. Does nothing if
+ * the user lacks permission. It also does nothing if the configs do not appear to have been written for a queue,
+ * because other clients would skip records if their `share.auto.offset.reset` were removed.
  */
 export async function removeQueueSettings(cluster: Cluster, groupId: string): Promise<void> {
   const resource = { type: ConfigResourceType.GROUP, name: groupId };

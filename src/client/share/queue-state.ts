@@ -29,7 +29,8 @@ type Deliveries = NonNullable<
 /** Message counts. Null if a broker does not report them: Apache Kafka has no API for in-flight counts. */
 export interface QueueCounts {
   /**
-   * Messages that are neither completed nor held by a worker. Includes in-flight messages if their count is unknown.
+   * The number of messages that are neither completed nor locked by a worker. If the number of in-flight messages is
+   * unknown, they are included here.
    */
   readonly waiting: number | null;
   readonly inFlight: number | null;
@@ -50,7 +51,9 @@ export interface QueueState extends QueueCounts {
   readonly state: string;
   /** Messages that are scheduled for later or for a retry. They are not part of the other counts. */
   readonly delayed: number | null;
-  /** This and the other settings are null if the user is not authorized to read them. */
+  /**
+   * The queue's attempt limit. This field and the other settings are null if the user is not authorized to read them.
+   */
   readonly attempts: number | null;
   readonly lockMs: number | null;
   readonly deadLetterTopic: string | null;
@@ -117,7 +120,10 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
   };
 }
 
-/** A `catch` handler for optional state, which is omitted if a broker is down or a permission is missing. */
+/**
+ * A `catch` handler that returns null for optional parts of the state, which may be unavailable because a broker is
+ * down or the user lacks a permission.
+ */
 function unknown(failure: unknown): null {
   requestError(failure);
   return null;

@@ -4,7 +4,10 @@ import type { Delivery } from './lock.ts';
 
 /** How long an unclaimed message waits for a new receiver before it is released. */
 const UNCLAIMED_MS = 1000;
-/** How long an unclaimed prefetched message is held. It is short, because another worker could process the message. */
+/**
+ * How long a prefetched message waits for a receiver before it is released. The time is short, because another worker
+ * could be processing the message instead.
+ */
 const PREFETCHED_MS = 100;
 
 export interface ReceiveOptions {
@@ -20,7 +23,7 @@ export interface Receiver {
   readonly max: number;
   /** The deadline, in monotonic time. */
   readonly dueMs: number;
-  /** The brokers that returned nothing for this receiver. */
+  /** The IDs of the brokers whose fetches for this receiver returned no messages. */
   readonly asked: Set<number>;
   /** The broker with an in-flight fetch for this receiver. */
   askingAt: number | undefined;
@@ -32,7 +35,7 @@ export interface Receiver {
 
 export class Receivers {
   readonly #clock: Clock;
-  /** Oldest first. */
+  /** The pending receivers, oldest first. */
   readonly #waiting = new Set<Receiver>();
   readonly #unclaimed = new Set<Delivery>();
   #releaseTimer: Timer | undefined;

@@ -1,7 +1,7 @@
 /**
- * Implements retries that are delayed or exceed the broker's limits. The worker schedules a copy for the queue's retry
- * topic, and then accepts the message. A message that waited in its share partition would hold up the others (ADR
- * 0098).
+ * Implements retries that are delayed or that exceed the broker's limits. The worker schedules a copy of the message
+ * for delivery to the queue's retry topic, and then accepts the original. If the original waited in its share partition
+ * instead, it would hold up the messages behind it (ADR 0098).
  */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../protocol/errors.ts';
@@ -26,7 +26,7 @@ const REFRESH_MS = 5_000;
 
 export interface RetriesOptions {
   readonly groupId: string;
-  /** Called when the consumer may not have discovered the retry topic yet. */
+  /** Called to make the consumer look up the retry topic, which it may not have discovered yet. */
   readonly onTopic: () => void;
   readonly onTrouble: (failure: unknown) => void;
 }
@@ -46,7 +46,10 @@ export class Retries {
     this.#sender = new Sender(cluster, { allowAutoTopicCreation: false });
   }
 
-  /** Call before joining the group. Rejects if the worker cannot apply the queue's settings. */
+  /**
+   * Loads the queue's retry settings. Must be called before joining the group. Rejects if the worker cannot apply the
+   * settings.
+   */
   async prepare(): Promise<void> {
     const { groupId, onTrouble } = this.#options;
     const configs = await this.#refresh();
@@ -55,12 +58,13 @@ export class Retries {
     if (!(await mayReadRetryTopic(this.#cluster, groupId))) {
       const effect = this.#policy.isLong
         ? "this worker cannot apply the queue's retry settings"
-        : 'this worker gets no retried dead letters, and no retries that other workers have delayed';
+        : 'this worker will not receive retried dead letters, or delayed retries scheduled by other workers';
       const error = new KafkaError('TOPIC_AUTHORIZATION_FAILED', `${effect}: ${this.#missingAcl}`);
       if (this.#policy.isLong) throw error;
       return onTrouble(error);
     }
-    // Only Samsa has the backoff configs. Apache Kafka accepts a start offset only while the group is empty.
+    // The absence of the backoff configs identifies Apache Kafka. There, the retry topic's start offset must be stored
+    // before joining, because it is accepted only while the group is empty.
     if (hasDeadLetters && configs?.get(CONFIG_OF.startAt) !== 'earliest' && !configs?.has(BACKOFF_MODE)) {
       await ensureRetryTopic(this.#cluster, groupId)
         .then(() => storeRetryStartOffset(this.#cluster, groupId))
@@ -93,8 +97,9 @@ export class Retries {
   }
 
   /**
-   * Presents a retry copy as a redelivery of the original message, and intercepts its release. If a message's last
-   * attempt ended without an outcome, rejects the message and returns nothing.
+   * Prepares a fetched message for the handler. A copy from the retry topic is presented as a redelivery of the
+   * original message, and a hook is installed to intercept the message's release. If the message's final attempt ended
+   * without being acknowledged, the message is rejected and an empty list is returned.
    */
   admit(fetched: Delivery): Delivery[] {
     // After a failure, the last known settings apply until the next refresh.
@@ -128,7 +133,7 @@ export class Retries {
     } catch (cause) {
       this.#hasTopic = false;
       const { error, message: why } = toKafkaError(cause);
-      const effect = 'the message is redelivered within the limits of the broker instead';
+      const effect = 'the broker will redeliver the message instead, subject to its own limits';
       onTrouble(new KafkaError(error, `cannot write a retry to ${topic}, so ${effect}: ${why}`, { cause }));
       return 'release';
     }

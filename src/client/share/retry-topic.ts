@@ -1,4 +1,4 @@
-/** A queue's retry topic holds the messages that only this queue receives again (ADR 0098). */
+/** Manages a queue's retry topic, which holds the messages that are to be redelivered to that queue only (ADR 0098). */
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { isScheduleHeader, RETRY_HEADERS, RETRY_TOPIC_PREFIX, retryTopicOf } from '../../../protocol/scheduling.ts';
@@ -11,12 +11,13 @@ import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 export { retryTopicOf };
 
 /**
- * Generous, because the queue's topics may allow larger messages than the broker default, and a copy has extra headers.
+ * The retry topic's message size limit. It is high because the queue's topics may allow larger messages than the broker
+ * default, and because a retried copy has extra headers.
  */
 const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
 
-/** Creates the retry topic if it is missing. Resolves when the brokers report it. */
+/** Creates the retry topic if it does not exist. Resolves once the topic appears in the brokers' metadata. */
 export function ensureRetryTopic(cluster: Cluster, queue: string): Promise<void> {
   // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
   const configs = { 'cleanup.policy': 'delete', 'max.message.bytes': MAX_MESSAGE_BYTES };
@@ -73,7 +74,10 @@ export function toRetry(message: ConsumedMessage, deliveries: number): Message {
   return { key, value, headers: [...headers.filter((header) => !isScheduleHeader(header)), ...added] };
 }
 
-/** Restores the original of a message from a retry topic. Returns any other message unchanged, with 0 deliveries. */
+/**
+ * Restores the original message from its copy in a retry topic. Any other message is returned unchanged, with a
+ * delivery count of 0.
+ */
 export function fromRetry(message: ConsumedMessage): { message: ConsumedMessage; deliveries: number } {
   const unchanged = { message, deliveries: 0 };
   if (!message.topic.startsWith(RETRY_TOPIC_PREFIX)) return unchanged;

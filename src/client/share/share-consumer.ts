@@ -66,8 +66,8 @@ class Leader implements Source {
   }
 
   /**
-   * Whether the last long poll was empty. The next fetch is then scheduled on an `upkeep` timer, so that advancing a
-   * test clock by a day does not run a day's worth of fetches.
+   * Whether the last long poll returned no messages. If so, the next fetch is scheduled on an `upkeep` timer, so that
+   * advancing a test clock by a day does not run a day's worth of fetches.
    */
   get isIdle(): boolean {
     return this.hasWaited && !this.hasMessages;
@@ -131,7 +131,8 @@ export class ShareConsumer {
       groupId,
       topics: () => this.#search.topics,
       beforeJoin: async () => {
-        // Creates missing topics and detects missing permissions before the group is created.
+        // Look up the topics first. This creates any that are missing and detects missing permissions before the group
+        // is created.
         await this.#search.find();
         await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));
         await this.#retries.prepare();
@@ -150,8 +151,9 @@ export class ShareConsumer {
   }
 
   /**
-   * Whether accepting a message and calling `receive` in the same event loop turn takes one round trip instead of two.
-   * True while a single leader has a backlog. With several leaders, a receiver must be free to move to another.
+   * Whether acknowledgements are sent along with the next fetch, so that accepting a message and calling `receive` in
+   * the same event loop turn takes one round trip instead of two. This is done only while there is a single leader and
+   * it has a backlog. With several leaders, a receiver must remain free to fetch from a different one.
    */
   get piggybacks(): boolean {
     const [leader] = this.#leaders.values();
@@ -300,7 +302,10 @@ export class ShareConsumer {
       });
   }
 
-  /** Sends the acknowledgements with a fetch if possible. That fetch does not wait, so they are confirmed promptly. */
+  /**
+   * Sends a leader's queued acknowledgements, as part of a fetch if possible. That fetch does not wait for new
+   * messages, so the acknowledgements are confirmed promptly.
+   */
   #acknowledge(leader: Leader): Promise<void> {
     const receivers = this.piggybacks ? this.#receivers.free.filter(({ isEnding }) => !isEnding) : [];
     if (receivers.length === 0 || !leader.session.canPiggyback(leader.partitions)) return leader.session.acknowledge();
@@ -355,7 +360,12 @@ export class ShareConsumer {
     leader.partitions = leader.partitions.filter((each) => partitionKey(each) !== partitionKey(partition));
     if (error.error === 'TOPIC_AUTHORIZATION_FAILED' && !this.#options.topics.includes(partition.topic)) {
       this.#search.ignoreRetryTopic();
-      this.#trouble(new KafkaError(error.error, `this worker gets no retries: it lacks Read for ${partition.topic}`));
+      this.#trouble(
+        new KafkaError(
+          error.error,
+          `this worker cannot receive retries: it lacks the Read permission for ${partition.topic}`,
+        ),
+      );
       return;
     }
     // The topic may have been recreated, or the group may not have initialized a new partition's state yet.

@@ -16,11 +16,14 @@ import { Backoff } from './backoff.ts';
 /** The minimum and maximum heartbeat interval while the member has no partitions. */
 const UNASSIGNED_MIN_MS = 2;
 const UNASSIGNED_MAX_MS = 500;
-/** Errors after which the member rejoins. The group may have been deleted. */
+/**
+ * Errors which mean that the coordinator no longer knows this member, for example because the group was deleted. The
+ * member responds by rejoining.
+ */
 const FORGOTTEN = ['FENCED_MEMBER_EPOCH', 'UNKNOWN_MEMBER_ID', 'GROUP_ID_NOT_FOUND'];
 /**
- * Errors that are retried even though Kafka does not mark them retriable. A full group accepts new members once dead
- * ones expire.
+ * Errors that are retried even though Kafka does not classify them as retriable. For example, a full group accepts new
+ * members again once the sessions of its dead members expire.
  */
 const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
 
@@ -44,8 +47,8 @@ export class ShareMember {
   readonly #options: ShareMemberOptions;
   readonly #backoff: Backoff;
   /**
-   * The backoff between heartbeats until the first assignment, which arrives only once the share partition state is
-   * initialized.
+   * The backoff between heartbeats while the member waits for its first assignment. The assignment does not arrive
+   * until the share partition state has been initialized.
    */
   readonly #untilAssigned: Backoff;
   #epoch = JOIN_GROUP_MEMBER_EPOCH;
@@ -122,7 +125,7 @@ export class ShareMember {
     if (!this.#isStopped) this.#timer = clock.after(pauseMs, () => this.start(), 'upkeep');
   }
 
-  /** Resolves with the time until the next heartbeat, in milliseconds. */
+  /** Sends a heartbeat and resolves with the number of milliseconds until the next one is due. */
   async #send(): Promise<number> {
     const { groupId, topics, beforeJoin } = this.#options;
     const memberEpoch = this.#epoch;

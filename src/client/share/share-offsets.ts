@@ -13,7 +13,7 @@ import { throwIfFailed } from '../errors.ts';
 import { describeGroups } from '../groups/descriptions.ts';
 
 export interface ShareOffset extends TopicPartition {
-  /** All messages below this offset are completed. Null until the group has read the partition. */
+  /** The start offset: all messages below it have been completed. Null if the group has not read the partition yet. */
   readonly offset: number | null;
   /** The number of messages not yet completed, including in-flight messages. Null if unknown. */
   readonly lag: number | null;

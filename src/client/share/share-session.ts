@@ -26,7 +26,10 @@ const OLDEST_VERSION = 2;
 const { GAP, ACCEPT, RELEASE, REJECT, RENEW } = AcknowledgeType;
 const ACKNOWLEDGE_TYPES = { gap: GAP, accept: ACCEPT, release: RELEASE, reject: REJECT, renew: RENEW, unused: RELEASE };
 const MAX_BYTES = 1024 * 1024;
-/** The decompression budget per response. A megabyte of batches can expand to a gigabyte. */
+/**
+ * The maximum number of bytes to decompress per response. A limit is needed because a megabyte of compressed batches
+ * can expand to a gigabyte.
+ */
 const BUDGET_BYTES = 32 * 1024 * 1024;
 /** The backoff before retrying an acknowledgement that the leader could not persist. */
 const RETRY_MS = 100;
@@ -39,7 +42,7 @@ type FetchedPartition = Decoded<typeof shareFetchResponse>['responses'][number][
 interface Acknowledgement {
   readonly lock: Lock;
   readonly type: Acknowledge;
-  /** Null unless the message failed. */
+  /** The error message to send with the acknowledgement, or null if processing did not fail. */
   readonly errorMessage: string | null;
   /** Whether this must be the only acknowledgement for its partition in the request. */
   isAlone: boolean;
@@ -67,20 +70,21 @@ export interface ShareSessionOptions {
   readonly nodeId: number;
   readonly groupId: string;
   readonly memberId: string;
-  /** Called when an acknowledgement is queued for `acknowledge`. */
+  /** Called when an acknowledgement has been queued, to be sent by the next `acknowledge` call. */
   readonly onAcknowledgement: (type: Acknowledge) => void;
 }
 
 export interface ShareFetched {
   readonly deliveries: readonly Delivery[];
-  /** Whether the fetch acquired no offsets at all, not even offsets without a record (gaps). */
+  /** Whether the fetch acquired no offsets at all. A gap (an offset without a record) counts as an acquired offset. */
   readonly isEmpty: boolean;
   readonly errors: readonly (readonly [TopicIdPartition, KafkaError])[];
 }
 
 /**
- * A member's share session with one broker (KIP-932), and its locks. Calls must not overlap, because each request
- * increments the session epoch. The session has its own connection, since the broker releases the locks on disconnect.
+ * A member's share session with one broker (KIP-932), together with the locks acquired in it. Calls must not overlap,
+ * because each request increments the session epoch. Each session has its own connection, because the broker releases
+ * the session's locks when that connection closes.
  */
 export class ShareSession {
   readonly #options: ShareSessionOptions;
@@ -98,8 +102,8 @@ export class ShareSession {
    */
   #packed: Packed[] = [];
   /**
-   * The record limit per fetch. It is lowered to what fits in the decompression budget, because the locks of leftover
-   * records are not renewed.
+   * The maximum number of records to request per fetch. It is lowered to the number that fit in the decompression
+   * budget, because any extra records would have to wait without their locks being renewed.
    */
   #fittingRecords = Number.POSITIVE_INFINITY;
 
@@ -117,8 +121,9 @@ export class ShareSession {
   }
 
   /**
-   * Whether a fetch of these partitions can carry the queued acknowledgements. Only ShareAcknowledge has a field for
-   * errors, and a ShareFetch with renewals cannot fetch.
+   * Whether a fetch of these partitions can also carry the queued acknowledgements. It cannot carry error messages,
+   * because only ShareAcknowledge has a field for them, or renewals, because a ShareFetch that renews locks cannot also
+   * fetch records.
    */
   canPiggyback(partitions: readonly TopicIdPartition[]): boolean {
     if (this.#packed.length > 0) return false;
@@ -127,9 +132,10 @@ export class ShareSession {
   }
 
   /**
-   * Delivers at most `maxRecords`, unless it prefetches. A failure closes the session; the next call opens a new one.
+   * Fetches up to `maxRecords` records, or more when prefetching. If the request fails, the session is closed and the
+   * next call opens a new one.
    * @param piggybacks whether to send the queued acknowledgements too; see `canPiggyback`
-   * @param prefetchRecords how many more records the broker may deliver (ADR 0109)
+   * @param prefetchRecords how many additional records the broker may deliver (ADR 0109)
    */
   async fetch(
     partitions: readonly TopicIdPartition[],
@@ -300,8 +306,8 @@ export class ShareSession {
   }
 
   /**
-   * Takes up to `maxRecords` from `packed`. Releases oversized and corrupt records, so that they eventually hit the
-   * delivery limit. Adds an error to `errors` if a batch is corrupt.
+   * Turns up to `maxRecords` records from `packed` into deliveries. Oversized and corrupt records are released instead,
+   * so that they eventually reach the delivery limit. If a batch is corrupt, an error is added to `errors`.
    */
   async #deliveries(
     packed: Packed,
@@ -422,7 +428,7 @@ export class ShareSession {
   #refused(list: readonly Acknowledgement[], error: KafkaError): boolean {
     const isNotLed = NOT_LED.includes(error.error);
     const isRepeated = !isNotLed && isRetriable(error.error);
-    // One expired lock must not fail the other acknowledgements.
+    // Resend the acknowledgements one at a time, so that a single expired lock does not cause the others to fail.
     const isSplit = error.error === 'INVALID_RECORD_STATE' && list.length > 1;
     if (isRepeated || isSplit) {
       for (const each of list) each.isAlone ||= isSplit;
@@ -431,7 +437,8 @@ export class ShareSession {
     }
     if (isNotLed) this.#loseAllOf(list[0]!.lock.partition, error);
     for (const { lock, type, reject } of list) {
-      // A group can disable renewals. The lock then remains valid until it expires.
+      // A refused renewal does not lose the lock. A group can disable renewals, in which case the lock remains valid
+      // until it expires.
       if (type !== 'renew') lock.lose(error.message.replace(/\.$/, ''), error);
       reject(lock.refusal ?? error);
     }
@@ -484,7 +491,10 @@ interface AcknowledgedRange {
   readonly isUnused: boolean;
 }
 
-/** Ascending offset ranges, each with a single acknowledge type and error. */
+/**
+ * Groups acknowledgements into ascending offset ranges. All offsets in a range have the same acknowledge type and error
+ * message.
+ */
 function rangesOf(list: readonly Acknowledgement[]) {
   const ranges: AcknowledgedRange[] = [];
   for (const { lock, type, errorMessage } of list.toSorted((a, b) => a.lock.offset - b.lock.offset)) {

@@ -75,7 +75,10 @@ export class Transaction {
     });
   }
 
-  /** Fails fast on missing partitions, for which the coordinator would only return a retriable error. */
+  /**
+   * Rejects immediately if a partition does not exist. The coordinator would return a retriable error for it, causing
+   * pointless retries.
+   */
   async #refuseMissing(partitions: readonly TopicPartition[]): Promise<void> {
     const found = await this.#cluster.retrying(() => existing(this.#cluster, partitions));
     const missing = partitions.find((each) => !found.includes(each));
@@ -83,7 +86,10 @@ export class Transaction {
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${partitionName(missing)}`);
   }
 
-  /** Waits for all calls, and rejects with the first failure. Later calls are rejected. */
+  /**
+   * Waits for all pending calls on the transaction, and rejects with the first failure, if any. Any calls made
+   * afterwards are rejected.
+   */
   async finish(): Promise<void> {
     for (let last: unknown; last !== this.#calls.settled(); ) {
       last = this.#calls.settled();

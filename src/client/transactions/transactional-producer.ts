@@ -78,7 +78,7 @@ export class TransactionalProducer {
   }
 }
 
-/** The commit received no response, so the transaction may have been committed or aborted. */
+/** Thrown when a commit request gets no response, so it is unknown whether the transaction was committed or aborted. */
 export class UnknownCommitError extends KafkaError {}
 
 function uncommitted(cause: unknown): unknown {

@@ -8,7 +8,10 @@ import { TransactionalProducer } from './transactional-producer.ts';
  */
 export class Transactions {
   readonly #prefix: string;
-  /** Idle producers, least recently used first, so that their transaction markers have had time to be written. */
+  /**
+   * The idle producers. The least recently used one is reused first, because its transaction markers are the most
+   * likely to have been written.
+   */
   readonly #idle: TransactionalProducer[] = [];
   #count = 0;
 

@@ -1,4 +1,4 @@
-/** Runs background tasks, once or periodically. Logs failures and continues. */
+/** Runs background tasks, either once or periodically. A failure is logged and does not prevent later runs. */
 import type { Clock, Timer } from '../platform/clock.ts';
 import type { Logger } from '../platform/logging/logger.ts';
 

@@ -1,15 +1,18 @@
 /**
  * Schedules work on the event loop (ADR 0031).
- *
  * 1. Requests start as soon as they arrive. Nearly all of them, including heartbeats, take microseconds and are never
  *    queued.
- * 2. Work yields the event loop after `TURN_MS`: a connection starts no more requests, and a large request pauses.
- * 3. The remaining work is queued by class. Each event loop turn runs a few parts per class, which bounds the delay of
- *    a small request regardless of queue length.
+ * 2. After running for `TURN_MS`, work yields to the event loop: a connection stops starting new requests, and a large
+ *    request pauses.
+ * 3. The remaining work is queued by class. Each event loop turn runs only a few items from each class, so the delay
+ *    for a small request stays bounded however long the queues are.
  */
 import type { Clock } from '../platform/clock.ts';
 
-/** How long one client's requests may hold the event loop. Enough for a hundred small requests. */
+/**
+ * How long one client's requests may occupy the event loop before they must yield. This is enough time for a hundred
+ * small requests.
+ */
 export const TURN_MS = 0.5;
 
 /** The classes of queued work, and how many items of each class run per event loop turn. */
@@ -26,7 +29,7 @@ const PARTS_PER_TURN = {
 
 export type WorkClass = keyof typeof PARTS_PER_TURN;
 
-/** All work on an event loop should share one scheduler. */
+/** Schedules work fairly on the event loop. All work on the same event loop should use the same scheduler. */
 export class Scheduler {
   readonly #clock: Clock;
   readonly #onBegin: (nowMs: number) => void;
@@ -73,7 +76,9 @@ export class Slices {
     this.#onSlice = onSlice;
   }
 
-  /** Starts the first slice immediately. Without this call, the work yields to the event loop first. */
+  /**
+   * Starts the first time slice immediately. If this is not called, the work yields to the event loop before it starts.
+   */
   begin(): this {
     this.#endMs = this.#scheduler.begin() + TURN_MS;
     this.#onSlice();

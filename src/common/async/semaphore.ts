@@ -9,7 +9,9 @@ export class Semaphore {
     this.#size = size;
   }
 
-  /** Rejects without calling `work` if the signal has been aborted by the time a slot is free. */
+  /**
+   * Waits for a free slot, then runs `work`. If the signal has been aborted by then, rejects without calling `work`.
+   */
   async run<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
     await new Promise<void>((begin) => {
       this.#waiting.push(begin);

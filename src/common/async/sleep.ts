@@ -18,7 +18,10 @@ export function sleep(clock: Clock, ms: number, signal?: AbortSignal, kind?: Tim
   });
 }
 
-/** Waits up to `ms` for `work`. A timeout resolves normally and does not cancel the work. */
+/**
+ * Waits up to `ms` for `work` to finish. If the time runs out, the returned promise resolves anyway and the work is not
+ * cancelled.
+ */
 export async function waitAtMost(clock: Clock, ms: number, work: Promise<unknown> | undefined): Promise<void> {
   let timer: Timer | undefined;
   const timeout = new Promise<void>((resolve) => {

@@ -7,7 +7,7 @@ export class SyncPromise<T> implements PromiseLike<T> {
   #value: T | undefined;
   #error: unknown;
   #onSettled: (() => void) | undefined;
-  /** Triggers Node's unhandled rejection warning unless `then` is called in time. */
+  /** A native rejected promise that triggers Node's unhandled rejection warning if `then` is not called in time. */
   #unhandled: Promise<never> | undefined;
 
   /** Only the first call to `resolve` or `reject` has an effect. Never throws. */

@@ -8,9 +8,15 @@
 
 /** Smaller buffers are not pooled: Node allocates them cheaply. */
 export const MIN_POOLED_BYTES = 16 * 1024;
-/** Size classes per power of two. With four, a buffer uses at most 25% more memory than requested. */
+/**
+ * The number of buffer size classes per power of two. With four, a buffer uses at most 25% more memory than was
+ * requested.
+ */
 const STEPS_PER_OCTAVE = 4;
-/** Enough for a consumer that reads 48 partitions, 1 MB from each. */
+/**
+ * The default limit on free memory kept in the pool. It is enough for a consumer that fetches 1 MB from each of 48
+ * partitions.
+ */
 const DEFAULT_MAX_FREE_BYTES = 64 * 1024 * 1024;
 
 export interface BufferPoolOptions {
@@ -29,7 +35,10 @@ export class BufferPool {
   readonly #maxFreeBytes: number;
   readonly #overwriteFreed: number | undefined;
   readonly #slabs = new WeakMap<ArrayBufferLike, Slab>();
-  /** Keyed by size. The most recently freed slab is reused first, because it may still be in the CPU cache. */
+  /**
+   * The free slabs, keyed by size. The most recently freed slab is reused first, because it may still be in the CPU
+   * cache.
+   */
   readonly #free = new Map<number, Slab[]>();
   #freeBytes = 0;
 

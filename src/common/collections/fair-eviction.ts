@@ -1,6 +1,6 @@
 interface Holder<T> {
   readonly client: string;
-  /** Weight per item, oldest first. */
+  /** The client's items and their weights, oldest item first. */
   readonly items: Map<T, number>;
   weight: number;
 }
@@ -31,7 +31,10 @@ export class FairEviction<T> {
     if (holder.items.size === 0) this.#holders.delete(holder.client);
   }
 
-  /** The next item to evict; undefined if empty. Linear in the number of clients. */
+  /**
+   * Returns the next item to evict, or undefined if there are no items. Takes time proportional to the number of
+   * clients.
+   */
   victim(): T | undefined {
     let largest: Holder<T> | undefined;
     for (const holder of this.#holders.values()) {

@@ -1,8 +1,9 @@
 import { textKey } from './safe-keys.ts';
 
 /**
- * A client may hold up to this multiple of the remaining free capacity. The first client can therefore get 80% of a
- * pool, the second 80% of the rest, and so on. Clients that keep releasing and acquiring converge on equal shares.
+ * A client may hold at most this many times the capacity that is still free. The first client can therefore get 80% of
+ * a pool, the second 80% of the rest, and so on. If clients keep releasing and acquiring capacity, their shares
+ * converge to the same size.
  */
 const SHARE_OF_FREE = 4;
 
@@ -12,17 +13,16 @@ export function poolClient(principal: string | undefined, address: string): stri
 }
 
 /**
- * A pool of items or bytes shared between clients. A single client can use most of the capacity, but cannot exhaust it
- * (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
- *
- * As an exception, a client that holds nothing may acquire all free capacity, so that no request is too large for its
- * share.
+ * A pool of items or bytes shared between clients. A client's share is limited so that it can use most of the capacity
+ * but not all of it (Choudhury and Hahne, "Dynamic queue length thresholds for shared-memory packet switches", 1998).
+ * The one exception is a client that currently holds nothing: it may acquire all the free capacity, so that a single
+ * large request can still succeed.
  */
 export class FairPool {
-  /** May be changed; existing allocations are unaffected. */
+  /** The size of the pool. Changing it does not affect existing allocations. */
   capacity: number;
   #used = 0;
-  /** Only clients that hold something have an entry. */
+  /** The amount that each client holds. Clients that hold nothing have no entry. */
   readonly #held = new Map<string, number>();
 
   constructor(capacity: number) {
@@ -63,8 +63,9 @@ export class FairPool {
 }
 
 /**
- * A `FairPool` for bytes that are counted after they arrive and so cannot be rejected. Usage beyond a client's share
- * does not reduce other clients' shares, so the caller must limit it separately.
+ * A variant of `FairPool` for bytes that are counted only after they have arrived, when it is too late to reject them.
+ * What a client uses beyond its share does not reduce other clients' shares, so the caller must limit that excess
+ * separately.
  */
 export class FairMemory {
   readonly #pool: FairPool;
@@ -76,7 +77,7 @@ export class FairMemory {
     this.#pool = new FairPool(limitBytes);
   }
 
-  /** Includes bytes beyond a client's share. */
+  /** The total number of bytes held, including those by which clients exceed their shares. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
@@ -108,7 +109,10 @@ export class FairMemory {
     this.#pool.release(client, bytes - excessBytes);
   }
 
-  /** Unlike `FairPool.available`, even the first allocation leaves capacity for other clients. */
+  /**
+   * Returns how many more bytes the client may hold. Unlike `FairPool.available`, this leaves capacity for other
+   * clients even on a client's first allocation.
+   */
   #headroom(client: string): number {
     return Math.floor((this.#pool.available(client) * SHARE_OF_FREE) / (SHARE_OF_FREE + 1));
   }

@@ -5,14 +5,14 @@ const FIELD_BYTES = 12;
 const BUFFER_BYTES = 200;
 const COLLECTION_BYTES = 200;
 /**
- * The overhead of a map or set entry. Also charged per array element, because lists in requests and records are usually
- * indexed in a map or set.
+ * The overhead of a map or set entry. The same amount is counted for each array element, because the lists in requests
+ * and records usually end up indexed in a map or set.
  */
 const ENTRY_BYTES = 64;
 
 /**
- * Estimates the memory retained by plain data, which can be 20 times its wire size. The value must have no cycles.
- * Functions are not counted.
+ * Estimates how much heap memory a plain data value retains, which can be 20 times its encoded size. The value must
+ * have no cycles. Functions are not counted.
  */
 export function heapBytes(value: unknown): number {
   if (typeof value === 'string') return STRING_BYTES + 2 * value.length;

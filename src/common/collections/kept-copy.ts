@@ -1,6 +1,6 @@
 /**
- * Copies bytes that outlive their request into a dedicated buffer. `Buffer.from` allocates from Node's pool, where a
- * few retained bytes pin 8 KiB (64 KiB since Node 24).
+ * Copies bytes into a buffer of their own, for data that outlives its request. `Buffer.from` would allocate from Node's
+ * shared pool, where retaining a few bytes keeps a whole 8 KiB block alive (64 KiB since Node 24).
  */
 export function keptCopy(bytes: Uint8Array): Buffer {
   const copy = Buffer.allocUnsafeSlow(bytes.length);

@@ -1,10 +1,14 @@
 /**
- * Immutable maps with structural sharing. Metadata images contain thousands of topics and differ only slightly. A
- * layered map is a large immutable base plus a small overlay of changes. When the overlay grows too large, it is merged
- * into a new base. Updating a map of n entries therefore copies about √n of them.
+ * Immutable maps with structural sharing, for metadata images, which contain thousands of topics and change very little
+ * from one version to the next. A layered map consists of a large immutable base and a small overlay of changes. When
+ * the overlay grows too large, it is merged into a new base. Updating a map of n entries therefore copies only about √n
+ * of them.
  */
 
-/** Smaller maps are simply copied, which takes microseconds and keeps reads fast. */
+/**
+ * The minimum size at which a map is layered. Smaller maps are simply copied, which takes microseconds and keeps reads
+ * fast.
+ */
 const LAYERED_FROM = 1000;
 
 /**

@@ -53,7 +53,7 @@ export class OrderedMap<K, V> {
     }
   }
 
-  /** Returns whether the key was present. */
+  /** Deletes the entry for `key`, and returns whether there was one. */
   delete(key: K): boolean {
     const sizeBefore = this.#size;
     this.#remove(this.#root, key);
@@ -161,7 +161,7 @@ export class OrderedMap<K, V> {
     return node.keys.length > MAX_KEYS ? splitBranch(node) : undefined;
   }
 
-  /** Returns whether the node is empty now. */
+  /** Removes `key` from the subtree rooted at `node`, and returns whether the node is now empty. */
   #remove(node: Node<K, V>, key: K): boolean {
     if (node.isLeaf) {
       const at = this.#lowerBound(node.keys, key);

@@ -1,7 +1,7 @@
 /** Rejects misspelled options from untyped callers with a helpful message, instead of ignoring them. */
 import { didYouMean } from './closest-name.ts';
 
-/** Throws a `TypeError` for an unknown name. */
+/** Throws a `TypeError` if `given` has a property whose name is not in `known`. */
 export function rejectUnknown(whose: string, given: object, known: readonly string[], kind = 'option'): void {
   const unknown = Object.keys(given).find((name) => !known.includes(name));
   if (unknown === undefined) return;

@@ -1,6 +1,7 @@
 /**
- * Map keys that a client cannot make collide (ADR 0075). V8 hashes strings above 16,383 characters by their length
- * alone, and numbers without a seed.
+ * Builds map keys from client-supplied values so that a client cannot force hash collisions (ADR 0075). This is needed
+ * because V8 hashes strings longer than 16,383 characters by their length alone, and hashes numbers without a random
+ * seed.
  */
 import { createHash } from 'node:crypto';
 
@@ -21,8 +22,9 @@ export function textKey(text: string): string {
 export type IntegerKey = number | string;
 
 /**
- * A map key for a client-chosen integer. Large integers become strings, whose hash is seeded unless they look like
- * array indexes. `Number(key)` recovers the integer.
+ * Returns a map key for an integer chosen by a client. Large integers are converted to strings, because V8 hashes
+ * strings with a random seed. The `.0` suffix is needed because strings that look like array indexes are hashed without
+ * the seed. `Number(key)` recovers the integer.
  */
 export function integerKey(integer: number): IntegerKey {
   return Math.abs(integer) < SMALL_INTEGERS ? integer : `${integer}.0`;

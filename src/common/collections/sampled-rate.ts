@@ -24,7 +24,7 @@ export class SampledRate {
     this.#windowMs = windowMs;
   }
 
-  /** A negative amount undoes an earlier recording. */
+  /** Records an amount at the given time. A negative amount cancels an amount that was recorded earlier. */
   record(amount: number, nowMs: number): void {
     const last = this.#samples.at(-1);
     if (last !== undefined && nowMs - last.startMs < this.#windowMs) {
@@ -32,7 +32,7 @@ export class SampledRate {
       last.lastMs = nowMs;
       return;
     }
-    // Keep one extra sample, since the oldest may overlap the first window.
+    // Keep one more sample than there are windows, because the oldest sample may still overlap the earliest window.
     if (this.#samples.length > this.#windows) this.#samples.shift();
     this.#samples.push({ startMs: nowMs, lastMs: nowMs, sum: amount });
   }
@@ -51,13 +51,17 @@ export class SampledRate {
   }
 
   /**
-   * The idle time, in whole milliseconds, needed for the rate to drop to `limitPerSecond`; 0 if it is within the limit.
+   * Returns how many whole milliseconds the client must stay idle for the rate to drop to `limitPerSecond`, or 0 if the
+   * rate is already within the limit.
    */
   throttleMs(limitPerSecond: number, nowMs: number): number {
     return Math.max(0, Math.round((this.sum(nowMs) * 1000) / limitPerSecond - this.#elapsedMs(nowMs)));
   }
 
-  /** Missing windows count as empty, so that a new client may start with a burst. Call `sum` first. */
+  /**
+   * Returns the time span over which the rate is averaged. Windows that have no sample yet are counted as empty, which
+   * allows a new client an initial burst. `sum` must be called first, because it discards expired samples.
+   */
   #elapsedMs(nowMs: number): number {
     const elapsedMs = nowMs - (this.#samples[0]?.startMs ?? nowMs);
     const missing = Math.max(0, this.#windows - 1 - Math.floor(elapsedMs / this.#windowMs));

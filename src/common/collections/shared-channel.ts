@@ -1,9 +1,7 @@
 /**
  * Sends values and bytes from one thread to another, in order, through a `SharedRing`. Values are copied as structured
- * clones; bytes are read in place.
- *
- * Methods that may block are generators that yield `Wait`s. Call them with `yield*` in a job, or through `settled` on
- * the event loop.
+ * clones, whereas bytes are read in place. Methods that may block are generators that yield `Wait` objects. Inside a
+ * job, call them with `yield*`; on the event loop, pass them to `settled`.
  */
 import { deserialize, serialize } from 'node:v8';
 import type { Wait } from '../platform/workers/executor.ts';

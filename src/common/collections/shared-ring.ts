@@ -8,7 +8,7 @@
  */
 import { SharedSignal, SIGNAL_WORDS } from './shared-signal.ts';
 
-/** Words per cache line. The two sides never write to the same line. */
+/** The number of 32-bit words in a cache line. The reader and the writer never write to the same cache line. */
 const LINE = 16;
 const WRITTEN = 0;
 const WRITTEN_COUNT = 1;
@@ -71,7 +71,8 @@ class RingEnd {
   }
 
   /**
-   * Loads the reader's counter first. The writer's counter is never behind it, so the difference cannot be negative.
+   * Returns the difference between the writer's counter and the reader's. The reader's counter is loaded first: the
+   * writer's is never behind it, so the result cannot be negative.
    */
   #between(read: number, written: number): number {
     const before = Atomics.load(this.words, read);
@@ -91,12 +92,12 @@ class RingEnd {
 
 export class RingWriter extends RingEnd {
   /**
-   * Where the next message goes. Messages between the published position and this one are committed but not visible
-   * yet.
+   * The position at which the next message will be written. Messages between the published position and this one are
+   * committed but not yet visible to the reader.
    */
   #at = Atomics.load(this.words, WRITTEN);
   #count = Atomics.load(this.words, WRITTEN_COUNT);
-  /** The reader's position, as last loaded. */
+  /** The reader's position as of the last time the writer loaded it. */
   #seenRead = Atomics.load(this.words, READ);
   #reserved: number | undefined;
 
@@ -193,7 +194,9 @@ export class RingWriter extends RingEnd {
 }
 
 export class RingReader extends RingEnd {
-  /** The position after the last message read. `release` returns everything before it to the writer. */
+  /**
+   * The position after the last message that was read. `release` lets the writer reuse the memory before this position.
+   */
   #at = Atomics.load(this.words, READ);
   #count = Atomics.load(this.words, READ_COUNT);
   #seenWritten = this.#at;

@@ -1,7 +1,7 @@
 /**
- * An event count: lets a thread sleep until another thread has changed shared memory. The event loop waits without
- * blocking; other threads may block. Each signal has at most one waiter. No wakeup is lost, and `raise` costs a single
- * load when there is no waiter.
+ * An eventcount: a synchronization primitive that lets a thread sleep until another thread has changed shared memory.
+ * The event loop thread waits asynchronously, while other threads may block. Each signal has at most one waiter. No
+ * wakeup is ever lost, and when there is no waiter, `raise` costs only one atomic load.
  */
 
 export const SIGNAL_WORDS = 2;

@@ -1,15 +1,17 @@
 /**
- * Multiplexes a heap of timers onto a single timer of the underlying clock. Delayed fetches, sessions and writes each
- * have a timer, and nearly all of these are cancelled. A cancelled entry stays in the heap until half of the entries
- * are dead, so creating and cancelling a timer take constant time (`bench/micro/timers.mjs`).
+ * Runs many timers on a single timer of the underlying clock, by keeping them in a heap. Every delayed fetch, session
+ * and write has a timer, and nearly all of them are cancelled before they fire. Cancelled ("dead") entries stay in the
+ * heap until they make up half of it, so creating and cancelling a timer each take constant time
+ * (`bench/micro/timers.mjs`).
  */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 import { Heap } from './heap.ts';
 
-/** The minimum number of dead entries before the heap is swept. */
+/** The minimum number of cancelled entries needed before they are removed from the heap. */
 const MIN_DEAD_TO_SWEEP = 64;
 /**
- * A timer that fires this late indicates a blocked event loop, so requests that arrived in time may still be unread.
+ * If a timer fires at least this late, the event loop was blocked, and requests that arrived on time may not have been
+ * read yet.
  */
 const LATE_MS = 50;
 
@@ -23,7 +25,9 @@ export class TimerHeap implements Clock {
   #dead = 0;
   #made = 0;
   #alarm: Timer | undefined;
-  /** When the underlying timer fires. The entry it was set for may have been cancelled by then. */
+  /**
+   * The time at which the underlying timer will fire. The entry that it was set for may have been cancelled by then.
+   */
   #alarmMs = Number.POSITIVE_INFINITY;
 
   constructor(clock: Clock, kind: TimerKind = 'deadline') {
@@ -86,8 +90,8 @@ export class TimerHeap implements Clock {
     this.#alarm?.cancel();
     this.#alarmMs = dueMs;
     const fire = (): void => {
-      // If the timer is late, first process the heartbeats that have already arrived, so that their sessions do not
-      // expire.
+      // If the timer fired late, wait one event loop turn, so that heartbeats that have already arrived are processed
+      // before their sessions can expire.
       if (this.#clock.monotonic() - dueMs < LATE_MS) this.#ring();
       else this.#clock.nextTurn(() => this.#ring());
     };
@@ -103,7 +107,7 @@ export class TimerHeap implements Clock {
       for (let first = this.#first(); first !== undefined && isDue(first, nowMs, made); first = this.#first()) {
         this.#entries.removeFirst();
         const { callback } = first;
-        // A timer that has fired cannot be cancelled.
+        // Clear the callback before calling it, so that cancelling a timer that has already fired has no effect.
         first.callback = null;
         callback?.();
       }

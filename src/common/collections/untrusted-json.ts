@@ -10,7 +10,7 @@ export class PropertyNameTooLong extends SyntaxError {
   override readonly name = 'PropertyNameTooLong';
 }
 
-/** Like `JSON.parse`, but also throws `PropertyNameTooLong`. */
+/** Like `JSON.parse`, but throws `PropertyNameTooLong` if a property name exceeds the length limit. */
 export function parseUntrustedJson(text: string): unknown {
   checkPropertyNames(text);
   return JSON.parse(text);

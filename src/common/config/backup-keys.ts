@@ -1,4 +1,4 @@
-/** The broker configs through which `samsa backup` reports to a cluster. */
+/** The broker configs in which `samsa backup` records the state of a cluster's backups. */
 
 export const LAST_BACKUP = 'samsa.backup.last.timestamp';
 export const MAX_BACKUP_AGE = 'samsa.backup.max.age.ms';

@@ -1,6 +1,6 @@
 /**
- * Broker keys that express the same setting in different units. The first key that is set wins
- * (`brokerConfigSynonyms`).
+ * Groups of broker keys that express the same setting in different units. Within a group, the first key that is set
+ * takes precedence (Kafka's `brokerConfigSynonyms`).
  */
 const UNITS: readonly (readonly [names: readonly string[], synonyms: readonly string[]])[] = [
   [

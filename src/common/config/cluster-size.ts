@@ -7,8 +7,8 @@ const MAX_REPLICAS = 3;
 export const MAX_NODES = 99;
 
 /**
- * The first brokers double as controllers. A two-voter quorum tolerates no failure, so a two-broker cluster gets one
- * controller.
+ * Returns how many of the first brokers also act as controllers. A two-broker cluster gets only one controller, because
+ * a quorum of two voters cannot tolerate a failure either.
  */
 export function controllerCount(brokers: number): number {
   return brokers === 2 ? 1 : Math.min(brokers, MAX_CONTROLLERS);

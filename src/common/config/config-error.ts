@@ -8,7 +8,7 @@ export class ConfigError extends Error {
   readonly code: string = 'CONFIG_ERROR';
 }
 
-/** Thrown for an error in the declared state (`--init`). The message starts with the location in the file. */
+/** Thrown when the init file (`--init`) is invalid. The message starts with the location of the error in the file. */
 export class InitError extends ConfigError {
   override readonly name = 'InitError';
   override readonly code = 'CONFIG_INVALID_INIT';

@@ -1,4 +1,7 @@
-/** Config objects whose keys the compiler checks. They allow the keys that have an effect in Samsa. */
+/**
+ * TypeScript types for config objects, so that the compiler can check their keys. The types allow only the keys that
+ * have an effect in Samsa.
+ */
 import type { ActedOnKey, ActedOnTopicKey } from './acted-on.ts';
 
 type OtherBrokerKey = 'super.users' | 'allow.everyone.if.no.acl.found' | `${'listener.name' | 'rlmm.config'}.${string}`;

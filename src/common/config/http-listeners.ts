@@ -5,13 +5,13 @@ export interface HttpEndpoint {
   readonly scheme: 'http' | 'https';
   /** A hostname or IP address; IPv6 without brackets. `0.0.0.0` and `::` bind to all interfaces. */
   readonly host: string;
-  /** 0 picks a free port. */
+  /** The port, or 0 to pick a free one. */
   readonly port: number;
 }
 
 const ENDPOINT = /^(https?):\/\/(?:\[([0-9a-fA-F:.%]+)\]|([0-9a-zA-Z\-._]+)):([0-9]{1,5})\/?$/;
 
-/** Throws `ConfigError` for invalid entries and duplicates. */
+/** Parses the entries of `http.listeners`. Throws `ConfigError` if an entry is invalid or duplicated. */
 export function parseHttpListeners(entries: readonly string[], key = 'http.listeners'): HttpEndpoint[] {
   const endpoints = entries.map((entry): HttpEndpoint => {
     const match = ENDPOINT.exec(entry);

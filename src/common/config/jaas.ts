@@ -18,8 +18,12 @@ export class JaasError extends Error {
 const FLAGS: ReadonlySet<string> = new Set(['REQUIRED', 'REQUISITE', 'SUFFICIENT', 'OPTIONAL']);
 const ESCAPES: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 /**
- * Tokens: whitespace and comments (a single slash also starts a comment); words; quoted text up to the closing quote or
- * the end of the line; any other character. Numbers are not words, so a numeric password must be quoted.
+ * Builds the tokenizer's pattern, which matches these kinds of token:
+ * - whitespace and comments (even a single slash starts a comment)
+ * - words
+ * - quoted text, up to the closing quote or the end of the line
+ * - any other single character
+ * A number is not a word, so a numeric password must be quoted.
  */
 const tokenPattern = (word: string): RegExp =>
   new RegExp(
@@ -56,7 +60,9 @@ export function parseJaasFile(text: string): Map<string, readonly JaasEntry[]> {
   const tokens = tokensOf(text, TOKEN_OF_FILE);
   const expanded = tokens.map((token) => EXPANSION.exec(token.text ?? '')?.[0]).find((found) => found !== undefined);
   if (expanded !== undefined)
-    throw new JaasError(`${expanded} is a Java system property, which Samsa cannot read; write the value itself`);
+    throw new JaasError(
+      `${expanded} refers to a Java system property, which Samsa cannot read; replace it with the actual value`,
+    );
   const sections = new Map<string, JaasEntry[]>();
   while (tokens.length > 0) {
     const name = tokens.shift()!.text;

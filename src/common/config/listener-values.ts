@@ -2,7 +2,7 @@
 import { findBrokerKey, type Settings } from './settings.ts';
 import { type ConfigValue, parseValue } from './value.ts';
 
-/** The listener name is lowercased, as in Kafka. */
+/** Returns the config key prefix for a listener. The listener name is lowercased, as in Kafka. */
 export function listenerPrefix(listener: string): string {
   return `listener.name.${listener.toLowerCase()}.`;
 }

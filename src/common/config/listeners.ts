@@ -5,11 +5,13 @@ export const SECURITY_PROTOCOLS = ['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_S
 export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
 
 export interface Endpoint {
-  /** Uppercase, as in Kafka. */
+  /** The listener name, in upper case as in Kafka. */
   readonly name: string;
   /** In `listeners`, an empty host binds to all interfaces. IPv6 addresses have no brackets. */
   readonly host: string;
-  /** 0 picks a free port. In advertised listeners it stands for the bound port. */
+  /**
+   * The port, or 0 to pick a free one. In an advertised listener, 0 stands for the port that the listener is bound to.
+   */
   readonly port: number;
 }
 

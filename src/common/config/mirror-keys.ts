@@ -1,6 +1,6 @@
 /**
- * The configs that hold the state of mirrors (ADR 0093). Kafka's metadata records have no other place for it. Promotion
- * removes all of them.
+ * The config keys that store the state of mirrors (ADR 0093). Configs are used because Kafka's metadata records have no
+ * other place for this state. Promoting a mirror removes all of these configs.
  */
 import type { MirrorTopicState } from '../../../protocol/mirror.ts';
 import type { ConfigKey } from './catalogue/key.ts';
@@ -21,7 +21,10 @@ export const MIRROR_TOPIC_KEYS = {
   error: `${PREFIX}error`,
 } as const;
 
-/** Kept apart from Kafka's catalogue. DescribeConfigs lists these keys only where they are set. */
+/**
+ * The definitions of the mirror topic keys, which are kept separate from Kafka's config catalogue. DescribeConfigs
+ * lists them only for topics on which they are set.
+ */
 export const mirrorTopicCatalogue: readonly (readonly [name: string, key: ConfigKey])[] = Object.values(
   MIRROR_TOPIC_KEYS,
 ).map((name) => [name, { type: 'STRING', default: null, importance: 'LOW', internal: true }]);
@@ -31,7 +34,7 @@ export function isMirrorKey(name: string): boolean {
   return name.startsWith(PREFIX);
 }
 
-/** Null unless these are the configs of a mirror topic. */
+/** Reads the mirror state from a topic's configs. Returns null if the topic does not belong to a mirror. */
 export function mirrorTopicState(configs: ReadonlyMap<string, string>): MirrorTopicState | null {
   const mirror = configs.get(MIRROR_TOPIC_KEYS.name);
   if (mirror === undefined) return null;
@@ -48,8 +51,9 @@ export const MIRROR_CLIENT_ID = 'samsa-mirror';
 export const MIRROR_NAME = /^[\w-]{1,64}$/;
 
 /**
- * The cluster-wide broker configs of a mirror (ADR 0094). They are not in the catalogue, so DescribeConfigs treats them
- * as sensitive and never returns their values. `promoting` requests a promotion, and `stopping` makes it irrevocable.
+ * The cluster-wide broker configs that describe a mirror (ADR 0094). They are not in the config catalogue, so
+ * DescribeConfigs treats them as sensitive and never returns their values. Setting `promoting` requests a promotion;
+ * once `stopping` is set, the promotion can no longer be cancelled.
  */
 export const MIRROR_FIELDS = ['definition', 'promoting', 'stopping'] as const;
 export type MirrorField = (typeof MIRROR_FIELDS)[number];
@@ -58,7 +62,7 @@ export function mirrorKey(mirror: string, field: MirrorField): string {
   return `${PREFIX}${mirror}.${field}`;
 }
 
-/** The fields of each mirror among the cluster-wide broker configs. */
+/** Extracts the mirror configs from the cluster-wide broker configs, and groups them by mirror name. */
 export function mirrorFields<V>(configs: Iterable<readonly [string, V]>): Map<string, Map<MirrorField, V>> {
   const mirrors = new Map<string, Map<MirrorField, V>>();
   for (const [key, value] of configs) {

@@ -22,11 +22,11 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
   },
   'log.dir': {
     value: './samsa-data',
-    why: 'The operating system clears /tmp. An existing Samsa `./data` directory stays in use.',
+    why: 'The operating system clears /tmp, where Kafka keeps its data by default. If Samsa already has data in `./data`, it keeps using that directory.',
   },
   'metadata.max.idle.interval.ms': {
     value: '0',
-    why: 'Kafka writes two no-op records per second as a liveness signal. An idle Samsa writes nothing.',
+    why: 'Kafka writes two no-op records per second as a liveness signal. An idle Samsa cluster writes nothing.',
   },
   'group.consumer.assignment.interval.ms': {
     value: '0',
@@ -48,8 +48,9 @@ export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> =
 };
 
 /**
- * Replication settings of internal topics. While the key is unset, the topic starts with min(Kafka's default, live
- * brokers) replicas, so that one broker is enough, and gains replicas as brokers join (`growing-topics.ts`).
+ * The replication settings of internal topics. If such a key is unset, the topic is created with as many replicas as
+ * there are live brokers, up to Kafka's default, so that a single broker is enough. Replicas are then added as more
+ * brokers join (`growing-topics.ts`).
  */
 export const CAPPED_WHILE_UNSET: readonly BrokerKey[] = [
   'offsets.topic.replication.factor',

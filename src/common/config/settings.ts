@@ -53,13 +53,19 @@ export class Settings {
     return this.#parse(name)?.value;
   }
 
-  /** The value as Kafka formats it, exact even for longs. Null if unset, undefined for unknown keys. */
+  /**
+   * Returns the value as Kafka would format it. Unlike `value`, it is exact even for 64-bit integers. Returns null if
+   * the key is unset, and undefined if it is unknown.
+   */
   text(name: string): string | null | undefined {
     const parsed = this.#parse(name);
     return parsed?.value === null ? null : parsed?.text;
   }
 
-  /** A copy with dynamic updates applied. Each update also replaces its synonyms in other units. */
+  /**
+   * Returns a copy of these settings with dynamic updates applied. Updating a key also overrides the keys that express
+   * the same setting in other units.
+   */
   with(altered: ReadonlyMap<string, string>): Settings {
     if (altered.size === 0) return this;
     const originals = new Map(this.originals);

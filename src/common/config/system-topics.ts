@@ -61,7 +61,9 @@ export class SystemTopics {
     return this.#find(name) !== undefined;
   }
 
-  /** Throws INVALID_REQUEST for a system topic. */
+  /**
+   * Throws INVALID_REQUEST if `name` is a system topic. `change` describes the refused operation in the error message.
+   */
   refuse(name: string, change: 'deleting it' | 'deleting its records' | 'adding partitions'): void {
     const topic = this.#find(name);
     if (topic !== undefined) throw this.#refusal(name, topic, change);

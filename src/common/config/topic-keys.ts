@@ -18,7 +18,10 @@ export function findTopicKey(name: string): ConfigKey | undefined {
   return catalogue.get(name);
 }
 
-/** Rejects unknown names like `validateTopicConfigs`, but appends a suggestion to Kafka's message. */
+/**
+ * Rejects unknown topic config names, as `validateTopicConfigs` does, but appends a "Did you mean …?" suggestion to
+ * Kafka's error message.
+ */
 export function rejectUnknownTopicConfigs(configs: object = {}): void {
   const unknown = Object.keys(configs).find((name) => !catalogue.has(name));
   if (unknown === undefined) return;

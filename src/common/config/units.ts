@@ -1,11 +1,14 @@
 /**
- * Human-readable durations and sizes for configs: `7 days`, `1 GB`. The console shares this module, so it must have no
- * imports.
+ * Parses and formats config durations and sizes in human-readable form, such as `7 days` or `1 GB`. The web console
+ * also uses this module, so it must not import anything.
  */
 
 export type Unit = 'ms' | 'bytes';
 
-/** Largest unit first; the first name is the display name. Sizes are powers of 1,024, as in Kafka's defaults. */
+/**
+ * The known units, largest first. The first name of each unit is the one used for display. Sizes are powers of 1,024,
+ * as in Kafka's defaults.
+ */
 const UNITS: Readonly<Record<Unit, readonly (readonly [factor: number, ...names: string[]])[]>> = {
   ms: [
     [86_400_000, 'day', 'days', 'd'],

@@ -1,4 +1,7 @@
-/** Config constraints beyond the type. Turns the descriptions printed by Kafka's validators into checks. */
+/**
+ * Checks config values against constraints other than their type. The checks are built by parsing the descriptions that
+ * Kafka's validators print, such as `[0,...]`.
+ */
 import type { ConfigKey } from './catalogue/key.ts';
 
 export interface Rule {
@@ -33,7 +36,10 @@ const TYPE_WORDS: Readonly<Record<ConfigKey['type'], string>> = {
   PASSWORD: 'any text',
 };
 
-/** The rule for `key`. `name` is needed for two keys whose validators have no description in Kafka. */
+/**
+ * Returns the validation rule for a config key. The key's `name` is needed to identify the two keys whose validators
+ * have no description in Kafka.
+ */
 export function ruleOf(name: string, key: ConfigKey): Rule {
   if (name === 'controller.quorum.voters') return votersRule;
   if (name === 'controller.quorum.bootstrap.servers') return bootstrapServersRule;

@@ -7,7 +7,7 @@ import { ruleOf } from './value-rules.ts';
 export type ConfigValue = boolean | number | string | readonly string[] | null;
 
 export interface ParsedValue {
-  /** A LONG beyond 2^53 is rounded to the nearest JavaScript number; `text` stays exact. */
+  /** The parsed value. A LONG beyond 2^53 is rounded to the nearest JavaScript number, but `text` remains exact. */
   readonly value: ConfigValue;
   /** The value as Kafka formats it in DescribeConfigs. */
   readonly text: string;

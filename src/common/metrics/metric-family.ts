@@ -8,11 +8,14 @@ export interface Sample {
 }
 
 export interface MetricFamily {
-  /** For metrics that Kafka also has, the JMX exporter's name, such as `kafka_server_replicamanager_leadercount`. */
+  /**
+   * The metric name. If Kafka has the same metric, this is the name that the JMX exporter gives it, such as
+   * `kafka_server_replicamanager_leadercount`.
+   */
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
-  /** Iterated once, possibly over several turns of the event loop. */
+  /** The samples. They are iterated only once, and the iteration may span several event loop turns. */
   readonly samples: Iterable<Sample>;
 }
 

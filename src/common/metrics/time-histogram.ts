@@ -43,8 +43,8 @@ export class TimeHistogram {
   }
 
   /**
-   * Quantiles of the durations recorded since the previous call, approximating JMX's recent quantiles. Empty if nothing
-   * was recorded.
+   * Returns quantiles of the durations recorded since the previous call, or an empty list if there were none. This
+   * approximates Kafka's JMX quantiles, which also reflect only recent values.
    */
   recentQuantiles(labels: Readonly<Record<string, string>>): Sample[] {
     const told = this.#told;
@@ -56,8 +56,8 @@ export class TimeHistogram {
   }
 
   /**
-   * The samples of a `histogram` metric. Yields nothing until a duration has been recorded.
-   * @param unitMs 1000 for a metric in seconds
+   * Yields the samples of a `histogram` metric, or nothing if no duration has been recorded yet.
+   * @param unitMs the metric's unit in milliseconds; pass 1000 to report seconds
    */
   *samples(labels: Readonly<Record<string, string>> = {}, unitMs = 1): Generator<Sample> {
     let count = 0;

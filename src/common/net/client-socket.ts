@@ -15,13 +15,13 @@ export interface ReceivingMemory {
 export interface ClientSocketOptions {
   readonly host: string;
   readonly port: number;
-  /** Default: plain TCP. */
+  /** The TLS settings. If omitted, the connection uses plain TCP. */
   readonly tls?: ClientTls | undefined;
   readonly clock: Clock;
   readonly network: Network;
   /** `socket.connection.setup.timeout.ms`, including the TLS handshake. */
   readonly connectTimeoutMs: number;
-  /** A larger response closes the connection. */
+  /** The maximum response size. Receiving a larger response closes the connection. */
   readonly maxFrameBytes: number;
   readonly memory?: ReceivingMemory | undefined;
 }
@@ -50,7 +50,7 @@ export class ConnectionError extends Error {
     this.isConnectTimeout = options?.isConnectTimeout ?? false;
   }
 
-  /** Whether the host refused the connection: it is running, and no process listens on the port. */
+  /** Whether the connection was refused, which means that the host is up but no process is listening on the port. */
   get isRefused(): boolean {
     const { cause } = this;
     // For a host with several addresses, Node reports one failure per address.
@@ -77,7 +77,7 @@ export class ClientSocket implements Receiver {
   readonly #peer: string;
   readonly #splitter: FrameSplitter;
   readonly #readBuffer: Buffer;
-  /** The buffer of a large frame, into which the next bytes are read directly. */
+  /** While a large frame is being received, the buffer into which its remaining bytes are read directly. */
   #writableBuffer: Buffer | null = null;
   readonly #waiting: Waiting[] = [];
   readonly #closeCallbacks: ((failure: ConnectionError) => void)[] = [];
@@ -93,7 +93,7 @@ export class ClientSocket implements Receiver {
     socket.on('close', () => this.#end(new ConnectionError(`${peer} closed the connection`)));
   }
 
-  /** Rejects with a `ConnectionError` that names the address. */
+  /** Opens a connection. On failure, rejects with a `ConnectionError` that names the address. */
   static connect(options: ClientSocketOptions): Promise<ClientSocket> {
     const { host, port, tls, clock, network, connectTimeoutMs, maxFrameBytes, memory } = options;
     const peer = hostAndPort(host, port);
@@ -110,7 +110,8 @@ export class ClientSocket implements Receiver {
         socket.destroy();
         reject(new ConnectionError(`no connection to ${peer}`, { cause }));
       };
-      // A server without TLS may simply close the connection.
+      // Treat an early close as an error, because a server that does not use TLS may simply close the connection during
+      // the handshake.
       const onClose = (): void => onError(new Error('the connection was closed before it was established'));
       const onConnect = (): void => {
         settle();

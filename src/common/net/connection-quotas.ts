@@ -11,7 +11,7 @@ import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 
 /** A connection that the operating system has accepted, but from which nothing has been read yet. */
 export interface NewConnection {
-  /** Same format as `Connection.clientHost`. */
+  /** The client's IP address, in the same format as `Connection.clientHost`. */
   readonly ip: string;
   /** Serves the connection. Call `release` once it has closed. */
   admit(release: () => void): void;
@@ -22,13 +22,19 @@ export interface ConnectionQuotasOptions {
   readonly limits: ConnectionLimits;
   readonly windows: Windows;
   readonly clock: Clock;
-  /** Records a connection from this IP address. Returns how long to hold it before closing it, or 0 to admit it. */
+  /**
+   * Records a new connection from this IP address. Returns 0 if the connection may be admitted; otherwise, returns how
+   * long to hold it before closing it.
+   */
   readonly addressThrottleMs: (ip: string) => number;
   /** The file descriptor limit (`ulimit -n`). Default: no limit. */
   readonly maxDescriptors?: number | undefined;
 }
 
-/** Each waiting connection holds a file descriptor. Beyond this limit, new ones are closed immediately. */
+/**
+ * The maximum number of connections from one address that may wait to be admitted. Further connections are closed
+ * immediately, because each waiting connection holds a file descriptor.
+ */
 const MAX_WAITING = 1024;
 /** The wait queue's capacity, chosen so that a single address's fair share is `MAX_WAITING`. */
 const LINE_CAPACITY = 1280;
@@ -36,7 +42,10 @@ const LINE_CAPACITY = 1280;
 interface Listener {
   readonly config: ListenerConfig;
   readonly rate: SampledRate;
-  /** Waiting connections in arrival order. The head of the queue is waiting out its throttle delay. */
+  /**
+   * The connections that are waiting to be admitted, in arrival order. The first one is waiting for its throttle delay
+   * to expire.
+   */
   readonly line: NewConnection[];
   /** The wait queue slots held by each network (`networkOf`). */
   readonly waiting: FairPool;
@@ -95,8 +104,8 @@ export class ConnectionQuotas {
   }
 
   /**
-   * Serves the listener's wait queue. Above the broker or listener creation rate, connections are delayed one at a
-   * time, as in Kafka's acceptor.
+   * Processes the listener's wait queue. While the broker's or the listener's connection creation rate is exceeded,
+   * connections are delayed one at a time, as Kafka's acceptor does.
    */
   #serveLine(listener: Listener): void {
     const { line } = listener;
@@ -132,8 +141,8 @@ export class ConnectionQuotas {
     listener.waiting.release(networkOf(ip));
     const throttleMs = this.#options.addressThrottleMs(ip);
     if (throttleMs > 0) {
-      // Do not count this connection, so that one address cannot exhaust the shared rate. Delaying the close slows down
-      // the client's next attempt.
+      // Do not count this connection towards the shared creation rate, so that one address cannot use it all up. The
+      // connection is closed only after a delay, which slows down the client's next attempt.
       this.#record(listener, -1);
       const refuse = (): void => connection.refuse('its address has exceeded connection_creation_rate');
       if (this.#held.size >= MAX_WAITING) refuse();
@@ -167,7 +176,8 @@ export class ConnectionQuotas {
     }
     if (isForNodes(config)) return null;
     if (this.#open.used >= maxConnections) return `max.connections of ${maxConnections} is reached`;
-    // A configured per-IP limit overrides the address's fair share, which is useful for a proxy.
+    // If a per-IP limit is configured, it applies instead of the address's fair share. This lets a proxy open more
+    // connections than its share would allow.
     if (ofIp < defaultNetLimits.maxConnectionsPerIp) return null;
     this.#open.capacity = Math.min(maxConnections, this.#options.maxDescriptors ?? maxConnections);
     open.capacity = ofListener ?? Number.POSITIVE_INFINITY;

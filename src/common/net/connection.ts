@@ -20,7 +20,10 @@ export interface ListenerConfig {
   readonly unauthenticatedFrameMaxBytes?: number;
 }
 
-/** Whether the listener carries inter-node traffic, which clients must not be able to lock out. */
+/**
+ * Whether the listener carries traffic between nodes, which clients must not be able to block by using up the
+ * connection limits.
+ */
 export function isForNodes({ isPrivileged, isOnlyForBrokers }: ListenerConfig): boolean {
   return isPrivileged === true || isOnlyForBrokers === true;
 }
@@ -60,7 +63,10 @@ export interface Connection {
   close(reason: string): void;
 }
 
-/** A request's position in the response order. Lets a handler defer a large response until it can be sent. */
+/**
+ * A request's position in the connection's response order. A handler can use it to put off building a large response
+ * until that response can be sent.
+ */
 export interface ResponseTurn {
   /**
    * Waits until all earlier responses on the connection have been sent and at most `NetLimits.writeHighWaterBytes`
@@ -77,9 +83,9 @@ export interface ResponseTurn {
    */
   holdNext(): void;
   /**
-   * Throttles a client that is over its quota: the connection starts no further request, and is muted for `ms` after
-   * this response is sent. Call it before responding. It has no effect during listener shutdown or on in-process
-   * clients, which throttle themselves (`PacedLink`).
+   * Throttles a client that has exceeded its quota. The connection starts no more requests, and stays muted for `ms`
+   * after this response is sent. Call this before responding. It has no effect while the listener is shutting down, or
+   * on in-process clients, which throttle themselves (see `PacedLink`).
    */
   pause(ms: number): void;
 }

@@ -5,10 +5,11 @@ export interface NetLimits {
   /** `socket.request.max.bytes`: a larger request closes its connection. */
   readonly socketRequestMaxBytes: number;
   /**
-   * `queued.max.request.bytes`: the memory limit for requests that have been received but not completed. Once it is
-   * reached, a connection is read only if it holds less than `ALWAYS_BYTES`, or to finish partially received requests
-   * (up to `socketRequestMaxBytes` in total). Each connection may exceed the limit by one read (512 KiB). A negative
-   * value means `DEFAULT_QUEUED_REQUEST_BYTES`, whereas in Kafka it means no limit.
+   * `queued.max.request.bytes`: the memory limit for requests that have been received but not completed. Once the limit
+   * is reached, the broker reads from a connection only if that connection holds less than `ALWAYS_BYTES`, or in order
+   * to finish receiving a partial request (up to `socketRequestMaxBytes` in total). Each connection may exceed the
+   * limit by one read (512 KiB). A negative value means `DEFAULT_QUEUED_REQUEST_BYTES`, whereas in Kafka it means no
+   * limit.
    */
   readonly queuedMaxRequestBytes: number;
   /** Maximum in-flight requests per connection. At the limit, the socket is no longer read. */
@@ -46,9 +47,9 @@ export const DEFAULT_QUEUED_REQUEST_BYTES = 128 * 1024 * 1024;
 export const ALWAYS_BYTES = 32 * 1024;
 
 /**
- * Request memory shared by all unauthenticated clients, in a separate pool so that they cannot block other clients.
- * When it is exhausted, clients holding more than `UNAUTHENTICATED_ALWAYS_BYTES` (ample for authentication) are
- * disconnected.
+ * The request memory shared by all unauthenticated clients. It is a separate pool, so that they cannot block
+ * authenticated clients. When it is exhausted, any client that holds more than `UNAUTHENTICATED_ALWAYS_BYTES` is
+ * disconnected. That amount is more than enough to authenticate.
  */
 export const UNAUTHENTICATED_REQUEST_BYTES = 16 * 1024 * 1024;
 export const UNAUTHENTICATED_ALWAYS_BYTES = 16 * 1024;

@@ -1,6 +1,6 @@
 /**
- * Detects non-Kafka clients from the first bytes of a connection. Otherwise these bytes would be logged as a
- * meaningless frame size of hundreds of megabytes.
+ * Detects non-Kafka clients from the first bytes that they send. Without this, the broker would interpret those bytes
+ * as a frame size of hundreds of megabytes and log a confusing error.
  */
 import type { ListenerConfig } from './connection.ts';
 
@@ -15,13 +15,16 @@ const PREFIXES: readonly (readonly [pattern: RegExp, protocol: OtherProtocol])[]
   [/^SSH-/, 'SSH'],
   // The PROXY protocol header, which load balancers send before the client's data. Version 1 is text, version 2 binary.
   [/^(PROX|\r\n\r\n)/, 'PROXY'],
-  // In a Kafka request the fifth byte is the high byte of the API key, which is 0.
+  // Five bytes of text cannot start a Kafka request, whose fifth byte is the high byte of the API key and is always 0.
   [/^[\x20-\x7e\r\n\t]{5}/, 'text'],
 ];
 
-/** @param beginning at least `DETECTION_BYTES` bytes */
+/**
+ * Identifies a non-Kafka protocol, or returns null if none is recognized.
+ * @param beginning the first bytes received; at least `DETECTION_BYTES` of them
+ */
 export function otherProtocol(beginning: Buffer): OtherProtocol | null {
-  // Kafka requests below 16 MB begin with 0.
+  // The size prefix of any Kafka request smaller than 16 MB starts with a zero byte.
   if (beginning[0] === 0) return null;
   // A TLS handshake record (type 22) with version 3.x.
   if (beginning[0] === 22 && beginning[1] === 3 && beginning[2]! <= 4) return 'TLS';

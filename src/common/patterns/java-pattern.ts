@@ -26,8 +26,8 @@ export class JavaPattern {
   readonly #engine: Engine;
 
   /**
-   * Throws `SyntaxError` for unsupported patterns. `isLinear` also rejects lookahead, lookbehind and backreferences,
-   * which have unbounded matching time.
+   * Compiles a pattern, and throws `SyntaxError` if it is not supported. With `isLinear`, patterns that use lookahead,
+   * lookbehind or backreferences are rejected too, because their matching time is unbounded.
    */
   constructor(pattern: string, { isLinear = false } = {}) {
     this.#engine = compile(pattern, isLinear);
@@ -42,7 +42,10 @@ export class JavaPattern {
     return this.#engine.isWhole(text);
   }
 
-  /** `replacement` may contain `$1`, `${name}` and `\`, as in Java. Throws `RangeError` for a missing group. */
+  /**
+   * Replaces every match in `text`. As in Java, `replacement` may contain `$1`, `${name}` and backslash escapes. Throws
+   * `RangeError` if it refers to a group that does not exist.
+   */
   replaceAll(text: string, replacement: string): string {
     let replaced = '';
     let end = 0;
@@ -111,7 +114,10 @@ interface Dialect {
   codeUnit(hex: string): string;
 }
 
-/** Ends with a range, so that a following `-` in a character class is a literal. */
+/**
+ * The whitespace characters, for use in a character class. The string ends with a range, so that a `-` after it is
+ * treated as a literal.
+ */
 const SPACES = ' \\t-\\r';
 const POSIX = 'Lower Upper Alpha Digit Alnum Punct Graph Print Blank Cntrl XDigit Space'.split(' ');
 const RE2: Dialect = {

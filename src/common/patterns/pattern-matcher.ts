@@ -9,7 +9,7 @@ const MAX_CHARACTERS = 512 * 1024;
 
 export class PatternError extends Error {
   override readonly name = 'PatternError';
-  /** Only `BUSY` is retriable. */
+  /** The reason for the failure. Only `BUSY` is retriable. */
   readonly code: 'INVALID' | 'TOO_EXPENSIVE' | 'BUSY';
   /** Like `message`, but without the pattern fragment that RE2 quotes. */
   readonly description: string;
@@ -28,7 +28,10 @@ export class PatternError extends Error {
  */
 export type PatternMatcher = (pattern: string, texts: Iterable<string>) => Promise<string[]>;
 
-/** @param owner the client that the work is attributed to for sandbox scheduling */
+/**
+ * Creates a matcher that runs in the sandbox.
+ * @param owner the client on whose behalf the work runs; the sandbox uses it for scheduling
+ */
 export function patternMatcher(sandbox: Sandbox, owner: string, syntax: PatternSyntax): PatternMatcher {
   return async (pattern, all) => {
     const matching: string[] = [];
@@ -44,7 +47,10 @@ export function patternMatcher(sandbox: Sandbox, owner: string, syntax: PatternS
   };
 }
 
-/** Yields at least one chunk, which may be empty. */
+/**
+ * Splits the strings into chunks that each fit in one sandbox task. Always yields at least one chunk, even if it is
+ * empty, so that the pattern is still validated.
+ */
 function* chunksOf(texts: Iterable<string>): Generator<string[]> {
   let chunk: string[] = [];
   let characters = 0;

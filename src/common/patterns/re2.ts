@@ -7,7 +7,10 @@ import type { RE2JS } from 're2js';
 
 const require = createRequire(import.meta.url);
 
-/** Limits the size of a compiled pattern, since matching takes up to 30 ns per instruction for each input character. */
+/**
+ * The maximum number of instructions in a compiled pattern. Matching takes up to 30 ns per instruction for each input
+ * character.
+ */
 const MAX_INSTRUCTIONS = 100_000;
 
 export class Re2Error extends SyntaxError {
@@ -23,7 +26,7 @@ export class Re2Error extends SyntaxError {
 
 /** @throws Re2Error */
 export function compileRe2(pattern: string): RE2JS {
-  // Loaded lazily: it takes 15 ms, and most brokers never see a pattern.
+  // Load re2js on first use, because loading takes 15 ms and most brokers never need it.
   const re2: typeof import('re2js') = require('re2js');
   let compiled: RE2JS;
   try {

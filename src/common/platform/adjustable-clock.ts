@@ -12,14 +12,15 @@ interface AdjustableTimer {
 }
 
 /**
- * The number of deadlines that `advance` fires at their exact time, one per event loop turn (25 µs). The remaining time
- * is covered in at most as many coarser steps.
+ * The number of deadline timers that `advance` fires at their exact due time. Each takes one event loop turn (25 µs).
+ * After that, `advance` covers the remaining time in larger steps, using at most the same number of turns again.
  */
 const EXACT_TURNS = 5_000;
 /**
- * `advance` runs upkeep timers in rounds, at …, 1/64 and 1/8 of the interval and at its end. When advancing by a day,
- * for example, a transaction thus times out early enough for its cleanup to finish. Firing every upkeep timer on time
- * (3 per second when idle) would cost 1 s of CPU time per simulated day.
+ * `advance` runs upkeep timers in a few rounds: at the end of the interval, and before that at 1/8 of the interval, at
+ * 1/64, and so on. The early rounds let multi-step work finish. For example, when the clock advances by a day, a
+ * transaction times out early enough for its cleanup to complete. Firing every upkeep timer on time (3 per second when
+ * idle) would cost 1 s of CPU time per simulated day.
  */
 const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
@@ -36,7 +37,10 @@ export class AdjustableClock implements Clock {
   readonly #inner: Clock;
   readonly #timers = new Set<AdjustableTimer>();
   readonly #advances = new Mutex();
-  /** The inner clock's time when the current `advance` started. Real time is frozen until it completes. */
+  /**
+   * The inner clock's time when the current `advance` call started. The passage of real time is ignored until that call
+   * completes.
+   */
   #paused: { readonly nowMs: number; readonly monotonicMs: number } | undefined;
   #aheadMs = 0;
   /** The part of `#aheadMs` that applies only to monotonic time. */
@@ -73,9 +77,10 @@ export class AdjustableClock implements Clock {
   }
 
   /**
-   * Advances time by `ms` and fires all deadlines that become due, in order, including new ones. Beyond `EXACT_TURNS`
-   * deadlines, they may fire up to `ms` / 5,000 late. Upkeep runs a few times along the way and once at the end. Which
-   * timers fire does not depend on how long the call takes. Concurrent calls are serialized. Rejects if a timer throws.
+   * Advances the clock by `ms` and fires, in order, all deadline timers that become due, including those created along
+   * the way. After the first `EXACT_TURNS` timers, the rest may fire up to `ms` / 5,000 late. Upkeep timers run a few
+   * times during the interval and once at its end. Which timers fire does not depend on how much real time the call
+   * takes. Concurrent calls run one after another. Rejects if a timer callback throws.
    */
   async advance(ms: number): Promise<void> {
     if (!(Number.isFinite(ms) && ms >= 0))
@@ -138,7 +143,7 @@ export class AdjustableClock implements Clock {
     if (this.#timers.delete(timer)) timer.callback();
   }
 
-  /** The first timer of this kind that is due at `atMs`. */
+  /** Returns the earliest timer of this kind that is due at or before `atMs`. */
   #first(kind: TimerKind, atMs: number): AdjustableTimer | undefined {
     let first: AdjustableTimer | undefined;
     for (const timer of this.#timers) {

@@ -8,8 +8,8 @@ export interface Timer {
 }
 
 /**
- * Upkeep is periodic work whose exact time does not matter, such as heartbeats and checkpoints. All other timers are
- * deadlines.
+ * The kind of a timer. An `upkeep` timer is for periodic work whose exact timing does not matter, such as heartbeats
+ * and checkpoints. Every other timer is a `deadline`.
  */
 export type TimerKind = 'deadline' | 'upkeep';
 
@@ -18,11 +18,15 @@ export interface Clock {
   now(): number;
   /** Milliseconds since a fixed moment; never decreases. */
   monotonic(): number;
-  /** Increases by the time that the machine spends suspended, if `monotonic` does not. Absent if that is unknown. */
+  /**
+   * A counter of the milliseconds that the machine has spent suspended and that `monotonic` did not count. The method
+   * is absent if the clock cannot measure this.
+   */
   suspendedMs?(): number;
   /**
-   * Calls `callback` once after `delayMs`, unless cancelled. Any delay is allowed; negative delays count as zero. When
-   * a test advances the clock, upkeep runs a few times instead of thousands of times.
+   * Calls `callback` once after `delayMs`, unless the timer is cancelled. Any delay is allowed; a negative delay counts
+   * as zero. When a test advances the clock, a recurring `upkeep` timer fires only a few times instead of thousands of
+   * times.
    */
   after(delayMs: number, callback: () => void, kind?: TimerKind): Timer;
   /** Calls `callback` in a later event loop turn, after all I/O that is ready now. Callbacks run in FIFO order. */
@@ -46,7 +50,10 @@ export class SystemClock implements Clock {
     return monotonic();
   }
 
-  /** Linux counts a suspension in the uptime but not in the monotonic time. */
+  /**
+   * On Linux, time spent suspended counts towards the uptime but not towards the monotonic time, so the difference
+   * measures it.
+   */
   suspendedMs(): number {
     return process.platform === 'linux' ? uptime() * 1000 - monotonic() : 0;
   }

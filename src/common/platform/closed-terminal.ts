@@ -3,9 +3,9 @@ import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 
 /**
- * Closes the standard descriptors that are no longer terminals. On exit, Node restores the terminal's mode and aborts
- * if the terminal is gone (`ResetStdio`), but it skips closed descriptors. Call this last, because nothing can be
- * written afterwards.
+ * Closes any standard I/O descriptor whose terminal has gone away. On exit, Node tries to restore the terminal's mode
+ * and aborts if the terminal no longer exists (`ResetStdio`), but it skips descriptors that are closed. Call this last,
+ * because nothing can be written afterwards.
  */
 export function leaveClosedTerminals(): void {
   for (const descriptor of [0, 1, 2]) {

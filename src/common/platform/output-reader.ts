@@ -1,6 +1,6 @@
 /**
- * Detects that the reader has closed an output stream, even if nothing is written. Node reports a closed pipe only on
- * the next write. `poll`, which GNU `tail -f` also uses, reports it immediately.
+ * Detects when the reader of an output pipe has closed it, even if nothing is being written. Node reports a closed pipe
+ * only on the next write, but the `poll` system call reports it immediately. GNU `tail -f` uses the same technique.
  */
 import { loadKoffi } from './native.ts';
 import { clearTimeout, setTimeout } from './real-time.ts';
@@ -15,8 +15,9 @@ const POLLERR = 0x08;
 const POLLHUP = 0x10;
 
 /**
- * Calls `onGone` once when the reader of the pipe or socket `descriptor` has closed it. Files and terminals never
- * report this. Does not keep the process alive. On systems without `poll` (Windows), only the next write fails.
+ * Calls `onGone` once, when the reader at the other end of the pipe or socket `descriptor` closes it. This never
+ * happens for files and terminals. The check does not keep the process alive. On systems without `poll` (Windows), a
+ * closed pipe goes unnoticed until the next write fails.
  * @returns a function that stops the check
  */
 export function watchOutputReader(descriptor: number, onGone: () => void): () => void {

@@ -13,13 +13,16 @@ interface PacedTimer {
 }
 
 /**
- * A real-time clock for nodes that share an event loop (ADR 0066). It stops while the loop is blocked, because no node
- * can send heartbeats then, and afterwards catches up in small steps.
+ * A real-time clock for nodes that share an event loop (ADR 0066). The clock stands still while the event loop is
+ * blocked, because no node can send heartbeats during that time. Afterwards it catches up in small steps.
  */
 export class PacedClock implements Clock {
   readonly #inner: Clock;
   readonly #timers = new Set<PacedTimer>();
-  /** Runs only while timers are pending, so that an idle clock does not keep the process alive. An idle clock has no lag. */
+  /**
+   * The timer for the next tick. It runs only while other timers are pending, so that an idle clock does not keep the
+   * process alive. An idle clock does not lag behind real time.
+   */
   #tick: Timer | undefined;
   /** The inner clock's monotonic time at the last tick, and how far this clock was behind it. */
   #tickMs = 0;
@@ -69,7 +72,8 @@ export class PacedClock implements Clock {
     const lagMs = this.#tickLagMs;
     this.#startTick(innerMs, Math.max(0, lagMs + innerMs - this.#tickMs - MAX_STEP_MS));
     if (lagMs === 0) return;
-    // While this clock catches up, timers are due before their inner timers fire.
+    // Fire due timers here, because while this clock is catching up, they become due before their timers on the inner
+    // clock fire.
     const nowMs = this.monotonic();
     const due = [...this.#timers].filter(({ dueMs }) => dueMs <= nowMs);
     for (const timer of due.sort((a, b) => a.dueMs - b.dueMs)) this.#fire(timer);

@@ -4,13 +4,14 @@ import { clearTimeout, setTimeout } from './real-time.ts';
 const POLL_INTERVAL_MS = 100;
 
 /**
- * Calls `onExit` once when the process `pid` has exited, even by SIGKILL. Watches nothing if `pid` is 0, which is the
- * parent of a container's first process. Does not keep this process alive.
+ * Calls `onExit` once, when the process `pid` has exited, even if it was killed with SIGKILL. Does nothing if `pid` is
+ * 0, which is the parent process ID of the first process in a container. The check does not keep this process alive.
  * @returns a function that stops the check
  */
 export function watchParent(pid: number, onExit: () => void): () => void {
   if (pid === 0) return () => {};
-  // A dead process keeps its ID until it is reaped, but its children get a new parent immediately.
+  // For the direct parent, watch `process.ppid`. A dead process keeps its ID until it is reaped, but its children are
+  // given a new parent immediately.
   const isDirectParent = process.ppid === pid;
   let timer: NodeJS.Timeout | undefined;
   const check = (): void => {
@@ -25,7 +26,7 @@ function exists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch (failure) {
-    // EPERM means that the process belongs to another user.
+    // Only ESRCH means that the process is gone. EPERM means that it exists but belongs to another user.
     return codeOf(failure) !== 'ESRCH';
   }
 }

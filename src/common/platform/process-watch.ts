@@ -115,7 +115,7 @@ export interface ProcFigures {
   readonly disk: { readonly readBytes: number; readonly writtenBytes: number } | undefined;
 }
 
-/** Returns null on systems without `/proc`. */
+/** Reads this process's statistics from `/proc`. Returns null on systems without it. */
 export async function procFigures(): Promise<ProcFigures | null> {
   try {
     const [open, limits, status] = await Promise.all([
@@ -126,7 +126,7 @@ export async function procFigures(): Promise<ProcFigures | null> {
     const kibibytes = (name: string): number => Number(new RegExp(`^${name}:\\s+(\\d+) kB`, 'm').exec(status)?.[1]);
     const limit = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
     return {
-      // Listing the directory opens one more descriptor.
+      // Subtract the descriptor that was opened to list the directory.
       openFiles: open.length - 1,
       maxFiles: limit === undefined ? Number.POSITIVE_INFINITY : Number(limit),
       virtualBytes: kibibytes('VmSize') * 1024,
@@ -139,7 +139,7 @@ export async function procFigures(): Promise<ProcFigures | null> {
   }
 }
 
-/** Containers may deny access to `/proc/self/io`. */
+/** Reads the disk I/O statistics, which may be unavailable because containers can deny access to `/proc/self/io`. */
 async function diskFigures(): Promise<ProcFigures['disk']> {
   const text = await readFile('/proc/self/io', 'utf8').catch(() => undefined);
   if (text === undefined) return undefined;

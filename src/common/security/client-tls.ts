@@ -7,21 +7,22 @@ import { availableCiphers, checkTls, type ListenerTls } from '../platform/networ
 import { tlsIdentity, trustedCertificates } from './keystore.ts';
 import { type SslConfig, sslConfig } from './ssl-config.ts';
 
-/** Oldest first. Earlier versions are disabled, as in Java. */
+/** The supported TLS versions, oldest first. Earlier versions are disabled, as they are in Java. */
 const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
 
 /**
- * As in Kafka, a node presents its listener's certificate and uses that listener's truststore. Without a keystore it
- * presents no certificate, which works unless the peer has `ssl.client.auth=required`. Rejects with `ConfigError`.
+ * Returns the TLS settings for connecting to another node. As in Kafka, a node presents the certificate of its own
+ * listener and uses that listener's truststore. Without a keystore it presents no certificate, which works unless the
+ * peer has `ssl.client.auth=required`. Rejects with `ConfigError` if the settings are invalid.
  */
 export async function nodeTls(settings: Settings, listener: string): Promise<ClientTls> {
   return clientTls(sslConfig(settings, listener));
 }
 
 /**
- * As in Kafka's `JaasOptionsUtils`, HTTPS to an identity provider uses the `ssl.…` options of the JAAS entry, not the
- * broker or client config. The hostname is always verified. Undefined unless `url` is HTTPS. Rejects with
- * `ConfigError`.
+ * Returns the TLS settings for connecting to an identity provider, or undefined if `url` is not an HTTPS URL. As in
+ * Kafka's `JaasOptionsUtils`, they come from the `ssl.…` options of the JAAS entry, not from the broker or client
+ * config. The host name is always verified. Rejects with `ConfigError` if the settings are invalid.
  */
 export async function identityProviderTls(
   url: string,
@@ -49,7 +50,10 @@ async function clientTls(ssl: SslConfig): Promise<ClientTls> {
   return tls;
 }
 
-/** The cipher suites and protocol versions that both peers must agree on. Throws `ConfigError`. */
+/**
+ * Returns the cipher suites and protocol versions that this side offers during the handshake. Throws `ConfigError` if
+ * they are not supported.
+ */
 export function negotiated(ssl: SslConfig): Pick<ListenerTls, 'ciphers' | 'minVersion' | 'maxVersion'> {
   const ciphers = opensslCiphers(`${ssl.prefix}ssl.cipher.suites`, ssl.cipherSuites, availableCiphers());
   return { ...(ciphers === '' ? {} : { ciphers }), ...versions(ssl) };
@@ -87,8 +91,8 @@ function opensslCiphers(key: string, suites: readonly string[], available: Reado
 }
 
 /**
- * TLS 1.3 suites have the same name in Java and OpenSSL. For older suites, OpenSSL omits WITH, CBC and the RSA key
- * exchange.
+ * Converts a Java cipher suite name to its OpenSSL name. TLS 1.3 suites have the same name in both. For older suites,
+ * OpenSSL's name leaves out `WITH`, `CBC` and, if the key exchange is RSA, `RSA`.
  */
 function opensslName(suite: string): string {
   const match = CIPHER_SUITE.exec(suite);

@@ -19,8 +19,8 @@ const JKS_MAGIC = 0xfeedfeed;
 const JCEKS_MAGIC = 0xcececece;
 
 /**
- * Reads a PKCS12 or JKS store. Throws a `ConfigError` that names the config `key`. `keyPassword` is the private key's
- * password, if any.
+ * Reads a PKCS12 or JKS store. On failure, throws a `ConfigError` that mentions `key`, the name of the config that
+ * refers to the store. `keyPassword` is the private key's password, if it has one.
  */
 export function readJavaStore(
   key: string,

@@ -108,7 +108,10 @@ function pemCertificates(key: string, pem: string): string[] {
   return found;
 }
 
-/** Without this check, a key that does not match its certificate would fail every handshake. */
+/**
+ * Checks that the private key matches the certificate. Otherwise a mismatch would go unnoticed until it made every
+ * handshake fail.
+ */
 function checkIdentity(key: string, { cert, key: own, passphrase }: TlsIdentity): void {
   const [first] = pemCertificates(key, cert);
   let fits: boolean;

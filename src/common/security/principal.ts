@@ -6,7 +6,7 @@ import { Reader } from '../../../protocol/wire/reader.ts';
 import { Writer } from '../../../protocol/wire/writer.ts';
 
 export interface Principal {
-  /** Always `User`, unless set by a Java plugin on another broker. */
+  /** The principal type. It is always `User`, unless a Java plugin on another broker created the principal. */
   readonly type: string;
   readonly name: string;
   readonly tokenAuthenticated: boolean;
@@ -30,7 +30,7 @@ export function splitPrincipal(text: string): Pick<Principal, 'type' | 'name'> {
   return { type: text.slice(0, Math.max(0, colon)), name: text.slice(colon + 1) };
 }
 
-/** A principal in the format of forwarded requests: a version, then DefaultPrincipalData. */
+/** Encodes a principal in the format used for forwarded requests: a version number followed by DefaultPrincipalData. */
 export function encodePrincipal({ type, name, tokenAuthenticated }: Principal): Buffer {
   const writer = new Writer();
   writer.int16(PRINCIPAL_VERSION);

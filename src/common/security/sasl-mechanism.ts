@@ -5,8 +5,8 @@
 import type { Principal } from './principal.ts';
 
 /**
- * The per-network limit on authentications that are pending or in their failure delay. Attempts beyond it are not
- * verified.
+ * The maximum number of authentication attempts from one client network that may be in progress or waiting out the
+ * delay after a failure. The credentials of any further attempts are not verified.
  */
 export const MAX_PENDING_LOGINS_PER_NETWORK = 64;
 
@@ -22,15 +22,15 @@ export interface SaslStep {
   /** Null until the exchange is complete. */
   readonly identity: SaslIdentity | null;
   /**
-   * The rejection reason, for the log. Set when the challenge tells the client that it was rejected; the next step then
-   * fails.
+   * The reason for a rejection, to be logged. It is set when the challenge itself tells the client that it was
+   * rejected, in which case the next step fails.
    */
   readonly refusal?: string;
 }
 
 /** The server side of one authentication exchange. */
 export interface SaslExchange {
-  /** Throws or rejects with `SaslFailure`. */
+  /** Processes the client's next token. Throws or rejects with `SaslFailure` if authentication fails. */
   step(token: Buffer): SaslStep | Promise<SaslStep>;
 }
 
@@ -44,9 +44,12 @@ export interface Login {
 /** Verifies the credentials for one scheme of the HTTP `Authorization` header. */
 export interface HttpLogins {
   readonly scheme: string;
-  /** For `WWW-Authenticate`. */
+  /** The challenge to send in the `WWW-Authenticate` response header. */
   readonly challenge: string;
-  /** The login, if it can be verified synchronously. Undefined otherwise, including for invalid credentials. */
+  /**
+   * Returns the login if the credentials can be verified synchronously. Returns undefined if they cannot be, or if they
+   * are invalid.
+   */
   known(credentials: string): Login | undefined;
   /** Verifies the credentials off the event loop. Rejects with `SaslFailure`. */
   verify(credentials: string): Promise<Login>;
@@ -56,7 +59,9 @@ export interface HttpLogins {
 export class SaslFailure extends Error {
   override readonly name = 'SaslFailure';
   readonly code = 'SASL_FAILED';
-  /** The message for the client; undefined for a generic one. It must not reveal which users exist. */
+  /**
+   * The error message to send to the client, or undefined to send a generic one. It must not reveal which users exist.
+   */
   readonly toClient: string | undefined;
 
   constructor(message: string, { toClient, cause }: { toClient?: string; cause?: unknown } = {}) {

@@ -45,7 +45,10 @@ export function warnOfOldCertificates(logger: Logger, listener: string, { cert, 
   );
 }
 
-/** Throws `ConfigError` if the mapping rules are invalid. */
+/**
+ * Creates the mapper from certificate subjects to principal names. Throws `ConfigError` if the mapping rules are
+ * invalid.
+ */
 export function principalMapper({ principalMappingRules, prefix }: SslConfig): SslPrincipalMapper {
   try {
     return new SslPrincipalMapper(principalMappingRules);

@@ -39,7 +39,10 @@ export interface SslConfig {
   readonly verifiesHostName: boolean;
 }
 
-/** `listener` is null for HTTP, which is not a Kafka listener. Throws `InvalidValueError` or `ConfigError`. */
+/**
+ * Reads a listener's TLS configuration. Pass null as `listener` for HTTP, which is not a Kafka listener. Throws
+ * `InvalidValueError` or `ConfigError` if a setting is invalid.
+ */
 export function sslConfig(settings: Settings, listener: string | null, isSasl = false): SslConfig {
   const prefix = listener === null ? '' : listenerPrefix(listener);
   const prefixes = listener === null ? [] : [prefix];
@@ -58,7 +61,8 @@ export function sslConfig(settings: Settings, listener: string | null, isSasl = 
       `${prefix}ssl.engine.factory.class: ${engine} is a Java class, which Samsa cannot load; remove the key.`,
     );
   }
-  // With SASL, only the listener-prefixed key enables client certificates, as in Kafka's SaslChannelBuilder.
+  // On a SASL listener, client certificates are requested only if `ssl.client.auth` is set with the listener's prefix,
+  // as in Kafka's SaslChannelBuilder.
   const requestsCertificates = !isSasl || settings.originals.has(`${prefix}ssl.client.auth`);
   return {
     prefix,

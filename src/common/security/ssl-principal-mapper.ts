@@ -60,8 +60,8 @@ function parseRule(text: string): Rule {
 }
 
 /**
- * Keeps references to missing groups as literal text. Like Kafka, this handles only the first such reference and fails
- * on the second.
+ * Escapes a reference to a group that does not exist, so that it appears as literal text in the result. As in Kafka,
+ * only the first such reference is handled; a second one makes the rule fail.
  */
 function withLiteralReferences(replacement: string, groupCount: number): string {
   if (groupCount === 0) return replacement;

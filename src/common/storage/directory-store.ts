@@ -21,7 +21,7 @@ const UNFINISHED = '.part';
 
 const FULL = ['full', 'Free up space there, or shorten topic retention'] as const;
 const DENIED = ['denied', "Grant the broker's user read and write access there"] as const;
-const OTHER = ['failed', 'Check that it is mounted and works'] as const;
+const OTHER = ['failed', 'Check that the directory is mounted and accessible'] as const;
 const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string]>> = {
   ENOSPC: FULL,
   EDQUOT: FULL,
@@ -35,7 +35,7 @@ export class DirectoryStore implements Store {
   readonly #fs: FileSystem;
   readonly #root: string;
 
-  /** `root` is created by the first `put`. */
+  /** The `root` directory need not exist; the first `put` creates it. */
   constructor(fs: FileSystem, root: string, name: string) {
     this.#fs = fs;
     this.#root = join(root, '.');

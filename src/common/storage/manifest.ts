@@ -1,6 +1,6 @@
 /**
- * A segment's object names and manifest, in the format of Aiven's plugin for Apache Kafka (`ObjectKeyFactory`,
- * `SegmentManifestV1`; ADR 0060).
+ * Defines the object names and the manifest of a remote segment. The format is that of Aiven's tiered storage plugin
+ * for Apache Kafka (`ObjectKeyFactory`, `SegmentManifestV1`; see ADR 0060).
  */
 import { decompress } from '../../../protocol/records/compression.ts';
 import type { TopicIdPartition } from '../../../protocol/topic-partition.ts';
@@ -30,7 +30,10 @@ export interface SegmentDescription extends SegmentName {
   readonly maxTimestampMs: number;
   /** The first offset of each leader epoch within this segment, ascending. */
   readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly offset: number }[];
-  /** True if no transaction was aborted in this segment. False can also mean unknown. */
+  /**
+   * True if no transaction was aborted in this segment. False means either that one was aborted or that this is
+   * unknown.
+   */
   readonly txnIndexEmpty: boolean;
   readonly brokerId: number;
   readonly eventTimestampMs: number;
@@ -66,8 +69,8 @@ export function segmentOfKey({ topic, topicId, partition }: TopicIdPartition, ke
 }
 
 /**
- * Formats the manifest of an uncompressed, unencrypted segment. It duplicates the segment's metadata, in case the
- * metadata topic is lost.
+ * Formats the manifest of an uncompressed, unencrypted segment. The manifest includes a copy of the segment's metadata,
+ * in case the metadata topic is lost.
  */
 export function formatManifest(segment: SegmentDescription, sizeBytes: number, indexes: SegmentIndexes): Buffer {
   let position = 0;
@@ -102,7 +105,10 @@ export function formatManifest(segment: SegmentDescription, sizeBytes: number, i
   return Buffer.from(JSON.stringify(manifest));
 }
 
-/** `where` names the object in error messages. Throws a `StoreError` of kind `invalid`. */
+/**
+ * Parses a segment manifest. Throws a `StoreError` of kind `invalid` if it cannot be used. `where` identifies the
+ * object in error messages.
+ */
 export function parseManifest(bytes: Buffer, where: string): Manifest {
   try {
     const { version, chunkIndex, segmentIndexes, compression, encryption } = JSON.parse(bytes.toString());
@@ -136,7 +142,10 @@ export function parseManifest(bytes: Buffer, where: string): Manifest {
   }
 }
 
-/** The segment metadata in a manifest, which is the only metadata available to a restore. */
+/**
+ * A segment as described by its manifest. The manifest is the only source of metadata when restoring from tiered
+ * storage.
+ */
 export interface StoredSegment
   extends Manifest,
     Pick<SegmentDescription, 'startOffset' | 'endOffset' | 'leaderEpochs' | 'eventTimestampMs'> {
@@ -169,9 +178,14 @@ function count(value: unknown): number {
 }
 
 /**
- * Decodes the plugin's `ChunkSizesBinaryCodec` format, which is zstd-compressed and base64-encoded. It consists of the
- * count, a base value, the delta width, all sizes but the last as deltas from the base, and the last size. A single
- * size follows the count directly.
+ * Decodes a list of chunk sizes in the plugin's `ChunkSizesBinaryCodec` format, which is zstd-compressed and
+ * base64-encoded. The fields are:
+ * - the number of sizes
+ * - a base value
+ * - the width of each delta
+ * - every size except the last, as a delta from the base
+ * - the last size
+ * If there is only one size, it directly follows the count.
  */
 function chunkSizes(text: string): number[] {
   const bytes = decompress('zstd', Buffer.from(text, 'base64'), { maxBytes: MAX_CHUNK_LIST_BYTES });

@@ -22,8 +22,8 @@ export interface StorePorts {
 }
 
 /**
- * Does not contact the store, so a broker can start while the store is down. Throws a `StoreError` for invalid
- * settings.
+ * Opens the configured store without contacting it, so that a broker can start while the store is down. Throws a
+ * `StoreError` if the settings are invalid.
  */
 export async function openStore(settings: StoreSettings, ports: StorePorts): Promise<Store> {
   const url = settings.samsaRemoteStorage ?? '';

@@ -39,8 +39,8 @@ export function responseOf(error: unknown): {
 }
 
 /**
- * Reports only the code and message of an error response, and has no `cause`. The other fields can echo the request,
- * including the session token.
+ * Converts a failed request to a `StoreError`. Only the code and message of the error response are included, and no
+ * `cause` is attached, because the other fields can echo the request, including its session token.
  * @param what the failed action, such as `cannot read KEY in STORE`
  */
 export function requestFailure(what: string, error: unknown): StoreError {

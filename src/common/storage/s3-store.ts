@@ -53,11 +53,17 @@ export interface S3StoreOptions {
   readonly clock: Clock;
 }
 
-/** Each running upload holds one part in memory. S3's minimum is 5 MiB. */
+/**
+ * The part size for multipart uploads. Each upload in progress holds one part in memory. The minimum that S3 allows is
+ * 5 MiB.
+ */
 const PART_BYTES = 8 * PIECE_BYTES;
 const DEFAULT_REGION = 'us-east-1';
 const CONTENT_TYPE = 'application/octet-stream';
-/** The SDK does not retry a part that the server rejects for its checksum. */
+/**
+ * How many times to resend a part that the server rejects because of a checksum mismatch. The SDK does not retry this
+ * error itself.
+ */
 const BAD_DIGEST_RETRIES = 2;
 
 /** The state of one `put`. */
@@ -135,7 +141,8 @@ export class S3Store implements Store {
       } catch (error) {
         const { status, code } = responseOf(error);
         if (status === 416) return Buffer.alloc(0);
-        // A 404 alone can also mean a missing bucket, or a server that is not S3.
+        // Check the error code rather than the status, because a 404 can also mean that the bucket is missing or that
+        // the server is not an S3 server.
         if (code === 'NoSuchKey') return undefined;
         throw error;
       }
@@ -181,7 +188,7 @@ export class S3Store implements Store {
     this.#http.close();
   }
 
-  /** Returns the object's ETag. */
+  /** Uploads an object in multiple parts and returns its ETag. */
   async #putWhole(upload: Upload): Promise<string | undefined> {
     let etag: string | undefined;
     for await (const part of upload.parts) {
@@ -192,7 +199,7 @@ export class S3Store implements Store {
     return etag;
   }
 
-  /** Returns the object's ETag. */
+  /** Uploads an object in multiple parts and returns its ETag. */
   async #putInParts(upload: Upload): Promise<string | undefined> {
     const { key, signal } = upload;
     const object = this.#objectOf(key);
@@ -219,7 +226,7 @@ export class S3Store implements Store {
     }
   }
 
-  /** Returns the part's ETag. */
+  /** Uploads one part and returns its ETag. */
   async #putPart(
     upload: Upload,
     { bytes, md5 }: Part,
@@ -236,7 +243,8 @@ export class S3Store implements Store {
       retry(this.#options.clock, () => put(client, content, sending), delayMs, signal),
     );
     if (!ETag) throw this.#unconfirmed(key, 'the response has no ETag');
-    // With KMS the ETag is not the MD5, but a server that implements KMS also checks Content-MD5.
+    // With KMS encryption, the ETag is not the MD5 of the content. The part still counts as verified, because a server
+    // that implements KMS also checks Content-MD5.
     upload.isVerified &&=
       unquoted(ETag) === md5.toString('hex') || Boolean(ServerSideEncryption?.startsWith('aws:kms'));
     return ETag;
@@ -256,7 +264,8 @@ export class S3Store implements Store {
     request: (client: S3Client, sending: SendOptions) => Promise<T>,
   ): Promise<T> {
     signal?.throwIfAborted();
-    // The SDK caches the credentials. Resolving them first distinguishes STS errors from S3 errors.
+    // Resolve the credentials first, so that an STS error can be told apart from an S3 error. The SDK caches them, so
+    // this is cheap.
     await this.#client.config.credentials().catch((error: unknown) => {
       throw credentialsFailure(error);
     });
@@ -288,7 +297,8 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
     // Without `Expect`, a server that rejects a large body closes the connection before its error can be read.
     expectContinueHeader: PIECE_BYTES,
   });
-  // The signature covers Content-MD5. The SDK would also hash each part with SHA-256, blocking the event loop.
+  // Keep the SDK from hashing each part with SHA-256, which would block the event loop. The body is still protected,
+  // because the signature covers the Content-MD5 header.
   client.middlewareStack.add(
     (next) => (args) => {
       const { headers } = args.request as { headers: Record<string, string> };
@@ -301,7 +311,10 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
   return client;
 }
 
-/** The SDK fails every request if the user has no home directory, even with configured keys. It has no option for that. */
+/**
+ * Sets `HOME` if the user has no home directory. Without one, the SDK fails every request, even if access keys are
+ * configured, and it has no option to prevent that.
+ */
 function ensureHome(): void {
   try {
     homedir();

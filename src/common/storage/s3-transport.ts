@@ -1,6 +1,6 @@
 /**
- * The HTTP handler of the AWS SDK. Unlike the SDK's own, `HttpClient` honours proxies, and downloads into pooled
- * buffers to avoid allocations (ADR 0060).
+ * A replacement for the AWS SDK's HTTP handler, built on `HttpClient`. Unlike the default handler, it honours proxy
+ * settings and downloads into pooled buffers to avoid allocations (ADR 0060).
  */
 import { Readable } from 'node:stream';
 import { PIECE_BYTES } from '../platform/files/file-system.ts';
@@ -41,7 +41,7 @@ export function requestHandler(http: HttpClient, timeoutMs: number) {
         .send({ method, url, headers, body: () => piecesOf(body), timeoutMs, maxBytes, memory, signal })
         .catch((error: unknown) => {
           if (!(error instanceof HttpFailure)) throw error;
-          // The SDK retries errors of this name.
+          // Name the error `TimeoutError`, so that the SDK retries the request.
           throw Object.assign(error, {
             name: 'TimeoutError',
             message: `${error.message}. Check that ${url.origin} is up`,

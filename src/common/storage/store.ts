@@ -18,7 +18,8 @@ export interface PutOptions {
   /** Awaited before each chunk of at most 1 MiB, to limit bandwidth. */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
   /**
-   * Set for a small object that several processes may write concurrently. The last write wins, so it is not read back.
+   * Set this for a small object that several processes may write concurrently. Such an object is not read back for
+   * verification, because another process may already have overwritten it.
    */
   readonly isShared?: boolean;
 }
@@ -43,16 +44,25 @@ export interface Store {
   /** The URL, for error and log messages. It contains no secrets. */
   readonly name: string;
   put(key: string, source: Source, options?: PutOptions): Promise<void>;
-  /** Reads the whole object by default. Returns fewer bytes if the object ends within or before the range. */
+  /**
+   * Reads a byte range of an object, or the whole object if no range is given. Returns fewer bytes than requested if
+   * the object ends before the end of the range.
+   */
   read(key: string, range?: ByteRange, signal?: AbortSignal): Promise<Buffer>;
-  /** Also removes the leftovers of an interrupted `put` of the key. Does nothing if there is no such object. */
+  /**
+   * Deletes an object, along with anything left over from an interrupted `put` of the same key. Does nothing if the
+   * object does not exist.
+   */
   delete(key: string, signal?: AbortSignal): Promise<void>;
   /** The objects whose keys start with `prefix`, in any order. */
   list(prefix: string, signal?: AbortSignal): AsyncIterable<StoredObject>;
   close(): void;
 }
 
-/** `missing`: no such object. `invalid`: wrong settings, or an object that Samsa cannot use. `failed`: any other reason. */
+/**
+ * The kind of a store error. `missing` means that the object does not exist. `invalid` means that the settings are
+ * wrong or that Samsa cannot use the object. `failed` covers anything that no other kind does.
+ */
 export type StoreErrorKind = 'missing' | 'unreachable' | 'denied' | 'full' | 'invalid' | 'failed';
 
 export class StoreError extends Error {
@@ -109,7 +119,7 @@ export class WrittenContent {
     this.#parts.push({ length: part.length, crc: crc32c(part) });
   }
 
-  /** Reads the object back. Throws a `StoreError` if it differs. */
+  /** Reads the object back from the store, and throws a `StoreError` if it differs from what was written. */
   async confirm(store: Store, key: string, signal: AbortSignal | undefined): Promise<void> {
     const memory = Buffer.allocUnsafe(this.#parts[0]?.length ?? 0);
     let position = 0;

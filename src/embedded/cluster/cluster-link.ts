@@ -18,12 +18,15 @@ import {
 } from '../../client/topics.ts';
 import type { EmbeddedLink } from '../link.ts';
 
-/** The client of an embedded cluster. Tracks leaders and coordinators, and retries during failovers. */
+/**
+ * The built-in client of an embedded cluster. It keeps track of leaders and coordinators, and retries requests during
+ * failovers.
+ */
 export class ClusterLink implements EmbeddedLink {
   readonly cluster: Cluster;
   /** Uses separate connections, so that long-polling fetches do not block other requests. */
   readonly #fetcher: Fetcher;
-  /** A pool of producers, since each handles only one delivery at a time. */
+  /** A pool of idle producers. Several are needed, because each producer handles only one delivery at a time. */
   readonly #idleProducers: IdempotentProducer[] = [];
 
   constructor(cluster: Cluster) {

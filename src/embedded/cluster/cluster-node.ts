@@ -23,7 +23,10 @@ import type { BrokerNetwork, ClusterNetwork } from './cluster-network.ts';
 
 const CONTROLLER = 'CONTROLLER';
 const CONTROLLER_PORT = 9093;
-/** A dedicated inter-broker listener, so that brokers need no certificates or passwords even if clients do. */
+/**
+ * The name of a dedicated inter-broker listener. With a listener of their own, brokers need no certificates or
+ * passwords, even if clients do.
+ */
 const BROKERS = 'BROKERS';
 const BROKER_PORT = 9094;
 const DEFAULT_PROTOCOLS = 'PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL';
@@ -43,9 +46,9 @@ export interface ClusterParts {
   readonly settings: Settings;
   readonly network: ClusterNetwork;
   readonly clock: Clock;
-  /** Real time for the brokers. It pauses while the event loop is blocked. */
+  /** The real-time clock that the brokers use. It pauses while the event loop is blocked. */
   readonly nodeClock: Clock;
-  /** `nodeClock`, plus the time by which tests have advanced it. */
+  /** A clock that follows `nodeClock`, plus any time by which tests have advanced it. */
   readonly testClock: AdjustableClock;
   readonly defersHttp: boolean;
   readonly logger: Logger;
@@ -108,12 +111,15 @@ export class ClusterNode implements ClusterBroker {
   #livenessClock: ProcessClock | undefined;
   #launched: LaunchedBroker | undefined;
   readonly #connections: Cluster[] = [];
-  /** The ports bound at the first start, as settings to reuse on restart. */
+  /**
+   * Settings for the ports that were bound when the broker first started, so that it gets the same ports after a
+   * restart.
+   */
   #addresses: Settings = {};
   #address = '';
   /**
-   * Rejects when the simulated process is killed. Callers race against it, since a killed process never settles its own
-   * promises.
+   * A promise that rejects when the simulated process is killed. Callers race their work against it, because the
+   * promises of a killed process never settle.
    */
   #killed: Promise<never> | undefined;
   #rejectKilled: (failure: Error) => void = () => {};
@@ -243,7 +249,10 @@ export class ClusterNode implements ClusterBroker {
     });
   }
 
-  /** Runs a part of `init` through this broker. Rejects if the broker is killed. */
+  /**
+   * Applies the init state through this broker: either all of it (`apply`) or only its topics (`createTopics`). Rejects
+   * if the broker is killed.
+   */
   async runInit(init: Init | undefined, part: 'apply' | 'createTopics'): Promise<void> {
     if (init !== undefined) await Promise.race([init[part](this.broker, this.#running.initOptions), this.#killed]);
   }

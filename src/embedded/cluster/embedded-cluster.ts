@@ -21,7 +21,10 @@ import { type ClusterBroker, type ClusterNode, type ClusterParts, OWN_CLIENT_ID 
 
 /** How long the cluster's built-in client retries a request. */
 const TIMEOUT_MS = 30_000;
-/** The retry backoff. It can be short, since tests have too few clients to overload a broker. */
+/**
+ * The retry backoff. It can be short, because a test does not have enough clients for their retries to overload a
+ * broker.
+ */
 const RETRY_MS = 50;
 /** The startup timeout, generous enough for a busy machine. */
 const START_TIMEOUT_MS = 30_000;
@@ -54,7 +57,10 @@ export interface EmbeddedClusterParts extends ClusterParts {
  */
 export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   readonly brokers: readonly ClusterBroker[];
-  /** The time of all brokers. Advancing it does not affect heartbeats and elections, so it causes no failover. */
+  /**
+   * The clock shared by all brokers. Advancing it does not affect heartbeats or elections, so it never causes a
+   * failover.
+   */
   readonly clock: TestClock;
   /** Cluster-wide faults. With `count: 1`, a single request is affected, whichever broker receives it. */
   readonly faults: ClusterBroker['faults'];
@@ -179,7 +185,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return this.#node(which).stop();
   }
 
-  /** Starts a killed or stopped broker with the same disk and port. Resolves when it is ready. */
+  /** Starts a broker that was killed or stopped, reusing its disk and port. Resolves when the broker is ready. */
   async start(which: BrokerRef): Promise<void> {
     await this.#node(which).start();
   }
@@ -204,8 +210,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * Reconnects an isolated broker, or all of them by default. Resolves once all connected brokers have the same
-   * metadata. Until then, a former leader could serve stale messages to clients.
+   * Reconnects an isolated broker, or all isolated brokers if none is given. Resolves once all connected brokers have
+   * the same metadata. Until then, a former leader could serve stale messages to clients.
    */
   async heal(which?: BrokerRef): Promise<void> {
     const { links } = this.#parts.network;
@@ -265,7 +271,8 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
       createMissingTopics(this.#link, topics),
     ]);
     earlierTopics.add(gone);
-    // A broker with stale metadata would report the records of a deleted topic, and seeding would be skipped.
+    // Wait until all brokers have the new metadata. Otherwise a broker could still report the records of a deleted
+    // topic, and the init state's records would not be written.
     await this.#awaitMetadataSync();
     await this.#applyInit(active);
   }
@@ -277,8 +284,9 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 
   /**
-   * After an isolation, the controller may still have reports of unreachable leaders, or a session that is about to
-   * expire. Either would cause a failover in the next test.
+   * Renews every broker's session with the controller. After a broker was isolated, the controller may still hold
+   * reports of unreachable leaders, or a session that is about to expire. Either would cause a failover in the next
+   * test.
    */
   async #renewSessions(): Promise<void> {
     await Promise.all(
@@ -306,7 +314,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     const node = this.#parts.nodes.find(({ nodeId }) => nodeId === id);
     if (node !== undefined) return node;
     const ids = this.brokers.map(({ nodeId }) => nodeId).join(', ');
-    throw new RangeError(`there is no broker ${id}; the cluster has ${ids}`);
+    throw new RangeError(`there is no broker ${id}; the cluster's broker IDs are ${ids}`);
   }
 
   #activeNode(options: number | WaitOptions | undefined): Promise<ClusterNode> {
@@ -340,7 +348,10 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
   }
 }
 
-/** A clock with the date of `testClock`, whose timers run on `real` and so ignore `advance`. */
+/**
+ * Returns a clock that reports the wall-clock time of `testClock` but runs its timers on `real`, so that `advance` does
+ * not affect them.
+ */
 function realTimers(testClock: Clock, real: Clock): Clock {
   return {
     now: () => testClock.now(),

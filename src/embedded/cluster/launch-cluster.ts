@@ -87,7 +87,8 @@ export async function launchCluster(options: StartClusterOptions & InternalOptio
 
 function clusterConfigs(brokers: number): Settings {
   return {
-    // kafkajs and other clients wait for the in-flight fetch before disconnecting a consumer.
+    // Keep fetches short, because kafkajs and other clients wait for the in-flight fetch to return before they
+    // disconnect a consumer.
     'samsa.fetch.max.wait.ms': 50,
     'samsa.clock.jump.grace.ms': 0,
     'offsets.topic.num.partitions': 1,

@@ -31,8 +31,8 @@ export interface HttpContext {
   /** The authenticated user. Long-running requests must periodically check that the login is still valid. */
   loginOf(request: FastifyRequest): Login;
   /**
-   * Identifies the client to charge for shared resources: the principal or, for an anonymous user, the client's
-   * network.
+   * Identifies the client whose use of shared resources this request counts towards: the principal or, for an anonymous
+   * user, the client's network.
    */
   poolClientOf(request: FastifyRequest): string;
   /** The local client for the request's user. It is closed when the connection closes. */
@@ -40,8 +40,8 @@ export interface HttpContext {
   /** Creates an additional local client, which the caller must close. */
   newClientOf(request: FastifyRequest): LocalClient;
   /**
-   * Runs work that outlives the connection, with a dedicated client. The request keeps its share of the limits until
-   * the work completes, and shutdown waits for it up to a timeout.
+   * Runs work that must continue even if the connection closes, using a dedicated client. The request counts towards
+   * the in-flight limits until the work completes. Shutdown waits for the work, up to a timeout.
    */
   outliving<T>(request: FastifyRequest, serve: (client: LocalClient) => Promise<T>): Promise<T>;
   /** Admits the request under the in-flight limits. Throws BROKER_NOT_AVAILABLE if a limit is reached. */
@@ -50,7 +50,7 @@ export interface HttpContext {
   admitted(request: FastifyRequest): Admitted;
   /** Cached responses to requests with an `Idempotency-Key`. */
   readonly idempotence: Idempotence<UnfinishedProduce>;
-  /** Runs this broker's long-running operation, such as partition balancing. */
+  /** Runs long-running operations, such as partition balancing, on this broker. */
   readonly operations: OperationRunner;
   /**
    * Throws CLUSTER_AUTHORIZATION_FAILED if access is denied. The check is local, because metrics must be available
@@ -60,8 +60,8 @@ export interface HttpContext {
   /** Throws TOPIC_AUTHORIZATION_FAILED if writing is denied. Lets a route fail before doing expensive work. */
   checkMayWrite(request: FastifyRequest, topic: string): void;
   /**
-   * Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED if reading is denied. Call before compiling a
-   * pattern.
+   * Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED if the user may not read the resource. Call this
+   * before compiling a user-supplied pattern.
    */
   checkMayRead(request: FastifyRequest, type: 'TOPIC' | 'GROUP', name: string): void;
   /** Returns this broker's schema registry, loading it on first use. */
@@ -70,6 +70,6 @@ export interface HttpContext {
   onReset(forget: () => Promise<void>): void;
   /** Registers a callback that a graceful shutdown runs and awaits. It must not reject. */
   onStop(finish: () => Promise<void>): void;
-  /** A counter that rotates the first partition of each read, so that no partition starves. */
+  /** Increments a counter that is used to start each read at a different partition, so that no partition is starved. */
   nextTurn(): number;
 }

@@ -24,7 +24,7 @@ export interface Outcome<Unfinished> {
 export interface IdempotenceLimits {
   /** `http.idempotence.max.bytes`: the total size of cached responses and keys. */
   readonly maxBytes: number;
-  /** `http.idempotence.ms` */
+  /** How long a response stays in the cache (`http.idempotence.ms`). */
   readonly keepMs: number;
 }
 
@@ -108,7 +108,7 @@ export class Idempotence<Unfinished = never> {
       if (this.#entries.get(key) !== entry) return { ...responseOf({ response }), isRepeat: false };
       entry.unfinished = unfinished;
       entry.endsMs = this.#clock.monotonic() + this.#limits.keepMs;
-      // The unfinished state is about as large as the request.
+      // Estimate the size of the saved retry state as the size of the request.
       this.#grow(
         entry,
         (response instanceof Error ? 0 : response.text.length) + (unfinished === undefined ? 0 : text.length),
@@ -133,8 +133,8 @@ export class Idempotence<Unfinished = never> {
   }
 
   /**
-   * Removes expired entries, then evicts the largest client's oldest entries until the cache fits its limit. Skips
-   * in-flight requests.
+   * Removes expired entries. While the cache is still over its size limit, evicts the oldest entries of the client that
+   * uses the most memory. Entries of in-flight requests are never removed.
    */
   #forgetOld(): void {
     const nowMs = this.#clock.monotonic();

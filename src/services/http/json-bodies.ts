@@ -37,7 +37,8 @@ export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyPa
 }
 
 /**
- * Returns time slices that abort the work when the connection closes, since its memory is then no longer accounted for.
+ * Returns time slices that abort the work when the connection closes, because the request's memory no longer counts
+ * towards any limit after that.
  */
 export function slicesOf({ socket }: FastifyRequest, scheduler: Scheduler): Slices {
   return scheduler.slices(() => {

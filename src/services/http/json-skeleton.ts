@@ -15,8 +15,8 @@ export interface JsonLimits {
 }
 
 /**
- * Returns the JSON with `0` in place of the objects and arrays that are kept as text, or undefined as soon as a limit
- * is exceeded. Otherwise throws `SyntaxError` if and only if `JSON.parse` would.
+ * Returns the JSON with `0` in place of each object or array that is kept as text. Returns undefined as soon as a limit
+ * is exceeded. Within the limits, it throws `SyntaxError` for exactly the inputs that `JSON.parse` rejects.
  */
 export function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): Steps<string | undefined> {
   /** The closing character of each open object or array. */

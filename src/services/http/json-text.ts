@@ -13,7 +13,10 @@ export class JsonText {
     this.text = withoutSpace(json);
   }
 
-  /** Used only for request fingerprints; `stringify` emits the raw text. */
+  /**
+   * Used only to compute request fingerprints. Responses are serialized with `stringify`, which emits the raw text
+   * instead.
+   */
   toJSON(): { readonly text: string } {
     return { text: this.text };
   }
@@ -25,7 +28,7 @@ export type JsonPath = readonly (string | number)[];
 /** Whether the value at a path is record data, which is kept as raw text. */
 export type IsKept = (path: JsonPath) => boolean;
 
-/** Work that may pause between its steps. */
+/** A computation written as a generator, so that the caller can yield to the event loop between steps. */
 export type Steps<T> = Generator<undefined, T>;
 export const VALUES_PER_STEP = 1024;
 
@@ -127,7 +130,10 @@ export function isDeeperThan(json: string, limit: number): boolean {
   return false;
 }
 
-/** Operates on bytes, because joining a million string slices takes 0.3 s. */
+/**
+ * Removes whitespace between JSON tokens. Works on bytes rather than strings, because joining a million string slices
+ * takes 0.3 s.
+ */
 function withoutSpace(json: string): string {
   if (!/\s/.test(json)) return json;
   const bytes = Buffer.from(json);

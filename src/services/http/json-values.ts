@@ -28,8 +28,9 @@ const BASE64 = /^[A-Za-z0-9+/]*(={0,2})$/;
 const MAX_DEPTH = 1000;
 
 /**
- * Matches each `{"json": …}` in a request, frame or line. Its source text must be kept, so that `toBytes` stores it
- * unchanged. Note that a header can also be named `json`.
+ * Whether the path points to the value of a `{"json": …}` wrapper in a request body, frame or line. The source text of
+ * that value must be kept, so that `toBytes` stores it unchanged. A header that happens to be named `json` is not such
+ * a wrapper.
  */
 export function isJsonValue(path: JsonPath): boolean {
   if (path.at(-1) !== 'json') return false;
@@ -46,7 +47,7 @@ export function toBytes(value: JsonValue | undefined, what: string): Buffer | nu
   return bytes;
 }
 
-/** Null for invalid base64. Padding is optional. */
+/** Decodes base64, with or without padding. Returns null if the text is not valid base64. */
 export function fromBase64(text: string): Buffer | null {
   const padding = BASE64.exec(text)?.[1];
   if (padding === undefined || (padding !== '' && text.length % 4 !== 0) || (text.length - padding.length) % 4 === 1) {

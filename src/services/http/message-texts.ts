@@ -8,7 +8,10 @@ import type { DecodedMessage } from '../schema-registry/wire.ts';
 import type { ValueFormat } from './json-values.ts';
 import { messageBytes, toJsonMessage } from './messages.ts';
 
-/** A message of this size blocks the event loop for at most a few milliseconds, typically 0.1 ms. */
+/**
+ * Messages up to this size are converted on the event loop, which typically takes 0.1 ms and at most a few
+ * milliseconds.
+ */
 const LOOP_BYTES = 64 * 1024;
 
 interface WithMessage {

@@ -19,7 +19,7 @@ export interface NewestReaderOptions {
   /** The offset range to read in each partition; `end` is exclusive. */
   readonly ranges: ReadonlyMap<number, { readonly start: number; readonly end: number }>;
   readonly isolation: Isolation;
-  /** Accounts for messages that are buffered while newer messages from other partitions are returned. */
+  /** Tracks the memory used by messages that stay buffered while newer messages from other partitions are returned. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
 }
 
@@ -97,7 +97,8 @@ export class NewestReader implements MessageReader {
     const { clock, slices } = this.#options;
     const endMs = clock.monotonic() + MAX_READ_MS;
     const startOffsets = this.offsets;
-    // Ignore the deadline until an offset has moved. Otherwise the next request would repeat the same fetches.
+    // Ignore the deadline until the read has advanced in at least one partition. Otherwise the client's next request
+    // would repeat the same fetches.
     const hasTime = (): boolean =>
       clock.monotonic() < endMs ||
       [...this.offsets].every(([partition, offset]) => offset === startOffsets.get(partition));
@@ -142,7 +143,7 @@ export class NewestReader implements MessageReader {
   async #fetch(tails: readonly Tail[], { maxMessages: wanted, maxBytes, signal, wants }: ReadLimits): Promise<void> {
     const { client, topic, isolation } = this.#options;
     const maxPartitionBytes = Math.max(MIN_PARTITION_BYTES, Math.ceil(maxBytes / tails.length));
-    // Fetch one extra message to detect whether more exist.
+    // Fetch one message more than needed, to find out whether any messages remain.
     const maxMessages = wanted + 1;
     for (const tail of tails) tail.span ||= Math.ceil(wanted / this.#tails.size) + 1;
     const fetched = await client.fetch({
@@ -158,7 +159,7 @@ export class NewestReader implements MessageReader {
       signal,
       wants,
     });
-    // A fetch returns at least one batch if any exists, so no progress means no data.
+    // A fetch always returns at least one batch if there is one, so if no offset advanced, there is nothing to read.
     const isNothingThere = fetched.every(
       ({ fetchOffset, nextOffset, error }) => error === null && nextOffset === fetchOffset,
     );
@@ -219,12 +220,13 @@ function takeMessages(tail: Tail, fetched: FetchedPartition, limits: FetchLimits
 }
 
 /**
- * Handles a fetch that stopped before the end of the unread range. If it hit a limit, the window shrinks to fit.
- * Otherwise a gap or a large batch follows, and the next fetch starts there.
+ * Handles a fetch that stopped before the end of the unread range. If the fetch hit a size or count limit, the window
+ * is shrunk to stay within that limit. Otherwise the fetch stopped at an offset gap or a large batch, and the next
+ * fetch starts there.
  */
 function narrowSpan(tail: Tail, fetched: FetchedPartition, limits: FetchLimits): void {
   const { messages, leftOut, bytes, fetchOffset, nextOffset } = fetched;
-  // Other partitions used up the fetch limit.
+  // Nothing was fetched from this partition, because other partitions used up the fetch's size limit.
   if (nextOffset === fetchOffset) return;
   const rest = tail.end - nextOffset;
   const isFull = bytes > limits.maxBytes / 2 || messages.length + leftOut >= limits.maxMessages;
@@ -232,7 +234,10 @@ function narrowSpan(tail: Tail, fetched: FetchedPartition, limits: FetchLimits):
   else tail.span = hasManyHeaders(messages) ? Math.min(rest, messages.length) : rest;
 }
 
-/** Many headers can cut a fetch short well before its byte and message limits. */
+/**
+ * Whether the messages have so many headers that the fetch may have been truncated before reaching its byte or message
+ * limit.
+ */
 function hasManyHeaders(messages: readonly ConsumedMessage[]): boolean {
   return messages.reduce((sum, { headers }) => sum + headers.length, 0) >= MANY_HEADERS;
 }
@@ -245,7 +250,8 @@ function fittingMessages(
   { messages, leftOut, bytes, fetchOffset, nextOffset }: FetchedPartition,
   { maxMessages, maxBytes }: FetchLimits,
 ): number {
-  // Aborted messages are not counted, so fall back to the offset range.
+  // Aborted messages are not included in the message count, so if that count is zero, use the number of offsets
+  // instead.
   const averageBytes = bytes / (messages.length + leftOut || nextOffset - fetchOffset);
   return Math.max(1, Math.min(maxMessages, Math.floor(maxBytes / 2 / averageBytes)));
 }

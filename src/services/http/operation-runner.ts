@@ -60,7 +60,7 @@ export class OperationRunner {
     const login = context.loginOf(request);
     const checkLogin = (): void => {
       if (login.holds()) timer = clock.after(LOGIN_CHECK_MS, checkLogin);
-      else void this.stop('the login that started it is no longer valid');
+      else void this.stop('the login of the user who started the operation is no longer valid');
     };
     let timer = clock.after(LOGIN_CHECK_MS, checkLogin);
     const end = (state: Operation['state'], error: string | null): void => {

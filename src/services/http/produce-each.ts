@@ -4,8 +4,8 @@ import type { Message } from '../../client/messages.ts';
 import type { ProduceOptions } from '../../client/producer.ts';
 
 /**
- * Produces streamed records, which fail independently. Returns a result per record, or an error if the record is
- * invalid or the topic is not writable.
+ * Produces records that arrived on a stream; one failing record does not affect the others. Returns one entry per
+ * record: its result, or an error if the record is invalid or the topic is not writable.
  */
 export async function produceEach(
   client: LocalClient,

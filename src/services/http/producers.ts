@@ -5,8 +5,8 @@ import type { LocalClient } from '../../client/local/local-client.ts';
 export interface ProducerLease {
   readonly producer: IdempotentProducer;
   /**
-   * Returns the producer to the pool. Call only if every record's result is known, so that its sequence numbers match
-   * the log's.
+   * Returns the producer to the pool. Call this only if the outcome of every record is known; otherwise the producer's
+   * sequence numbers might not match those in the log.
    */
   release(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Parses the JSON in request bodies and WebSocket messages, and rejects names that could cause hash collisions (ADR
- * 0075).
+ * Parses the JSON in request bodies and WebSocket messages. Rejects names that are long enough to cause hash collisions
+ * (ADR 0075).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
@@ -14,7 +14,10 @@ const MIN_SCANNED_LENGTH = 128 * 1024;
 /** These limits exclude record data. They allow 10,000 records with 20 values and two unique property names each. */
 const MAX_VALUES = 200_000;
 const MAX_NAMES = 20_000;
-/** The limits scale with the input length once it exceeds this size, the default `http.request.max.bytes`. */
+/**
+ * For input longer than this (the default `http.request.max.bytes`), the limits above grow in proportion to the input
+ * length.
+ */
 const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
 
 /** Properties that hold data, and so are exempt from the name length limit. */

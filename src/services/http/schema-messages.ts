@@ -9,8 +9,8 @@ import type { HttpContext } from './context.ts';
 import type { MessageReader, ReadLimits } from './topic-reader.ts';
 
 /**
- * Holds the request's share of the in-flight limits until `work` settles. Otherwise clients could queue unlimited tasks
- * by disconnecting.
+ * Keeps counting the request towards the in-flight limits until `work` settles. Otherwise a client could queue an
+ * unlimited number of tasks by disconnecting after each request.
  */
 export function holdingShare<T>(request: FastifyRequest, context: HttpContext, work: () => Promise<T>): Promise<T> {
   const result = work();
@@ -47,8 +47,8 @@ export function decoding(reader: MessageReader, request: FastifyRequest, context
 }
 
 /**
- * Whether the batches contain schema-encoded records, which a search cannot prefilter by raw bytes. A batch has a
- * single producer, so only its first value is checked.
+ * Whether the batches contain schema-encoded records, in which case a search cannot filter them by their raw bytes. All
+ * records in a batch come from one producer, so only the first value of each batch is checked.
  */
 function hasSchemas(bytes: Buffer): boolean {
   for (const batch of batches(bytes)) {

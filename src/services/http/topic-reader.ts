@@ -29,7 +29,7 @@ export interface ReadLimits {
   readonly maxBytes: number;
   /** How long to wait for the first message. */
   readonly maxWaitMs: number;
-  /** Selects the partition that is read first. */
+  /** A rotating counter that determines which partition is read first. */
   readonly turn: number;
   readonly signal?: AbortSignal | undefined;
   /** See `FetchOptions.wants`. */
@@ -89,7 +89,7 @@ export class TopicReader implements MessageReader {
     if (this.#hasRest) return true;
     const isAtEnd = this.#unfinished().every(([partition, offset]) => offset >= (this.#ends.get(partition) ?? 0));
     if (isAtEnd) return false;
-    // The remaining offsets may hold only transaction markers.
+    // Try to read a message, because the remaining offsets may contain only transaction markers.
     const next = await this.read({ maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 }).catch(tooLarge);
     if (next instanceof KafkaError) return true;
     this.unread(next);
@@ -118,7 +118,7 @@ export class TopicReader implements MessageReader {
       const responses = await client.fetch({
         partitions: order.map(([partition, offset]) => ({ topic, partition, offset })),
         maxBytes: limits.maxBytes,
-        // Fetch one extra message to detect whether more exist.
+        // Fetch one message more than needed, to find out whether any messages remain.
         maxMessages: limits.maxMessages + 1,
         maxWaitMs: Math.max(0, Math.ceil(deadlineMs - clock.monotonic())),
         ...(isolation === undefined ? {} : { isolation }),
@@ -189,7 +189,10 @@ export async function startingOffsets(
   const partitions = wanted ?? all;
   const missing = partitions.find((partition) => !all.includes(partition));
   if (missing !== undefined) {
-    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${missing}; it has ${all.length}`);
+    throw new KafkaError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `${topic} has no partition ${missing}; its partition count is ${all.length}`,
+    );
   }
   if (offset === 'earliest') return client.listOffsets(topic, partitions, EARLIEST_TIMESTAMP);
   if (offset === 'latest') return client.listOffsets(topic, partitions, LATEST_TIMESTAMP, isolation);
@@ -205,7 +208,7 @@ export async function startingOffsets(
   if (unknownPartition !== undefined) {
     throw new KafkaError(
       'UNKNOWN_TOPIC_OR_PARTITION',
-      `${topic} has no partition ${unknownPartition}; it has ${all.length}`,
+      `${topic} has no partition ${unknownPartition}; its partition count is ${all.length}`,
     );
   }
   const others = partitions.filter((partition) => !known.has(partition));

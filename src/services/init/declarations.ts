@@ -1,4 +1,7 @@
-/** Validates the declared state and converts it to request parameters. All checks that need no broker are done here. */
+/**
+ * Validates the declared state (the content of an init file) and converts it to request parameters. Every check that
+ * does not require a running broker is done here.
+ */
 import { resolve } from 'node:path';
 import { Ajv } from 'ajv';
 import {
@@ -28,7 +31,7 @@ import type { InitAcl, InitSchema, InitState, InitTopic } from './init-state.ts'
 import { type Path, placeIn, type Source } from './source.ts';
 
 export interface Declared {
-  /** The prefix for errors about this declaration, or about a path within it. */
+  /** Returns the source location of this declaration, or of a path within it, for use as an error message prefix. */
   place(...path: Path): string;
 }
 
@@ -71,7 +74,7 @@ export async function declarationsOf(source: Source): Promise<Declarations> {
     topics: topics.map((topic, at) => declaredTopic(topic, placeAt('topics', at))),
     configs: Object.entries(configs).map(([name, value]) => {
       const place = placeAt('configs', name);
-      // As in Kafka, the broker would store an unknown dynamic config without complaint.
+      // Check the name here, because the broker, like Kafka, would accept and store an unknown dynamic config.
       const isKnown = name.startsWith('listener.name.') || (findBrokerKey(name) ?? findThrottleKey(name)) !== undefined;
       if (!isKnown) throw new InitError(`${place()} is not a broker config`);
       return { place, name, value: plainValue(name, String(value)) };
@@ -102,7 +105,7 @@ function validated(source: Source): InitState {
   const path = instancePath.split('/').slice(1);
   const indexed = path.map((name) => (/^\d+$/.test(name) ? Number(name) : name));
   if (path[0] === 'users' && path[2] === 'password') {
-    throw new InitError(`${placeIn(source, indexed)} must be quoted text that is not empty`);
+    throw new InitError(`${placeIn(source, indexed)} must be a non-empty quoted string`);
   }
   const location = source.locate([...indexed, ...(params.additionalProperty ? [params.additionalProperty] : [])]);
   throw new InitError(`${location}: ${invalid(validate.errors, 'the declared state').message}`);
@@ -127,7 +130,7 @@ function declaredTopic(topic: InitTopic, place: Declared['place']): DeclaredTopi
     records: records.map(({ key, value, headers, partition, timestamp }, at) => {
       const convert = (): Message => {
         if (partition !== undefined && partitions !== undefined && partition >= partitions) {
-          throw new RangeError(`${name} has no partition ${partition}; it has ${partitions}`);
+          throw new RangeError(`${name} has no partition ${partition}; its partition count is ${partitions}`);
         }
         const list = toHeaders(headers, 'headers');
         if (list.some(isScheduleHeader)) throw new TypeError('a seed record cannot be delayed; remove the header');

@@ -4,9 +4,9 @@ import { updateConfig } from '../schema-registry/settings.ts';
 import type { DeclaredSchema } from './declarations.ts';
 
 /**
- * Registers a schema unless its subject has ever had this version. Registering it again would revive a deleted version
- * as the latest one. Resolves to false if that version exists with different content.
- * @param version the position of the schema among those declared for its subject, starting at 1
+ * Registers a schema, unless its subject already has or once had this version number; registering a deleted version
+ * again would bring it back as the latest version. Resolves to false if the version exists with different content.
+ * @param version the 1-based position of the schema among those declared for its subject
  */
 export async function registerIfMissing(
   registry: SchemaRegistry,

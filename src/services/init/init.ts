@@ -1,4 +1,7 @@
-/** `--init FILE`: creates the declared state that is missing, and never changes what exists (ADR 0105). */
+/**
+ * Implements `--init FILE`: creates the declared resources that are missing, and never changes existing ones (ADR
+ * 0105).
+ */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { createAcls } from '../../admin/acls.ts';
@@ -30,7 +33,10 @@ export interface InitBroker extends Pick<BrokerFacade, 'localClient' | 'schedule
 
 export interface ApplyOptions {
   readonly clientId: string;
-  /** The listener on which other brokers are reached. Advertised client addresses may not work between brokers. */
+  /**
+   * The listener to use when connecting to other brokers, since the addresses advertised to clients may not be
+   * reachable from a broker.
+   */
   readonly listenerName: string;
   /** Whether other brokers may still be starting. If so, wait until there are enough for the replication factor. */
   readonly expectsBrokers?: boolean;
@@ -42,15 +48,17 @@ const BROKERS_TIMEOUT_MS = 300_000;
 const LEADERS_TIMEOUT_MS = 30_000;
 const MAX_BACKOFF_MS = 500;
 const MIN_ISR = 'min.insync.replicas';
-const SUPER_USER_ADVICE = 'declared state is applied as the first of super.users, so set super.users=User:admin';
+const SUPER_USER_ADVICE =
+  'declared state is applied as the first user listed in super.users, so set super.users=User:admin';
 
 export class Init {
   readonly #declared: Declarations;
 
   /**
-   * Reads and validates the state. Rejects with an `InitError` that gives the location of the first error.
+   * Reads and validates the declared state. Rejects with an `InitError` that gives the location of the first error.
    * @param given the path of an init file, or its content
-   * @param env its `KAFKA_CREATE_TOPICS` adds the topics that `given` does not declare
+   * @param env the environment. Topics in its `KAFKA_CREATE_TOPICS` variable are added unless `given` already declares
+   * them.
    */
   static async load(given: string | InitState = {}, env: NodeJS.ProcessEnv = {}): Promise<Init> {
     const declared = await declarationsOf(typeof given === 'string' ? await fileSource(given) : objectSource(given));
@@ -63,7 +71,10 @@ export class Init {
     this.#declared = declared;
   }
 
-  /** Creates everything that is missing. Several brokers may do so concurrently, and again after a crash. */
+  /**
+   * Creates every declared resource that is missing. It is safe for several brokers to run this concurrently, or to run
+   * it again after a crash.
+   */
   apply(broker: InitBroker, options: ApplyOptions): Promise<void> {
     return this.#run(broker, options, (run) => run.all());
   }
@@ -119,7 +130,8 @@ function checkSettings({ topics, schemas, acls: [acl] }: Declarations, settings:
     const fix = 'set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users';
     throw new InitError(`${acl.place()} would have no effect without an authorizer; ${fix}`);
   }
-  // Without a super user, the ACLs created by the first start could lock out the next start.
+  // Without a super user, the ACLs created during the first startup could deny the broker permission to apply the
+  // declared state on the next startup.
   if (superUserOf(settings) === undefined) throw new InitError(`${acl.place()}: ${SUPER_USER_ADVICE}`);
 }
 
@@ -183,7 +195,8 @@ class InitRun {
   async #setConfigs(): Promise<void> {
     const { cluster } = this.#client;
     const resource = { type: ConfigResourceType.BROKER, name: '' };
-    // KIP-966 stores the static value as a cluster-wide config when the cluster is formatted.
+    // When a cluster is formatted, the static `min.insync.replicas` is stored as a cluster-wide dynamic config
+    // (KIP-966).
     const initialMinIsr = this.#broker.settings.originals.get(MIN_ISR) ?? '1';
     for (const config of this.#declared.configs) {
       const { name, value } = config;
@@ -219,7 +232,8 @@ class InitRun {
       const { brokers, topics } = await cluster.metadata([topic]);
       if (topics[0]!.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return;
       this.#createdTopics.add(topic);
-      // The topic gets one replica per live broker, so the first broker to start must not create it alone.
+      // The schemas topic gets at most one replica per live broker, so the first broker to start must wait for the
+      // others before creating it.
       const wanted = Number(this.#broker.settings.text('default.replication.factor'));
       if (brokers.length >= wanted) return;
       const why = `default.replication.factor is ${wanted}, but the number of live brokers is ${brokers.length}`;
@@ -260,7 +274,10 @@ class InitRun {
     return values.encodeAll(topic.records, topic, { maxBytes: 2 ** 31, where: (at) => `records[${at}].` });
   }
 
-  /** An offline partition of an existing topic must not keep a broker from restarting. */
+  /**
+   * Runs `work`, but only logs a warning if it fails because an existing topic has an offline partition. An offline
+   * partition must not prevent a broker from restarting.
+   */
   async #unlessOffline(topic: string, work: () => Promise<void>): Promise<void> {
     try {
       await work();
@@ -299,14 +316,19 @@ class InitRun {
   }
 
   #warnKept({ place }: Declared, difference: string): void {
-    this.#logger.warn({}, `${place()}: ${difference}; keeping it, since declared state never changes what exists`);
+    this.#logger.warn(
+      {},
+      `${place()}: ${difference}; leaving it unchanged, because declared state never modifies existing resources`,
+    );
   }
 }
 
 function adviceFor(error: string): string {
   if (error.endsWith('_AUTHORIZATION_FAILED')) return `; ${SUPER_USER_ADVICE}`;
   const isTooLarge = error === 'MESSAGE_TOO_LARGE' || error === 'RECORD_LIST_TOO_LARGE';
-  return isTooLarge ? "; a partition's seed records are one batch, so raise the topic's max.message.bytes" : '';
+  return isTooLarge
+    ? "; all seed records for a partition are written as one batch, so raise the topic's max.message.bytes"
+    : '';
 }
 
 /** The broker normalizes lists and numbers: `compact, delete` becomes `compact,delete`, and `1` may become `1.0`. */

@@ -13,9 +13,10 @@ import { partitionForKey } from '../../client/partitioner.ts';
 import type { DeclaredTopic } from './declarations.ts';
 
 /**
- * Makes one attempt; call it again after a transient failure. Each partition gets one batch, so it has either all of
- * its seed records or none. A topic that has ever had other records is left unchanged.
- * @param encode applies the topic's schemas to its records
+ * Makes one attempt to write a topic's seed records; call it again after a transient failure. Each partition's records
+ * are written as one batch, so a partition has either all of its seed records or none. A topic that has ever contained
+ * other records is left unchanged.
+ * @param encode encodes the records with the topic's schemas
  */
 export async function seedRecords(
   cluster: Cluster,
@@ -26,7 +27,8 @@ export async function seedRecords(
   throwIfFailed(metadata, `topic ${topic}`);
   const partitions = metadata.partitions.map((_, partition) => ({ topic, partition }));
   const { found, failure } = await listOffsetsOnce(cluster, partitions, LATEST_TIMESTAMP);
-  // End offsets never decrease, so this check stays valid after retention, and even if some partitions are offline.
+  // The sum of the end offsets shows whether the records were already written. End offsets never decrease, so this
+  // works even after retention has deleted records or while some partitions are offline.
   if ([...found.values()].reduce((sum, offset) => sum + offset, 0) >= records.length) return;
   if (failure !== undefined) throw failure;
 
@@ -36,7 +38,10 @@ export async function seedRecords(
     const record = toRecord(message, nowMs);
     const partition = message.partition ?? (record.key ? partitionForKey(record.key, partitions.length) : 0);
     if (partition >= partitions.length) {
-      throw new KafkaError('INVALID_REQUEST', `${topic} has no partition ${partition}; it has ${partitions.length}`);
+      throw new KafkaError(
+        'INVALID_REQUEST',
+        `${topic} has no partition ${partition}; its partition count is ${partitions.length}`,
+      );
     }
     batches[partition]!.push(record);
   }

@@ -22,7 +22,7 @@ export function objectSource(content: unknown): Source {
   return { content, directory: '.', locate: () => 'init' };
 }
 
-/** Reads YAML, which includes JSON. */
+/** Reads a YAML or JSON file. JSON needs no separate parser, because it is a subset of YAML. */
 export async function fileSource(file: string): Promise<Source> {
   const text = await readTextFile(file).catch((cause: Error) => {
     throw new InitError(`cannot read the init file ${file}: ${cause.message}`, { cause });
@@ -33,7 +33,7 @@ export async function fileSource(file: string): Promise<Source> {
     const { line, col } = lineCounter.linePos(offset);
     return `${file}:${line}:${col}`;
   };
-  // Pretty errors quote the surrounding lines, which may contain passwords.
+  // Disable `prettyErrors`, which would quote the surrounding lines in error messages and could reveal passwords.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true });
   const [problem] = [...document.errors, ...document.warnings];
   if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${problem.message}`);
@@ -84,7 +84,7 @@ export function environmentSource(env: NodeJS.ProcessEnv): Source {
   return { content: { topics }, directory: '.', locate: ([, at]) => `KAFKA_CREATE_TOPICS "${entries[Number(at)]}"` };
 }
 
-/** For example, `init.yaml:3:5: topics[0].name`. */
+/** Formats a location for an error message, such as `init.yaml:3:5: topics[0].name`. */
 export function placeIn(source: Source, path: Path): string {
   const names = path.map((name, at) => (typeof name === 'number' ? `[${name}]` : at === 0 ? name : `.${name}`));
   return `${source.locate(path)}: ${names.join('')}`;

@@ -35,11 +35,14 @@ export type RuleSet = { readonly [Key in Phase]?: readonly Rule[] | undefined } 
   readonly enableAt?: string | undefined;
 };
 
-/** The metadata property that records a schema's version, so that the same text can be registered as a new version. */
+/**
+ * The metadata property that records a schema's version number. Setting it allows the same schema text to be registered
+ * again as a new version.
+ */
 const VERSION = 'confluent:version';
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,63}$/u;
 
-/** Undefined unless the value is an object. */
+/** Converts a JSON value to a rule set. Returns undefined if the value is not an object. */
 export function readMetadata(value: unknown): Metadata | undefined {
   if (!isObject(value)) return undefined;
   return {
@@ -49,7 +52,7 @@ export function readMetadata(value: unknown): Metadata | undefined {
   };
 }
 
-/** Undefined unless the value is an object. */
+/** Converts a JSON value to a rule set. Returns undefined if the value is not an object. */
 export function readRuleSet(value: unknown): RuleSet | undefined {
   if (!isObject(value)) return undefined;
   const rulesOf = (list: unknown): Rule[] | undefined => (isList(list) ? list.map(readRule) : undefined);
@@ -114,7 +117,7 @@ function problemOf({ name = '', kind, mode, type, onSuccess, onFailure }: Rule, 
   if (kind !== 'TRANSFORM' && kind !== 'CONDITION') return 'needs the kind TRANSFORM or CONDITION';
   if (!modes.includes(mode)) return `is in ${phase}, so its mode must be one of ${modes.join(', ')}`;
   const hasTwoActions = [onSuccess, onFailure].some((each) => each?.includes(','));
-  return hasTwoActions && mode !== modes[2] ? `has two actions, which needs the mode ${modes[2]}` : undefined;
+  return hasTwoActions && mode !== modes[2] ? `has two actions, so its mode must be ${modes[2]}` : undefined;
 }
 
 export function rulesOf(ruleSet: RuleSet | undefined): Rule[] {

@@ -26,7 +26,8 @@ export function deleteSubject(state: RegistryState, subject: string, isPermanent
   checkWritable(state, subject);
   const deleting = isPermanent ? all : live;
   checkUnreferenced(state, deleting, isPermanent);
-  // Compaction keeps only the latest DELETE_SUBJECT record, so it must also cover previously deleted versions.
+  // Compaction keeps only the latest DELETE_SUBJECT record for a subject, so this record must also cover the versions
+  // that were deleted earlier.
   const records = isPermanent
     ? [...permanentDeletion(state, all), ...settingsDeletion(state, subject)]
     : [subjectRecord('DELETE_SUBJECT', subject, { version: all.at(-1)!.version })];

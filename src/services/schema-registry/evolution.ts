@@ -15,8 +15,9 @@ const MAX_MESSAGES = 20;
 const MAX_SHOWN_LENGTH = 10_000;
 
 /**
- * The reasons why a schema is incompatible, in Confluent's message format. Empty if it is compatible.
- * @param earlier oldest first; non-transitive levels check only the last version
+ * Returns the reasons why a schema is incompatible, in Confluent's message format, or an empty list if it is
+ * compatible.
+ * @param earlier the earlier versions, oldest first. Non-transitive compatibility levels check only the last one.
  */
 export async function incompatibilities(
   parser: SchemaParser,
@@ -45,8 +46,8 @@ export async function incompatibilities(
 }
 
 /**
- * Checks the `confluent:reserved` property: top-level fields must not use a reserved name, and later versions must keep
- * the reservations.
+ * Checks the `confluent:reserved` property. A top-level field must not use a reserved name, and a name that the
+ * previous version reserves must stay reserved.
  */
 async function reservationProblems(
   parser: SchemaParser,
@@ -60,7 +61,7 @@ async function reservationProblems(
   const used = await parser.run(findFields, { source: candidate.parsed.source, names: [...reserved] });
   return [
     ...removed.map((name) => `The old schema reserves the field ${name} in its metadata, and the new schema does not.`),
-    ...used.map((name) => `The new schema has the field ${name}, which its metadata reserves.`),
+    ...used.map((name) => `The new schema has a field named ${name}, but its metadata reserves that name.`),
   ];
 }
 

@@ -1,5 +1,6 @@
 /**
- * Collects a schema's references and parses it in the sandbox. The event loop never holds a parsed schema (ADR 0077).
+ * Collects a schema's references and parses the schema in the sandbox. Parsed schemas never leave the sandbox, so the
+ * main thread does not hold them (ADR 0077).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Sandbox, SandboxError, type Task, type TaskOptions } from '../../common/platform/workers/sandbox.ts';
@@ -58,7 +59,10 @@ export class SchemaParser {
     return { source, ...(await this.run(prepareSchema, { source, normalize, isNew, previous })) };
   }
 
-  /** The identity of a stored version. Undefined if another registry accepted it but Samsa cannot parse it. */
+  /**
+   * Returns the comparison key of a stored version, or undefined if Samsa cannot parse the version, which can happen if
+   * another registry wrote it.
+   */
   async identityOf(state: RegistryState, stored: SchemaVersion, kind: IdentityKind): Promise<string | undefined> {
     const known = this.#identities.get(stored) ?? {};
     this.#identities.set(stored, known);
@@ -68,13 +72,16 @@ export class SchemaParser {
     return identity;
   }
 
-  /** Rejects with INVALID_SCHEMA if the task exceeds a sandbox limit. That result is never cached. */
+  /**
+   * Runs a task in the sandbox. Rejects with INVALID_SCHEMA if the task exceeds a sandbox limit; such a failure is
+   * never cached.
+   */
   async run<Input, Output>(task: Task<Input, Output>, input: Input): Promise<Output> {
     const attempt = () => this.#sandbox.run(task, input, this.#options);
     try {
       return await attempt().catch((failure: unknown) => {
-        // Other clients' cached schemas may have filled the heap. The failure discarded them along with the thread, so
-        // retry once.
+        // The heap may have been full of schemas cached for other clients. The failure terminated the thread and
+        // emptied its cache, so retry once.
         if (failure instanceof SandboxError && failure.code === 'OUT_OF_MEMORY') return attempt();
         throw failure;
       });
@@ -126,7 +133,7 @@ function referencesOf(
         throw invalidSchema(`reference ${name} has schema type ${target.schemaType}, expected ${content.schemaType}`);
       length += target.schema.length;
       if (depth > MAX_DEPTH || names.size > MAX_REFERENCES || length > MAX_LENGTH_WITH_REFERENCES) {
-        throw invalidSchema('it has too many references, or they are too long');
+        throw invalidSchema('it has too many references, or the referenced schemas are too long');
       }
       visit(target.subject, target, depth + 1);
       found.push({ name, text: target.schema });

@@ -68,7 +68,7 @@ export function checkUnreferenced(
   }
 }
 
-/** The records that remove versions and prevent their IDs from being reused. */
+/** Returns the records that permanently delete the versions and prevent their IDs from being reused. */
 export function permanentDeletion(state: RegistryState, versions: readonly SchemaVersion[]): StoreRecord[] {
   if (versions.length === 0) return [];
   return [highestIdsRecord(state.highestIds), ...versions.flatMap((each) => state.tombstones(schemaKey(each)))];

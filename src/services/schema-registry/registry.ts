@@ -1,4 +1,4 @@
-/** A Confluent-compatible schema registry. It needs only a Kafka client for the cluster. */
+/** A Confluent-compatible schema registry. It accesses the cluster only through a Kafka client. */
 import type { Cluster } from '../../client/cluster.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Sandbox, TaskOptions } from '../../common/platform/workers/sandbox.ts';
@@ -46,7 +46,8 @@ type Prepared = Candidate & SchemaRequest;
 /** The wire format stores the ID in 32 bits. */
 const MAX_ID = 2 ** 31 - 1;
 /**
- * The sandbox owner for schema changes. Changes run one at a time, so they must not wait behind a client's other tasks.
+ * The owner under which schema changes run in the sandbox. They have their own owner because changes run one at a time,
+ * so a change that was queued behind one client's other tasks would delay all changes.
  */
 const CHANGES_OWNER = 'schema changes';
 
@@ -75,8 +76,8 @@ export class SchemaRegistry {
    */
   async register(cluster: Cluster, request: SchemaRequest, checkMayWrite?: () => void): Promise<SchemaVersion> {
     checkSubject(request.subject);
-    // Check for an existing version first: producers re-register on every start, which must not need write permission
-    // or wait for other changes.
+    // Check for an existing version first. Producers register their schema again on every startup, and doing so must
+    // not require write permission or wait for other changes.
     const state = await this.store.read(cluster);
     const known = await this.registered(state, request);
     if (known !== undefined) return known;
@@ -98,7 +99,8 @@ export class SchemaRegistry {
     for (const each of existing) {
       const prepared = await this.#prepare(state, { ...request, subject: each, id: undefined }, false).catch(
         (failure: unknown) => {
-          // Ignore failures in other contexts: the schema's references may exist only in the requested one.
+          // Ignore failures in other contexts, because the schemas that this one references may exist only in the
+          // requested context.
           if (each === subject || !(failure instanceof RegistryError)) throw failure;
         },
       );
@@ -221,14 +223,17 @@ export class SchemaRegistry {
     }
     const candidates = version === undefined ? versions : version === LATEST ? versions.slice(-1) : [];
     const found = await this.#find(state, prepared, candidates);
-    // An existing version matches only if it already has everything that the config adds, such as a field encryption
-    // rule.
+    // An existing version matches only if it already includes all metadata and rules that the config would add, such as
+    // a field encryption rule.
     const isComplete = found !== undefined && hasSameParts(found, withConfig(state, found));
     if (isComplete || version !== undefined) return isComplete ? found : undefined;
     return this.#find(state, inherit(state, prepared), candidates);
   }
 
-  /** The newest of `versions` that has this schema. Its text may differ, for example if another registry wrote it. */
+  /**
+   * Returns the newest of `versions` that is equivalent to the given schema. The stored text may be formatted
+   * differently, for example if another registry wrote it.
+   */
   async #find(
     state: RegistryState,
     wanted: Prepared,

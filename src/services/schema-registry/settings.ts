@@ -1,6 +1,6 @@
 /**
- * Configs and modes. A scope is a subject, a context (`:.staging:`), or the default context (the empty name). Unset
- * values are inherited from the scope's context, then from the global context.
+ * Registry configs and modes. Each applies to a scope, which is a subject, a context (such as `:.staging:`), or the
+ * default context (the empty name). Unset values are inherited from the scope's context, then from the global context.
  */
 import { checkedMetadata, checkedRuleSet } from './contracts.ts';
 import { RegistryError, unsupported } from './errors.ts';
@@ -15,7 +15,7 @@ const LEVELS = ['NONE', ...['BACKWARD', 'FORWARD', 'FULL'].flatMap((level) => [l
 const MODES = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'];
 const DEFAULT_CONFIG = { compatibilityLevel: 'BACKWARD' };
 
-/** Returns the value to store, or throws. */
+/** Validates a setting and returns the value to store. Throws if the value is invalid. */
 type Check = (value: unknown, name: string) => unknown;
 
 function ofType(type: 'string' | 'boolean'): Check {
@@ -91,7 +91,11 @@ export function checkWritable(state: RegistryState, scope: string): void {
   throw new RegistryError('OPERATION_NOT_PERMITTED', `Subject ${scope || null} is in read-only mode`);
 }
 
-/** @param isInherited whether a scope without its own config returns the inherited config instead of throwing */
+/**
+ * Returns a scope's config.
+ * @param isInherited what to do if the scope has no config of its own: if true, return the inherited config; if false,
+ * throw
+ */
 export function configOf(state: RegistryState, scope: string, isInherited: boolean): JsonObject {
   if (isInherited || scope === '') return configIn(state, scope);
   const own = state.configs.get(scope);

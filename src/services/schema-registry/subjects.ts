@@ -26,7 +26,10 @@ export function qualified(subject: string, context = DEFAULT_CONTEXT): string {
   return split.context === DEFAULT_CONTEXT ? split.name : `:${split.context}:${split.name}`;
 }
 
-/** Whether a subject begins with a prefix, which may name a context or `:*:`. */
+/**
+ * Returns a predicate that tests whether a subject starts with the prefix. The prefix may select one context, or all
+ * contexts with `:*:`.
+ */
 export function prefixMatcher(prefix: string): (subject: string) => boolean {
   const wanted = splitSubject(prefix);
   return (subject) => {

@@ -19,7 +19,10 @@ const FORMATS = new Map([
 ]);
 export const SCHEMA_TYPES = [...FORMATS.keys()];
 
-/** Limits the size of a printed schema, which can grow because a long namespace is repeated for each use of a type. */
+/**
+ * The maximum length of a printed schema. It can be much longer than its source, because a long namespace is repeated
+ * wherever a type is used.
+ */
 const MAX_PRINTED_LENGTH = 4 * 1024 * 1024;
 const MAX_MESSAGE_LENGTH = 4096;
 /** The approximate memory usage of a parsed schema, per source character. */
@@ -29,7 +32,10 @@ export interface SchemaSource extends Pick<Source, 'text' | 'references'> {
   readonly type: string;
 }
 
-/** How to compute an identity. `resolved` inlines an Avro schema's references. */
+/**
+ * Selects the form of a schema from which its comparison key is computed. `resolved` means an Avro schema with its
+ * references inlined.
+ */
 export type IdentityKind = 'plain' | 'normalized' | 'resolved';
 
 export interface DecodedValue {
@@ -51,8 +57,8 @@ interface PrepareInput {
   /** Whether to validate the schema as a subject's next version. */
   readonly isNew: boolean;
   /**
-   * The previous version, whose flaws are tolerated. Otherwise a subject accepted by another registry could never
-   * evolve.
+   * The subject's previous version. Flaws that it already has are tolerated in the new schema; otherwise a flawed
+   * schema accepted by another registry could never be evolved.
    */
   readonly previous: SchemaSource | undefined;
 }
@@ -78,7 +84,7 @@ export const identifySchema = task('identify', (input: { source: SchemaSource; k
   return digest((input.kind === 'plain' ? schema : schema.normalized()).identity);
 });
 
-/** Undefined if the schema's type has no such format. */
+/** Prints a schema in the requested format. Returns undefined if the schema type does not support that format. */
 export const formatSchema = task(
   'format',
   (input: { source: SchemaSource; format: 'serialized' | 'resolved' }, cache) => {

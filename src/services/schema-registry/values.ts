@@ -28,7 +28,10 @@ export interface EncodeOptions {
   readonly maxBytes: number;
   /** Returns the prefix that identifies a message's key or value in errors. */
   readonly where: (index: number) => string;
-  /** Called with the size of each encoded batch to reserve memory for it. May throw. */
+  /**
+   * Called with the size of each encoded batch, so that the caller can reserve memory for it. It may throw to abort the
+   * encoding.
+   */
   readonly reserve?: (bytes: number) => void;
 }
 
@@ -40,11 +43,14 @@ interface Encoded {
 }
 
 const PARTS = ['key', 'value'] as const;
-/** How long readers wait for the schemas before falling back to raw bytes. */
+/** How long a read waits for the registry's schemas to load before it returns the messages undecoded. */
 const DECODE_TIMEOUT_MS = 2000;
 /** The JSON text of a value is limited to this multiple of the maximum value size. */
 const MAX_GROWTH = 8;
-/** The JSON text of a small value is limited to this many characters per byte, plus `MIN_TEXT_LENGTH`. */
+/**
+ * The JSON text of a small value may have at most `MIN_TEXT_LENGTH` characters, plus this many for each byte of the
+ * encoded value.
+ */
 const GROWTH = 64;
 const MIN_TEXT_LENGTH = 16 * 1024;
 /** Limits per decode batch: the worst-case JSON size, and the number of schemas. Each schema needs its own task. */
@@ -67,8 +73,9 @@ export class SchemaValues {
   }
 
   /**
-   * @param messages the messages to decode; if their schemas are already cached, this succeeds even while `_schemas`
-   * has no leader
+   * Reads the registry state and creates an instance that uses it.
+   * @param messages the messages to decode. If their schemas are already cached, the call succeeds even while
+   * `_schemas` has no leader.
    */
   static async read(
     registry: SchemaRegistry,
@@ -86,9 +93,9 @@ export class SchemaValues {
   }
 
   /**
-   * Decodes one batch of messages, starting at `from`. A key or value is left unchanged if its schema is unknown or
-   * does not match, since arbitrary bytes can also start with a zero. `hasFailed` means that the sandbox could not
-   * finish decoding for some schema.
+   * Decodes one batch of messages, starting at index `from`. A key or value is left unchanged if its schema is unknown
+   * or it does not match the schema, because arbitrary data can also start with the magic byte 0. The result has
+   * `hasFailed` set if the sandbox could not finish decoding the values of some schema.
    */
   async decodeBatch(all: readonly ConsumedMessage[], from: number) {
     const messages: DecodedMessage[] = [];
@@ -150,7 +157,10 @@ export class SchemaValues {
     return all;
   }
 
-  /** Replaces the messages in place. Resolves with the size of the encodings. */
+  /**
+   * Encodes either the keys or the values of the messages, replacing the entries of `messages` in place. Resolves with
+   * the total encoded size.
+   */
   async #encodePart(
     messages: Message[],
     part: MessagePart,
@@ -176,7 +186,8 @@ export class SchemaValues {
       options.reserve?.(bytes);
       usedBytes += bytes;
       for (const [index, { at }] of batch.entries()) {
-        // Drop any stale schema ID header. Readers would prefer it and misread the new ID prefix as data.
+        // Remove any existing schema ID header. Deserializers give the header precedence, and would misread the new
+        // schema ID prefix as data.
         const headers = headerEntries(messages[at]!.headers ?? []).flatMap(([key, value]) =>
           key === `__${part}_schema_id` ? [] : { key, value },
         );
@@ -221,10 +232,10 @@ function encodeError(
   maxBytes: number,
 ): KafkaError {
   if (kind === 'tooLarge') {
-    const advice = 'send fewer records at a time, or use a schema with smaller defaults';
+    const advice = 'send fewer records at a time, or use a schema with smaller default values';
     return new KafkaError('MESSAGE_TOO_LARGE', `${name} makes the encoded records exceed ${maxBytes} bytes; ${advice}`);
   }
-  const what = kind === 'notJson' ? 'is not JSON' : `does not fit version ${version} of ${subject}`;
+  const what = kind === 'notJson' ? 'is not JSON' : `does not match version ${version} of ${subject}`;
   return new KafkaError('INVALID_REQUEST', `${name} ${what}: ${why}`);
 }
 

@@ -16,7 +16,10 @@ export interface UsedSchema {
   readonly message: string | undefined;
 }
 
-/** If `keySchema` or `valueSchema` is set, the corresponding part is JSON text. */
+/**
+ * A consumed message after decoding. If `keySchema` or `valueSchema` is set, the key or value has been replaced with
+ * its JSON text.
+ */
 export interface DecodedMessage extends ConsumedMessage {
   readonly keySchema?: UsedSchema;
   readonly valueSchema?: UsedSchema;

@@ -109,7 +109,7 @@ test('a point-in-time restore can end within a batch, and restores the group off
   expect(await read('orders')).toHaveLength(4);
 });
 
-test('verify, restore and prune report a damaged or missing object, and change nothing', async () => {
+test('verify, restore and prune report a damaged or missing backup object without modifying anything', async () => {
   const { broker, run, json } = await startNode({ topics: { orders: 1 } });
   const directory = temporaryDirectory();
   for (const value of ['a', 'b']) {
@@ -122,7 +122,7 @@ test('verify, restore and prune report a damaged or missing object, and change n
   for (const key of keys) {
     const path = join(directory, key);
     const intact = readFileSync(path);
-    // In a segment, byte 7 is part of the base offset, which no CRC covers.
+    // In a segment file, corrupt byte 7: it is part of the base offset, which is not covered by any CRC.
     const flipped = intact.map((byte, at) => (at === (key.endsWith('.log') ? 7 : 20) ? byte ^ 4 : byte));
     for (const damage of [() => writeFileSync(path, flipped), () => rmSync(path)]) {
       damage();
@@ -170,7 +170,7 @@ test('an interrupted backup and an interrupted restore resume where they stopped
   expect(await read('copy')).toEqual(await read('orders'));
 });
 
-test('a deleted topic can be restored from a tiered storage bucket alone', async () => {
+test('a deleted topic can be restored using only its tiered storage bucket', async () => {
   const bucket = temporaryDirectory();
   const url = pathToFileURL(bucket).href;
   const configs = { 'samsa.remote.storage': url, 'rlmm.config.remote.log.metadata.topic.num.partitions': 1 };
@@ -254,7 +254,8 @@ test('a backup and a restore work over TLS and SASL, and a backup needs only the
   const directory = temporaryDirectory();
   await broker.transaction((tx) => tx.send('orders', { value: 'a' }));
   expect(await as('admin', 'group', 'reset', 'billing', '--to', '1', '--topic', 'orders')).toMatchObject({ code: 0 });
-  // Without permissions the cluster looks empty, and an empty backup would let pruning delete the real ones.
+  // To a user without permissions the cluster looks empty. The backup must fail, because an empty backup would allow
+  // pruning to delete the real backups.
   expect(await as('backup', 'backup', '--to', directory)).toMatchObject({
     code: 1,
     stderr: expect.stringContaining('may not describe'),

@@ -41,7 +41,7 @@ async function endsOf(partitions: SourcePartition[], options: Partial<CutOptions
   return { ends: partitions.map((each) => scans.get(each)!.endOffset), warnings };
 }
 
-test('a cut between the markers of a KIP-890 transaction includes the transaction in all partitions', async () => {
+test('if the backup cutoff falls between the markers of a KIP-890 transaction, the transaction is included in all partitions', async () => {
   const partitions = [
     log(data(0), commit(1, 100), data(1), commit(2, 200)),
     log(data(0), commit(1, 190), data(1), commit(2, 201)),
@@ -50,7 +50,7 @@ test('a cut between the markers of a KIP-890 transaction includes the transactio
   expect(await endsOf(partitions, { atMs: 100 })).toEqual({ ends: [2, 2], warnings: [] });
 });
 
-test('the transaction log separates transactions that share an epoch, even if a marker is late', async () => {
+test('the transaction log distinguishes transactions that share a producer epoch, even if a marker is written late', async () => {
   const partitions = [
     log(data(0), commit(0, 100), data(0), commit(0, 200)),
     log(data(0), commit(0, 190), data(0), commit(0, 400)),
@@ -61,7 +61,7 @@ test('the transaction log separates transactions that share an epoch, even if a 
   expect((await endsOf(partitions, { atMs: 200 })).warnings).toEqual([expect.stringContaining('may be incomplete')]);
 });
 
-test('a transaction whose markers straddle the cut offsets of a backup is complete', async () => {
+test('a transaction with markers on both sides of the backup cutoff is included in full', async () => {
   const partitions = [
     log(data(0), commit(1, 100), data(1)),
     { ...log(data(0), commit(1, 101), data(1), commit(2, 105)), cutOffset: 1 },
@@ -69,7 +69,7 @@ test('a transaction whose markers straddle the cut offsets of a backup is comple
   expect((await endsOf(partitions, {})).ends).toEqual([2, 2]);
 });
 
-test('a transaction that only some partitions have uploaded is left out', async () => {
+test('a transaction is excluded if only some of its partitions have uploaded it', async () => {
   const ahead = log(data(0), commit(1, 100), data(1), commit(2, 200), data(2), commit(3, 300));
   const behind = log(data(0), commit(1, 101), data(1), commit(2, 201));
   expect(await endsOf([ahead, behind], { hasUnevenEnds: true })).toEqual({
@@ -78,7 +78,7 @@ test('a transaction that only some partitions have uploaded is left out', async 
   });
 });
 
-test('a transaction is left out if any partition, even one without its records, lags in its upload', async () => {
+test('a transaction is excluded if the upload of any partition lags behind, even a partition that has none of its records', async () => {
   const ahead = log(data(0), commit(1, 100), data(1), commit(2, 200));
   const plain = log(buildBatch([{ timestamp: 150, key: null, value: null }]));
   expect((await endsOf([ahead, plain], { hasUnevenEnds: true })).ends).toEqual([2, 1]);

@@ -58,7 +58,7 @@ test("moves a follower out of its leader's rack", () => {
   expect(moves).toMatchObject([{ to: [1, 3], bytes: 5, reason: 'racks' }]);
 });
 
-test('swaps a large partition for a small one, unless the gain is negligible', () => {
+test('swaps a large partition with a small one, unless the balance would barely improve', () => {
   const plan = (...sizes: number[]) =>
     planBalance({
       brokers: [up(1), up(2)],
@@ -75,7 +75,7 @@ test('moves many small partitions to balance disk usage', () => {
   const partitions = Array.from({ length: 1000 }, (_, at) =>
     placed(at, [at < 500 ? 1 : 2], { bytes: at < 500 ? MB : 0 }),
   );
-  // The brokers may differ by 25 MB.
+  // The balancer tolerates a difference of 25 MB in disk usage between the brokers.
   expect(planBalance({ brokers: [up(1), up(2)], partitions }).moves).toHaveLength(2 * 238);
 });
 
@@ -107,7 +107,7 @@ test('never assigns a broker more data than its free disk space', () => {
   expect(stuck.map(({ why }) => why)).toEqual(Array(4).fill('no room'));
 });
 
-test('no move targets a broker that is barred from new replicas, since the controller would reject it', () => {
+test('never moves a replica to a broker that may not receive new replicas, since the controller would reject the move', () => {
   const closed = { ...up(2), isClosed: true };
   const partitions = [0, 1, 2, 3].map((at) => placed(at, [1, 2]));
   expect(planBalance({ brokers: [up(1), closed, up(3), up(4)], partitions }).moves).toEqual([]);
@@ -133,7 +133,7 @@ test('does not move unhealthy partitions or replicas on a broker that is down', 
   expect(planBalance({ brokers, partitions }).moves).toEqual([]);
 });
 
-test("a removal moves only the leaving broker's replicas and reports stuck partitions", () => {
+test("removing a broker moves only that broker's replicas, and reports partitions that cannot be moved", () => {
   const brokers = [up(1), up(2), { ...up(3), state: 'leaving' as const }];
   const partitions = [
     placed(0, [1, 3], { isr: [1] }),
@@ -209,7 +209,8 @@ test.for([1, 2])(
       });
     };
     const join = (): void => {
-      // Use six racks, so that none has over a third of the brokers; such a rack could not get its share of replicas.
+      // Use six racks, so that no rack has more than a third of the brokers. A larger rack could not receive its share
+      // of the replicas.
       const rack = `rack${below(6)}`;
       const isFull = brokers.length >= 14 || brokers.filter((each) => each.rack === rack).length >= 3;
       if (!isFull) brokers.push(up(nextName++, rack));
@@ -230,7 +231,10 @@ test.for([1, 2])(
     const reasons = new Set<string>();
     let last = new Map<string, Move>();
     const nameOf = ({ topic, partition }: Move | PartitionLayout): string => `${topic}-${partition}`;
-    /** Partitions moved by the previous plan are in cooldown. Only the loss of a broker may move them. */
+    /**
+     * Partitions that the previous plan moved are in a cooldown period, during which they may be moved only if a broker
+     * is lost.
+     */
     const planAndMove = (): number => {
       const resting = partitions.map((each) => ({ ...each, isResting: last.has(nameOf(each)) }));
       const { moves, stuck } = planBalance({ brokers, partitions: resting });

@@ -251,7 +251,7 @@ describe('without a matching ALLOW ACL', () => {
     ]);
   });
 
-  it('a client cannot alter the cluster or create unauthorized topics', async () => {
+  it('a client cannot alter the cluster, or create topics for which it has no permission', async () => {
     const { client } = await guarded({
       resourceName: 'made-',
       resourcePatternType: PatternType.PREFIXED,
@@ -272,7 +272,7 @@ describe('without a matching ALLOW ACL', () => {
       timeoutMs: NEVER_MS,
     });
     expect(responses[0]?.errorCode).toBe(TOPIC_AUTHORIZATION_FAILED);
-    // Authorization precedes validation: 'orders' is not a valid broker ID.
+    // Authorization is checked before validation, so it does not matter that 'orders' is not a valid broker ID.
     const configs = await client.request(api.incrementalAlterConfigs, 1, {
       resources: [2, 4, 32].map((resourceType) => ({ resourceType, resourceName: 'orders' })),
     });

@@ -18,7 +18,7 @@ const OF_KAFKA = {
     '43:0-2 44:0-1 45:0-1 46:0-0 49:0-1 50:0-0 51:0-0 52:0-2 53:0-1 54:0-1 55:0-2 56:2-3 57:0-2 58:0-0 59:0-1 60:0-2 ' +
     '62:0-4 63:0-2 64:0-0 67:0-0 70:0-0 73:0-0 80:0-1 81:0-0 82:0-0 94:0-0',
 };
-/** GetTelemetrySubscriptions and PushTelemetry. */
+/** The API keys and versions of GetTelemetrySubscriptions and PushTelemetry. */
 const TELEMETRY = ['71:0-0', '72:0-0'];
 
 async function listed(client: RawClient): Promise<string[]> {
@@ -61,7 +61,7 @@ describe('the APIs listed by ApiVersions', () => {
   });
 });
 
-describe('the expected cluster and node ID in ApiVersions (KIP-1242)', () => {
+describe('the cluster ID and node ID that a client sends in ApiVersions (KIP-1242)', () => {
   const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' };
   const OTHER_CLUSTER = 'b3RoZXJvdGhlcm90aGVybw';
 
@@ -69,7 +69,7 @@ describe('the expected cluster and node ID in ApiVersions (KIP-1242)', () => {
     return errorName((await client.request(api.apiVersions, 5, { ...software, ...node })).errorCode);
   }
 
-  it('must match this broker, or the client has to rebootstrap', async () => {
+  it('must match this broker; otherwise the client is told to rebootstrap', async () => {
     const samsa = await startTestBroker();
     const { clusterId } = samsa.broker;
     const client = await samsa.connect();
@@ -85,7 +85,7 @@ describe('the expected cluster and node ID in ApiVersions (KIP-1242)', () => {
     expect(await expecting(client, { clusterId: OTHER_CLUSTER })).toBe('INVALID_REQUEST');
   });
 
-  it("are not checked against a controller's own IDs", async () => {
+  it('are not checked when the request is sent to a controller', async () => {
     const client = await (await startTestBroker(WITH_CONTROLLER)).connect('CONTROLLER');
     expect(await expecting(client, { clusterId: OTHER_CLUSTER, nodeId: 2 })).toBe('NONE');
     expect(await expecting(client, { nodeId: 1 })).toBe('INVALID_REQUEST');

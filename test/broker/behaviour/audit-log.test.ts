@@ -50,7 +50,7 @@ it('a change is logged once, with its user and resources but without config valu
   expect(line).not.toContain('987654321');
 });
 
-it('a denial is logged once per minute, naming the ACL that denied it or stating that none matched', async () => {
+it('a repeated denial is logged once per minute, with the ACL that caused it or a note that no ACL matched', async () => {
   const { admin, alice, take } = await audited();
   const creations = [
     acl(AclPermission.ALLOW, AclOperation.ALL, 'secret'),

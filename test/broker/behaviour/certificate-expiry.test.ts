@@ -64,7 +64,7 @@ test('a certificate expiry warning is logged at startup and after a reload', asy
   await eventually(() => expect(warned()).toEqual(['CONTROLLER', 'SSL']));
 });
 
-test('metrics, cluster health and doctor cover the certificate chains of Kafka, controller and HTTPS listeners', async () => {
+test('metrics, cluster health and samsa doctor report certificate expiry for the Kafka, controller and HTTPS listeners', async () => {
   const [ssl, https] = [expiringIn(10), expiringIn(-1)];
   const { broker, port } = await startHttp({
     ...LISTENERS,

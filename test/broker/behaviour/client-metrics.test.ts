@@ -49,7 +49,7 @@ describe('a client metrics payload', () => {
     ]);
   });
 
-  it('is either parsed or rejected when truncated or corrupt, and parsing always terminates', () => {
+  it('that is truncated or corrupt is either parsed or rejected, and never makes the parser hang', () => {
     const read = (bytes: Buffer) => {
       try {
         return decodeMetrics(bytes).length;
@@ -76,7 +76,7 @@ describe('a client metrics payload', () => {
     const many = (count: number) => pushWith(Array.from({ length: count }, (_, i) => [`key ${i}`, 'x']));
     expect(decodeMetrics(many(32))[0]?.attributes.size).toBe(32);
     expect(() => decodeMetrics(many(33))).toThrow('more than 32 attributes');
-    // The metric name and the attribute key take one character each.
+    // The metric name and the attribute key each count as one character toward the length limit.
     expect(decodeMetrics(pushWith([['k', 'x'.repeat(2046)]]))).toMatchObject([{ name: 'm', value: 1 }]);
     expect(() => decodeMetrics(pushWith([['k', 'x'.repeat(2047)]]))).toThrow('2049 characters');
   });

@@ -59,19 +59,19 @@ describe('a controller listener', () => {
     expect((await allocate(brokerEpoch + 1)).errorCode).toBe(ErrorCode.STALE_BROKER_EPOCH);
   });
 
-  it('keeps serving requests during shutdown until the other brokers know the new leaders', async () => {
+  it('keeps serving requests during shutdown until the other brokers have learned of the new partition leaders', async () => {
     const { samsa, controller } = await fresh({ 'broker.session.timeout.ms': '3600000' });
     const brokerEpoch = await registerSecondBroker(controller, samsa.broker.clusterId);
     const heartbeat = (currentMetadataOffset: number) =>
       controller.request(api.brokerHeartbeat, 1, { brokerId: SECOND, brokerEpoch, currentMetadataOffset });
     expect(await heartbeat(brokerEpoch)).toMatchObject({ errorCode: NONE, isFenced: false });
     const stopped = samsa.broker.stop();
-    // An offset beyond any that the metadata log reaches in this test.
+    // Report a metadata offset higher than any that the metadata log reaches in this test.
     expect((await heartbeat(1_000_000)).errorCode).toBe(NONE);
     await stopped;
   });
 
-  it('handles a request in an envelope as if the client had sent it directly', async () => {
+  it('handles a request forwarded in an Envelope as if the client had sent it directly', async () => {
     const { controller, client } = await fresh();
     const principal = new Writer();
     principal.int16(0);

@@ -1,4 +1,6 @@
-/** A value that has changed on disk is never delivered as valid, by any of Samsa's own readers (ADR 0087). */
+/**
+ * Checks that none of Samsa's own readers delivers a record that was corrupted on disk as if it were valid (ADR 0087).
+ */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +29,7 @@ async function writeOrders(broker: EmbeddedBroker): Promise<void> {
   for (const value of ['pay 001', 'pay 100', 'pay 002']) await broker.produce('orders', { value });
 }
 
-/** A broker with a topic whose segment was edited after a clean shutdown. */
+/** Starts a broker with a topic whose segment file was modified on disk after a clean shutdown. */
 async function corrupted(edit: (bytes: Buffer) => void = pay900, topic = 'orders', write = writeOrders) {
   const directory = await mkdtemp(join(tmpdir(), 'samsa-test-'));
   const configs = { 'http.listeners': 'http://127.0.0.1:0' };
@@ -43,7 +45,7 @@ async function corrupted(edit: (bytes: Buffer) => void = pay900, topic = 'orders
   return broker;
 }
 
-test('samsa consume prints the records before a corrupt batch, fails at it, and can resume after it', async () => {
+test('samsa consume prints the records before a corrupt batch, then fails, and can be restarted after that batch', async () => {
   const { port } = await corrupted();
   for (const more of [[], ['--group', 'billing']]) {
     const { stdout, stderr, code } = await cli(port, [

@@ -1,6 +1,7 @@
 /**
- * Corrupts one random byte in a log directory, after a clean shutdown and after a kill. Every valid record must be
- * served or at least preserved, and only corrupt data may go offline. `PLACES=1000 SEED=2` runs more cases.
+ * Corrupts one random byte in a log directory, both after a clean shutdown and after the broker is killed. Every intact
+ * record must still be served, or at least be preserved on disk, and only corrupt data may be taken offline. Set
+ * `PLACES=1000 SEED=2` to run more cases.
  */
 import { expect, it } from 'vitest';
 import { type Random, seededRandom } from '../../../src/common/platform/random.ts';
@@ -14,7 +15,10 @@ const FEW = 16;
 const PLACES = Number(process.env.PLACES ?? (isLong ? 80 : FEW));
 const SEED = Number(process.env.SEED ?? 1);
 
-/** Picks the byte to corrupt. Half of the cases pick a file uniformly, so that small files are covered too. */
+/**
+ * Picks the byte to corrupt. In half of the cases, every file is equally likely to be chosen regardless of its size, so
+ * that small files are covered too.
+ */
 function place(disk: Disk, random: Random, index: number): Damage {
   const files = [...disk].filter(([path, { length }]) => length > 0 && path !== '.lock');
   const total = files.reduce((sum, [, { length }]) => sum + length, 0);

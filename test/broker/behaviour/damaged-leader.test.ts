@@ -10,7 +10,7 @@ const SOON_MS = 120_000;
 const LOG = '/data/orders-0/00000000000000000000.log';
 const values = Array.from({ length: 20 }, (_, index) => `record ${index}`);
 
-it('a leader with a corrupt log hands leadership to a complete replica and re-replicates from it', async () => {
+it('a leader with a corrupt log hands leadership to an intact replica and copies the lost records from it', async () => {
   const world = new World(1);
   const inTime = <T>(work: Promise<T>): Promise<T> => world.time.finish(work, SOON_MS);
   const brokers = new Map<number, Broker>();
@@ -51,7 +51,7 @@ it('a leader with a corrupt log hands leadership to a complete replica and re-re
 
   await world.until('the other replica leads', () => partition()?.leader === 1, SOON_MS);
   await bothAreInSync();
-  // The corrupt replica has re-replicated the records that it lost.
+  // Check that the corrupt replica has copied its lost records back from the new leader.
   for (const { disk: each } of world.machines) {
     const copy = each.startup.readFile(LOG)!.toString('latin1');
     expect(values.filter((value) => !copy.includes(value))).toEqual([]);

@@ -56,7 +56,8 @@ test.each([
     nodes.map(async (node, index) => {
       const key = `KAFKA_CONTROLLER_QUORUM_${'KAFKA_CONTROLLER_QUORUM_VOTERS' in node ? 'VOTERS' : 'BOOTSTRAP_SERVERS'}`;
       const voters = node[key]!.split(',');
-      // The node's entry in the list must have its ID, if any, and a host name that it advertises to other nodes.
+      // The node's entry in the voter list must use a host name that the node advertises to other nodes. If the entry
+      // includes an ID, it must be the node's ID.
       const [, id = node.KAFKA_NODE_ID, host] = /^(?:(\d+)@)?([^:]+):/.exec(voters[index]!)!;
       expect(id).toBe(node.KAFKA_NODE_ID);
       expect(node.KAFKA_ADVERTISED_LISTENERS).toContain(`://${host}:`);

@@ -1,7 +1,7 @@
 /**
- * Mounts every combination of a broker's own disks, stale copies, foreign disks and empty disks as its log directories.
- * Whether or not startup succeeds, no record may be deleted and no non-empty partition may be served as empty. All data
- * must be available again once the correct disks are restored.
+ * Starts a broker with every combination of its own disks, stale copies of them, other nodes' disks and empty disks as
+ * its log directories. Whether or not startup succeeds, no record may be deleted and no non-empty partition may be
+ * served as empty. All data must be available again once the correct disks are restored.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
 import { formatDirectories } from '../../../src/broker/metadata/directories/format.ts';
@@ -16,7 +16,10 @@ import { isTried } from '../../support/long.ts';
 
 const PLACES = ['/first', '/second', '/third'] as const;
 const PARTITIONS = 4;
-/** Distance in bytes between flipped bits; coprime to the field sizes. */
+/**
+ * The distance in bytes between flipped bits. It is coprime to the field sizes, so that the flips hit different
+ * positions within fields.
+ */
 const FLIPPED_EVERY = 67;
 const CLUSTER = 'iYoa2hTtRsGZ0XrC9bBtJQ';
 const OTHER_CLUSTER = 'AYoa2hTtRsGZ0XrC9bBtJQ';
@@ -46,7 +49,10 @@ function formatAgain(fs: MemoryFileSystem, logDirs: readonly string[]): Promise<
   });
 }
 
-/** The disks of a node whose topics were written in two rounds, each followed by a clean shutdown. */
+/**
+ * Writes to a node's topics in two rounds, each followed by a clean shutdown, and returns copies of its disks after
+ * each round.
+ */
 async function twoRounds(nodeId = '1', clusterId = CLUSTER): Promise<{ older: Disk[]; newer: Disk[] }> {
   const places = PLACES.slice(0, 2);
   const fs = await machineWith(new Map());
@@ -153,7 +159,7 @@ describe('log directory combinations', () => {
     expect(recordsOn(diskAt(both, '/second'))).toEqual(recordsOn(data));
   });
 
-  it('a flipped bit in the metadata never hides a topic', { tags: 'both' }, async () => {
+  it('a flipped bit in the metadata never makes a topic silently disappear', { tags: 'both' }, async () => {
     const whole = disks.get('metadata')!;
     const outcomes = new Set<string>();
     for (const [path, bytes] of whole) {
@@ -203,7 +209,7 @@ describe('log directory combinations', () => {
     const left = places.map((place) => diskAt(fs, place));
     for (const [index, disk] of left.entries()) {
       expect(recordsOn(disk), places[index]).toEqual(recordsOn(inserted[index]!));
-      // All of these topics exist, so a stray log would mean that the wrong metadata was accepted.
+      // All of these topics exist, so a log marked as stray would mean that the broker accepted the wrong metadata.
       expect([...disk.keys()].filter((path) => path.includes('-stray/'))).toEqual([]);
     }
 

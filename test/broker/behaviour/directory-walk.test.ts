@@ -1,7 +1,7 @@
 /**
- * Random histories of a node with two disks. It starts with the correct disks, or with disks that are swapped, missing,
- * empty or stale copies, with clean shutdowns and kills in between. Each step writes to every partition that is served.
- * `SEEDS=1-1000` runs more seeds.
+ * Runs a node with two disks through random sequences of restarts. Each time, the node starts either with the correct
+ * disks or with disks that are swapped, missing, empty or stale copies, and is then shut down cleanly or killed. Each
+ * run writes to every partition that is served. Set `SEEDS=1-1000` to run more seeds.
  */
 import { expect, it } from 'vitest';
 import { Broker } from '../../../src/broker/node/broker.ts';
@@ -62,8 +62,8 @@ class Life {
   }
 
   async startRight(): Promise<void> {
-    // The node's data was used with a stale copy of the metadata. Follow the error message's advice to return to the
-    // original.
+    // The broker has run with its real data but a stale copy of the metadata. To go back to the original metadata, do
+    // what the broker's error message advises.
     if (this.#hasForked) for (const [name, disk] of this.#disks) this.#disks.set(name, withoutMarks(disk));
     this.#hasForked = false;
     const before = Array.from(this.#written, ([partition, values]): [string, string[]] => [partition, [...values]]);

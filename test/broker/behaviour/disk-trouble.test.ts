@@ -191,7 +191,7 @@ describe('a log directory', () => {
     }
   });
 
-  it('that fails stops the broker with a suggested fix if it holds the metadata log or is the last directory', async () => {
+  it('failure stops the broker and suggests a fix if the directory holds the metadata log or is the last one online', async () => {
     const fs = new MemoryFileSystem();
     const { client, fatal } = await start(fs);
     await create(client);
@@ -216,7 +216,7 @@ describe('a log directory', () => {
     );
   });
 
-  it('that fails stops the broker with a suggested fix if it holds only the metadata log', async () => {
+  it('failure stops the broker and suggests a fix if the directory holds only the metadata log', async () => {
     const fs = new MemoryFileSystem();
     const settings = { 'log.dirs': '/second', 'metadata.log.dir': '/first' };
     const { client, fatal } = await start(fs, settings, new StoppedClock());
@@ -225,7 +225,8 @@ describe('a log directory', () => {
     const { topics } = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(topics[0]?.errorCode).not.toBe(0);
     expect((await fatal).message).toMatch(/^the metadata log in \/first has failed: .*EIO.*; .*fsck.*; then start/);
-    // There is no other controller to wait for. The clock is stopped, so any wait would hang.
+    // With no other controller, the broker must fail the request without waiting. The clock is stopped, so any wait
+    // would hang the test.
     const refused = await client.request(api.createTopics, 7, { topics: [topic] });
     expect(refused.topics[0]?.errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });

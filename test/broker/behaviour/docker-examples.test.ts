@@ -195,7 +195,8 @@ function composeService(name: string): Service {
 
 /** The default settings that the start command of Samsa's image adds for this environment. */
 function defaultsOfImage(env: Readonly<Record<string, string>>): string[] {
-  // An ENV variable in the image would override a user's variable that spells the same setting differently.
+  // The image must not set KAFKA_ variables with ENV, because one could override a user's variable that names the same
+  // setting with a different spelling.
   expect(readFileSync(join(DEPLOY, 'Dockerfile'), 'utf8')).not.toMatch(/^ENV .*KAFKA_/m);
   const command = startArguments([], env, container([]));
   return command.filter((_, index) => command[index - 1] === '--default');

@@ -1,4 +1,6 @@
-/** How Samsa's image handles the files, volumes and commands that users bring from other Kafka images. */
+/**
+ * Tests how Samsa's Docker image handles config files, volumes and commands that were set up for other Kafka images.
+ */
 import { execFile, spawnSync } from 'node:child_process';
 import { chmodSync, cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -76,7 +78,7 @@ describe('the start command', () => {
     expect(start(root, ['start'])).not.toContain('--control');
   });
 
-  test('is implied by an empty or options-only command line, but not by other commands', () => {
+  test('is the default if the command line is empty or contains only options', () => {
     expect([[], ['start'], ['--test'], ['-s', 'a=b']].filter((args) => !isStart(args))).toEqual([]);
     expect([['topic', 'list'], ['bash'], ['--help'], ['-V']].filter(isStart)).toEqual([]);
   });
@@ -89,7 +91,7 @@ describe('Bitnami init scripts', () => {
     return root;
   }
 
-  test('run once per volume, and can set environment variables', () => {
+  test('run once per volume, and can set environment variables for the broker', () => {
     const root = withScript('export KAFKA_NODE_ID=7');
     const [first, second] = [{ PATH: process.env.PATH }, { PATH: process.env.PATH }];
     for (const env of [first, second]) runFirstScripts(env, root);

@@ -55,7 +55,7 @@ it('the broker validates configs before the controller checks them against the c
   expect((await alter(client, BROKER, '1', minimum))[0]).toBe(INVALID_CONFIG);
 });
 
-it('altering a config that has no effect is logged once', async () => {
+it('the broker logs a message once when a client alters a config that has no effect in Samsa', async () => {
   const lines: string[] = [];
   const client = await (await startTestBroker({}, undefined, lines)).connect();
   await alter(client, BROKER, '', ['num.io.threads', SET, '16'], ['log.retention.ms', SET, '1000000000']);
@@ -116,7 +116,7 @@ describe('loggers', () => {
 });
 
 describe('a client metrics subscription', () => {
-  it('is described with its overrides and defaults, and is listed only while it has overrides', async () => {
+  it('is described with both its custom and default configs, and is listed only while it has custom configs', async () => {
     const client = await (await startTestBroker()).connect();
     const listed = async () => {
       const { configResources } = await client.request(api.listConfigResources, 0, {});
@@ -152,7 +152,7 @@ describe('a client metrics subscription', () => {
 });
 
 describe('group configs', () => {
-  it("override the broker's configs, within the broker's bounds", async () => {
+  it("override the broker's defaults, within the limits that the broker allows", async () => {
     const client = await (await startTestBroker({ 'group.consumer.session.timeout.ms': '46000' })).connect();
     const key = 'consumer.session.timeout.ms';
     expect(await describeOne(client, GROUP, 'g', key)).toMatchObject({
@@ -232,7 +232,7 @@ describe('broker configs', () => {
       onTestFinished(() => void socket.destroy());
       const outcome = await Promise.race([
         new Promise((resolve) => socket.once('close', () => resolve(false))),
-        // A round trip on the existing connection ensures that the server has handled the new one.
+        // A round trip on the existing connection ensures that the server has already processed the new connection.
         new Promise((resolve) => socket.once('connect', resolve))
           .then(() => client.request(api.apiVersions, 0, {}))
           .then(() => client.request(api.apiVersions, 0, {}))

@@ -16,7 +16,7 @@ import { directoryOf } from '../../support/formatted-directory.ts';
 import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker, WITH_CONTROLLER } from '../../support/test-broker.ts';
 
-/** 3.6-IV2. */
+/** The metadata.version level for Kafka 3.6 (3.6-IV2). */
 const KAFKA_3_6 = 14;
 const REGISTER = [controllerRegistrationRequest, controllerRegistrationResponse] as const;
 const UNREGISTER = [unregisterControllerRequest, unregisterControllerResponse] as const;
@@ -175,7 +175,7 @@ describe('features', () => {
     },
   );
 
-  it('kraft.version can be updated to its current level', async () => {
+  it('updating kraft.version to its current level succeeds', async () => {
     const client = await (await startTestBroker()).connect();
     expect(await update(client, [['kraft.version', 1, UPGRADE]])).toEqual([0, null]);
     expect(await levels(client)).toMatchObject({ 'kraft.version': 1 });

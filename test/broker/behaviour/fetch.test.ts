@@ -109,7 +109,7 @@ describe('a fetch', () => {
     const size = await produce(client, ['x'], 0);
     const waiting = consumer.request(api.fetch, 12, {
       maxWaitMs: NEVER_MS,
-      // The existing records, plus one more in partition 0 and two in partition 1.
+      // Wait for the size of the existing records plus three new ones: one in partition 0 and two in partition 1.
       minBytes: before + 4 * size,
       sessionEpoch: -1,
       topics: [{ topic: 'orders', partitions }],
@@ -279,7 +279,7 @@ describe('ListOffsets', () => {
     expect(await offsetFor(client, 401)).toEqual({ errorCode: 0, offset: -1, timestamp: -1 });
   });
 
-  it('rejects a sentinel timestamp that the request version does not support', async () => {
+  it('rejects a special timestamp value that the request version does not support', async () => {
     const { client } = await withTopic();
     expect((await offsetFor(client, -3, 6)).errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
   });
@@ -303,7 +303,7 @@ describe('OffsetForLeaderEpoch', () => {
   });
 });
 
-it('a client that impersonates a follower gets only its share of the fetch sessions', async () => {
+it('a client that impersonates a follower cannot take more than its share of the fetch sessions', async () => {
   const samsa = await startTestBroker({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'max.incremental.fetch.session.cache.slots': '10',

@@ -100,7 +100,7 @@ describe('a full disk', () => {
     }
   });
 
-  it('is reported by /health with a status code that does not make probes restart the broker', {
+  it('is reported by /health with a success status, so that liveness probes do not restart the broker', {
     tags: 'long',
   }, async () => {
     const fs = new MemoryFileSystem();
@@ -138,7 +138,9 @@ describe('a full disk', () => {
     expect(await endOffset(client, 'small')).toBeGreaterThan(1);
   });
 
-  it('with no free bytes still lets the broker start and serve reads and deletions', { tags: 'long' }, async () => {
+  it('with no free bytes at all still allows the broker to start, serve reads and delete data', {
+    tags: 'long',
+  }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const first = await start(fs);
@@ -165,7 +167,8 @@ describe('a full disk', () => {
       if (hasMounted) spawnSync('umount', ['--lazy', disk]);
       rmSync(disk, { recursive: true, force: true });
     });
-    // Mounting requires root, and some containers forbid it. The tests above use a simulated disk.
+    // Skip the test if the file system could not be mounted: mounting requires root, and some containers forbid it. The
+    // tests above cover the same behaviour with a simulated disk.
     if (!hasMounted) return context.skip();
     const settings = { 'log.dirs': join(disk, 'data') };
     const first = await start(new NodeFileSystem(), settings);

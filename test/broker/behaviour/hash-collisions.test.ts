@@ -1,6 +1,7 @@
 /**
  * Clients must not be able to cause hash collisions in a map (ADR 0075). V8 hashes strings longer than 16,383
- * characters by length alone. These tests observe the keys added to maps and sets instead of measuring time.
+ * characters by their length alone, so all such strings of equal length collide. Instead of measuring time, these tests
+ * observe which keys are added to maps and sets.
  */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -46,7 +47,7 @@ async function keysAdded(work: () => Promise<unknown>, matches = isUnhashed): Pr
   return [...places];
 }
 
-/** A request with one element in each array, and `text` in each string. */
+/** Builds a request in which every array has one element and every string field is set to `text`. */
 function filled(fields: Fields, version: number, text: string): Record<string, unknown> {
   const valueFor = ({ kind, element, fields: inner }: Field): unknown => {
     if (kind === 'string') return text;
@@ -110,7 +111,7 @@ describe('hash collision defenses in the Kafka protocol', () => {
     expect(longClientId.topics[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  test('a request with megabytes of long names is decoded in slices, and its response is encoded in slices', async () => {
+  test('a request with megabytes of long names is decoded in time slices, and its response is encoded in time slices', async () => {
     const { client } = await withTopic();
     const decode = vi.spyOn(Served.prototype, 'decodeInSlices');
     const encode = vi.spyOn(Served.prototype, 'encodeInSlices');
@@ -120,9 +121,9 @@ describe('hash collision defenses in the Kafka protocol', () => {
     expect([decode.mock.calls.length, encode.mock.calls.length]).toEqual([1, 1]);
   });
 
-  test('composite keys built from names stay distinct and short', async () => {
+  test('map keys that combine several names stay short and distinct', async () => {
     const { client } = await withTopic();
-    // JSON escapes each of these as six characters.
+    // JSON escapes each of these control characters as six characters.
     const escaped = '\x01'.repeat(4000);
     const places = await keysAdded(async () => {
       const entries = ['a', 'b'].map((last) => ({

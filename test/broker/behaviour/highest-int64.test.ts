@@ -11,7 +11,7 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const HIGHEST = 2n ** 63n - 1n;
 
-/** Sets every `long` config in a catalogue to the maximum value. */
+/** Returns settings that give every config of type `long` in the catalogue its maximum value. */
 function withoutLimits(catalogue: Readonly<Record<string, ConfigKey>>): Record<string, string> {
   const longs = Object.entries(catalogue).filter(([, { type }]) => type === 'LONG');
   return Object.fromEntries(longs.map(([name]) => [name, String(HIGHEST)]));

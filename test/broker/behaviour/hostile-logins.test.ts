@@ -18,7 +18,7 @@ function sized(frame: Buffer): Buffer {
   return Buffer.concat([size, frame]);
 }
 
-/** The frames from which exchanges are built. None contains a valid token. */
+/** Returns the frames from which random SASL exchanges are built. None of them contains a valid token. */
 function pieces(random: Random): Buffer[] {
   const frames: Buffer[] = [];
   const add = (frame: Buffer): void => void frames.push(frame);
@@ -44,7 +44,7 @@ function pieces(random: Random): Buffer[] {
   return frames;
 }
 
-/** A few frames, occasionally corrupted, sent in one or more writes. */
+/** Builds a random exchange: a few frames, occasionally corrupted, split into one or more socket writes. */
 function conversation(random: Random, frames: readonly Buffer[]): Buffer[] {
   const pick = (below: number): number => Math.floor(random.float() * below);
   const chosen = Array.from({ length: 1 + pick(6) }, () => {
@@ -83,7 +83,7 @@ test('random, corrupt or premature SASL messages never authenticate a client or 
   const one = async (): Promise<void> => {
     const client = await RawClient.connect(port);
     for (const bytes of conversation(random, frames)) client.sendBytes(bytes);
-    // Half-close the socket: the broker must close the connection, whatever it received.
+    // Half-close the socket. The broker must then close the connection, regardless of what it has received.
     client.socket.end();
     await client.closed;
   };
@@ -99,7 +99,7 @@ test('random, corrupt or premature SASL messages never authenticate a client or 
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
 });
 
-test('while an address has 64 pending authentication failures, even a correct password is delayed; each failure is logged', async () => {
+test('while an address has 64 failed authentications awaiting a response, even a correct password is delayed; each failure is logged', async () => {
   const lines: string[] = [];
   const clock = new StoppedClock();
   const { broker } = await startTestBroker(

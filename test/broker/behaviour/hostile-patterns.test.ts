@@ -1,4 +1,7 @@
-/** Every API that accepts a pattern runs it in the broker's sandbox, here with real threads (ADR 0076). */
+/**
+ * Checks that every API that accepts a regular expression runs it in the broker's sandbox. These tests use real worker
+ * threads (ADR 0076).
+ */
 import { expect, test } from 'vitest';
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -12,7 +15,10 @@ import * as api from '../../support/apis.ts';
 
 /** RE2 case-folds each of the 125,000 code points in a range, which takes 11 s for 1,000 ranges. */
 const wideRanges = (count: number): string => `(?i)[${'B-\u{1e942}'.repeat(count)}]`;
-/** Expands to 1.4 million instructions. The quoted parenthesis can mislead a size estimate. */
+/**
+ * This pattern compiles to 1.4 million RE2 instructions. Its quoted parenthesis could make a naive size estimate far
+ * too low.
+ */
 const QUOTED_PARENTHESIS = `(?:${'a'.repeat(1390)}\\Q(\\E){1000}`;
 
 /** Starts a broker whose sandbox tasks time out long before these patterns could finish on any machine. */
@@ -64,7 +70,7 @@ test('ListTransactions, client metrics, searches and the REST Proxy reject an ex
   });
 });
 
-test('ListTransactions matches whole IDs, and rejects an invalid pattern', async () => {
+test('ListTransactions matches a pattern against the whole transactional ID, and rejects an invalid pattern', async () => {
   const client = await (await startHttp({ 'transaction.state.log.num.partitions': '1' })).connect();
   await client.request(api.findCoordinator, 4, { keyType: 1, coordinatorKeys: ['a'] });
   for (const transactionalId of ['ab-1', 'b-2']) {

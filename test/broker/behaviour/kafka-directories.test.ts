@@ -18,7 +18,7 @@ const golden = join(import.meta.dirname, '../../golden');
 const EARLIEST = -2;
 const LATEST = -1;
 const MAX_TIMESTAMP = -3;
-/** metadata.version 4.4-IV2. */
+/** The level of metadata.version 4.4-IV2. */
 const NEWEST = 33;
 /** The timestamp used for the `forTimestamp` lookup. */
 const SEARCHED = 1_700_000_000_500;
@@ -71,7 +71,7 @@ async function partitionSeen(client: LocalClient, topic: string, partition: numb
 }
 
 describe('a data directory', () => {
-  // The compatibility suite data-directory compares the record hashes.
+  // The records' hashes are compared separately, by the `data-directory` compatibility suite.
   it.each(['4.3.1', '4.4.0'])(
     'written by Apache Kafka %s keeps its topics, records, groups, users and feature levels',
     { tags: 'long' },

@@ -36,7 +36,7 @@ describe(`with ${PARTS} entries in a request`, () => {
     expect(responses).toHaveLength(PARTS);
   });
 
-  it('OffsetCommit handles unknown partitions', { tags: 'both' }, async () => {
+  it('OffsetCommit responds even if the partitions are unknown', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
     const partitions = numbers.map((i) => ({ partitionIndex: i + 1, committedOffset: 0 }));
@@ -66,7 +66,7 @@ describe(`with ${PARTS} entries in a request`, () => {
     expect(await described).toBe(3_000);
   });
 
-  it('DescribeLogDirs handles a topic that is listed many times', { tags: 'both' }, async () => {
+  it('DescribeLogDirs responds even if the same topic is listed many times', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     // Each topic and each partition counts toward the limit of 100,000 elements.
     const topics = numbers.slice(0, PARTS / 2).map((i) => ({ topic: 'orders', partitions: [i] }));

@@ -18,7 +18,7 @@ const numbers = Array.from({ length: 30_000 }, (_, i) => i);
 const orders = { topics: [{ name: 'orders', numPartitions: 3, replicationFactor: 1 }] };
 
 describe('a request with thousands of entries', () => {
-  it('gets the same response as an unsplit request, and does not block other clients', async () => {
+  it('gets the same response as if it were processed in one piece, and does not block other clients', async () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     await client.request(api.createTopics, 7, orders);
@@ -41,7 +41,7 @@ describe('a request with thousands of entries', () => {
     expect(partitions.slice(0, 4).map(({ errorCode }) => errorCode)).toEqual([0, 0, 0, 3]);
   });
 
-  it('may exceed 100,000 elements for DescribeProducers and WriteTxnMarkers, which also process it in chunks', {
+  it('may exceed 100,000 elements for DescribeProducers and WriteTxnMarkers, which are also processed in chunks', {
     tags: 'long',
   }, async () => {
     const client = await (await startTestBroker()).connect();
@@ -74,7 +74,9 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('may exceed the fetch limits by one batch in total, not one per chunk', { tags: 'long' }, async () => {
+  it('may exceed the fetch size limits by one batch for the whole request, not by one batch per chunk', {
+    tags: 'long',
+  }, async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, orders);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.alloc(10_000) }]);
@@ -114,7 +116,7 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('reports a group error that occurs in a later chunk', async () => {
+  it('reports a group error even if it occurs after the first chunk has been processed', async () => {
     let calls = 0;
     const handler = {
       ...offsetFetch,

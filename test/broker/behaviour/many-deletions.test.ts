@@ -15,7 +15,10 @@ import { append, batch, NOW, TOPIC_ID } from '../log/fixture.ts';
 const TOPICS = Array.from({ length: 100 }, (_, i) => `deleted-${i}`);
 const OTHER_ID = '55dNGOzVT6ijysFoMnMvDQ';
 
-/** Counts how often each file is replaced, and can hold back the renames of deleted logs. */
+/**
+ * A file system that counts how often each file is replaced, and can block the renaming of deleted logs until it is
+ * released.
+ */
 class WatchedFileSystem extends MemoryFileSystem {
   readonly replaced = new Map<string, number>();
   readonly released: Promise<void>;
@@ -79,7 +82,7 @@ describe('deleting many topics', () => {
     await again;
   });
 
-  it('writes each checkpoint once', async () => {
+  it('writes each checkpoint file only once', async () => {
     const fs = new WatchedFileSystem();
     const logs = await openLogs(fs);
     const partitions = TOPICS.map((topic) => ({ topic, partition: 0 }));

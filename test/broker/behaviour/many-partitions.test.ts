@@ -16,7 +16,7 @@ function openLogs(directory: string): number {
     try {
       return readlinkSync(`/proc/self/fd/${descriptor}`);
     } catch {
-      // The file descriptor of the directory listing itself.
+      // This was the descriptor used to list the directory, which is already closed.
       return '';
     }
   });

@@ -42,7 +42,7 @@ describe('new nodes', () => {
       expect(new Set(voters.map(({ replicaDirectoryId }) => replicaDirectoryId)).size).toBe(3);
     });
 
-    it('log after five seconds which node they are waiting for', { tags: 'long' }, async () => {
+    it('log which node they are waiting for after five seconds', { tags: 'long' }, async () => {
       const nodes = new NewNodes(8);
       for (const id of [1, 3]) nodes.boot(id, [bootstrap]);
       const isSaid = () => nodes.lines.filter((line) => line.includes('waiting for the controller at node2:9093'));
@@ -194,7 +194,7 @@ describe('a quorum', () => {
     await nodes.time.finish(isReplaced(), SOON_MS);
   });
 
-  it('of static voters can be upgraded once the voters have reported their directory IDs to the leader', async () => {
+  it('with static voters can be upgraded to a dynamic quorum once all voters have reported their directory IDs to the leader', async () => {
     const nodes = new NewNodes(4);
     for (const id of [1, 2, 3]) nodes.boot(id, ['controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093']);
     await nodes.form([1, 2, 3]);
@@ -209,7 +209,7 @@ describe('a quorum', () => {
   });
 });
 
-it('a node distinguishes itself from other controllers on the same machine by address', async () => {
+it('a node uses the address to tell itself apart from other controllers on the same machine', async () => {
   const names = '127.0.0.1:9093,127.0.0.2:9093';
   const { config } = loadBrokerConfig({
     set: [`controller.quorum.bootstrap.servers=${names}`, 'listeners=PLAINTEXT://:9092,CONTROLLER://:9093'],

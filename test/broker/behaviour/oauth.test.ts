@@ -1,4 +1,7 @@
-/** OAUTHBEARER on listeners, over HTTP and between nodes. `compat-tests/sasl/oauth.mjs` compares with Apache Kafka. */
+/**
+ * Tests OAUTHBEARER on Kafka listeners, over HTTP and between nodes. `compat-tests/sasl/oauth.mjs` compares the
+ * behaviour with Apache Kafka's.
+ */
 
 import { generateKeyPairSync, verify } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
@@ -126,7 +129,7 @@ describe('an OAUTHBEARER listener', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.ILLEGAL_SASL_STATE }]);
   });
 
-  it('accepts unsigned tokens only if it has a JAAS entry and no key set, and logs a warning', async () => {
+  it('accepts unsigned tokens only if it has a JAAS entry but no JWKS endpoint, and logs a warning', async () => {
     const jaas = {
       'listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config': `${MODULE} unsecuredValidatorRequiredScope="write";`,
     };
@@ -151,7 +154,7 @@ describe('an OAUTHBEARER listener', () => {
       /expected\.audience/,
     ],
     [{ 'sasl.oauthbearer.jwt.validator.class': 'my.Validator' }, /is a Java class/],
-  ])('does not start with %j', (settings, message) => {
+  ])('fails to start with the settings %j', (settings, message) => {
     expect(() => load({ ...LISTENER, ...settings })).toThrow(message);
   });
 });
@@ -167,7 +170,7 @@ it.each([
   await expect(check(invalidTokens(key)[what]!)).rejects.toThrow(reason);
 });
 
-it("the identity provider's keys are refreshed periodically and on an unknown key, and stay cached during an outage", async () => {
+it("the identity provider's keys are refreshed periodically and when a token uses an unknown key, and stay cached during a provider outage", async () => {
   const { settings, provider, key } = await withProvider();
   const clock = new SimulatedClock(Date.now());
   const { config, warnings } = load({ ...settings, 'sasl.oauthbearer.jwks.endpoint.refresh.ms': '60000' });
@@ -192,7 +195,7 @@ it("the identity provider's keys are refreshed periodically and on an unknown ke
   expect([await isValid(signedToken(key)), provider.keyReads]).toEqual([false, 3]);
 });
 
-it('the error for an unreachable URL omits the secrets in the URL', async () => {
+it('the error message for an unreachable URL omits any secrets that the URL contains', async () => {
   const failure = await readUrl('http://name:secret@127.0.0.1:1/keys?key=secret', { timeoutMs: NEVER_MS }).catch(
     String,
   );

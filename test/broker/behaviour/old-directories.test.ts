@@ -15,7 +15,7 @@ import { startTestBroker } from '../../support/test-broker.ts';
 const LATEST = -1;
 const GOLDEN = join(import.meta.dirname, '../../golden/old-directories');
 const ARCHIVES = readdirSync(GOLDEN).flatMap((file) => /^(.*)\.tar\.gz$/.exec(file)?.[1] ?? []);
-/** What Samsa's transactional producer and share groups need. */
+/** The feature levels that Samsa's transactional producer and share groups require. */
 const FEATURES = { 'metadata.version': 33, 'transaction.version': 2, 'share.version': 2 };
 
 function unpacked(name: string): string {
@@ -45,7 +45,7 @@ test.each(ARCHIVES)('every coordinator works on the data directory %s, before an
     const leaderless = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0));
     expect(leaderless.map((topic) => topic.name)).toEqual([]);
 
-    // The earlier build used the same transactional ID.
+    // The older build that wrote this directory used the same transactional ID.
     const [sent] = await new Transactions('old').run(cluster, async (transaction) => {
       await transaction.commitOffsets('transactional', [{ ...place, offset }]);
       return transaction.send('t', [{ partition: 0, value: 'new' }]);

@@ -1,6 +1,6 @@
 /**
- * Batch buffers are pooled (`common/collections/buffer-pool.ts`). These tests overwrite each buffer as soon as it is
- * freed.
+ * Batch buffers are pooled (`common/collections/buffer-pool.ts`). To detect any use after free, these tests overwrite
+ * each buffer as soon as it is returned to the pool.
  */
 import { expect, it } from 'vitest';
 import { codec } from '../../../protocol/codec.ts';
@@ -78,7 +78,7 @@ it('records read from the tail cache reach a slow consumer unchanged while the l
 
 it('records read from a file reach a slow consumer unchanged while other consumers are reading', async () => {
   const { client, slow, produceAll } = await startWithTopic();
-  // The earliest of these records are evicted from the tail cache.
+  // Produce enough that the earliest records are evicted from the tail cache and must be read from the file.
   await produceAll(4 * SIZES.length);
   for (let round = 0; round < 4; round++) {
     slow.socket.pause();
@@ -92,8 +92,8 @@ it('records read from a file reach a slow consumer unchanged while other consume
 it('records sent directly from a file match those read into memory, and a disconnect frees their memory', async () => {
   const { samsa, client, produceAll } = await startWithTopic({ 'samsa.fetch.max.in.flight.bytes': '3000000' });
   await produceAll(4 * SIZES.length);
-  // Before Fetch version 10, records are read into memory to check for zstd. Repeat, because the first fetches only
-  // probe the file system type.
+  // Fetch versions before 10 read records into memory to check for zstd, whereas later versions can send them directly
+  // from the file. Repeat several times, because the first fetches only detect the file system type.
   for (let round = 0; round < 5; round++) {
     const [read, sent] = [await fetchFrom(client, 3, 9), await fetchFrom(client, 3)];
     expect(read).toEqual([3, 4, 5, 6, 7, 8, 9, 10, 11]);
@@ -107,6 +107,6 @@ it('records sent directly from a file match those read into memory, and a discon
     gone.socket.destroy();
     await gone.closed;
   }
-  // A fetch would return only one batch if the in-flight memory were still exhausted.
+  // If the disconnect had not freed the in-flight memory, this fetch would return only one batch.
   expect(await fetchFrom(client, 3, 9)).toHaveLength(9);
 });

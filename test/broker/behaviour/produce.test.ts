@@ -51,19 +51,22 @@ describe('produce', () => {
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
-  it.each([0, 1, 2])('version %i is advertised for librdkafka but fails with UNSUPPORTED_VERSION', async (version) => {
-    const { client } = await withTopic();
-    const table = [
-      { ...api.produce[0], versions: '0-13' },
-      { ...api.produce[1], versions: '0-13' },
-    ] as const;
-    const { responses } = await client.request(table, version, {
-      acks: 1,
-      timeoutMs: NEVER_MS,
-      topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(['a']) }] }],
-    });
-    expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
-  });
+  it.each([0, 1, 2])(
+    'version %i is advertised for compatibility with librdkafka, but fails with UNSUPPORTED_VERSION',
+    async (version) => {
+      const { client } = await withTopic();
+      const table = [
+        { ...api.produce[0], versions: '0-13' },
+        { ...api.produce[1], versions: '0-13' },
+      ] as const;
+      const { responses } = await client.request(table, version, {
+        acks: 1,
+        timeoutMs: NEVER_MS,
+        topicData: [{ name: 'orders', partitionData: [{ index: 0, records: batch(['a']) }] }],
+      });
+      expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.UNSUPPORTED_VERSION);
+    },
+  );
 
   it('works by topic ID, and returns UNKNOWN_TOPIC_ID for the old ID of a recreated topic', async () => {
     const { client, topicId } = await withTopic();
@@ -128,7 +131,7 @@ describe('produce', () => {
     const size = Buffer.alloc(4);
     size.writeInt32BE(frame.length);
     client.sendBytes(Buffer.concat([size, frame]));
-    // The first response on this connection belongs to the second request.
+    // The acks=0 request gets no response, so the first response on this connection belongs to the second request.
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
@@ -183,7 +186,7 @@ describe('an idempotent producer', () => {
     expect((await send(3, ['e'], 0)).errorCode).toBe(ErrorCode.INVALID_PRODUCER_EPOCH);
   });
 
-  it('gets a unique producer ID each time', async () => {
+  it('gets a different producer ID each time it initializes', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const ids = new Set<number>();

@@ -11,7 +11,10 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import { QuorumNode, quorumNetwork, voter } from '../../support/quorum-node.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-/** Advances only while a test waits for an election, so a slow disk or CPU cannot trigger another election. */
+/**
+ * This clock advances only while a test waits for an election, so a slow disk or CPU cannot trigger an unexpected
+ * election.
+ */
 const clock = new SimulatedClock();
 const config = { ...defaultRaftConfig, fetchSnapshotMaxBytes: 1000 };
 const ports = {
@@ -74,7 +77,7 @@ describe('a quorum of three controllers over TCP', () => {
   const elect = async (): Promise<Controller> => {
     for (;;) {
       const running = controllers.filter(({ isRunning }) => isRunning);
-      // No time passes while a controller persists its vote.
+      // Wait for pending disk writes, so that the clock does not advance while a controller is persisting its vote.
       await Promise.all(running.map(({ raft }) => raft.alone(() => {})));
       const leader = running.find(({ isLeader }) => isLeader);
       const follows = ({ raft }: Controller): boolean =>

@@ -85,7 +85,7 @@ describe('the controller quorum', () => {
     return controller.request(vote, version, { ...(version < 1 ? {} : { voterId: 1 }), topics });
   }
 
-  it.each([0, 1, 2])('grants no vote while it has a leader (Vote version %i)', async (version) => {
+  it.each([0, 1, 2])('rejects vote requests while it has a leader (Vote version %i)', async (version) => {
     const { errorCode, topics, nodeEndpoints } = await ballot(version);
     expect(errorCode).toBe(ErrorCode.NONE);
     expect(topics[0]!.partitions).toMatchObject([
@@ -94,7 +94,7 @@ describe('the controller quorum', () => {
     expect(nodeEndpoints).toEqual(version < 1 ? [] : [{ nodeId: 1, host: '127.0.0.1', port: port() }]);
   });
 
-  it('rejects a vote request with an older epoch, invalid fields or the wrong voter', async () => {
+  it('rejects a vote request that has an older epoch or invalid fields, or is addressed to another voter', async () => {
     const error = async (change: object) => (await ballot(2, change)).topics[0]!.partitions[0]!.errorCode;
     expect(await error({ replicaEpoch: epoch - 1, preVote: true })).toBe(ErrorCode.FENCED_LEADER_EPOCH);
     expect(await error({ lastOffset: -1 })).toBe(ErrorCode.INVALID_REQUEST);
@@ -104,7 +104,7 @@ describe('the controller quorum', () => {
     expect(asked.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  it('regains leadership immediately when an unknown node claims to lead a later epoch', async () => {
+  it('regains leadership immediately after an unknown node claims to be the leader in a later epoch', async () => {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0, leaderId: 9, leaderEpoch: epoch + 5 }] }];
     const leaderEndpoints = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
     const begin = [beginQuorumEpochRequest, beginQuorumEpochResponse] as const;
@@ -240,7 +240,7 @@ describe('the controller quorum', () => {
     });
     expect(response).toMatchObject({ errorCode: ErrorCode.NONE, currentLeader: { leaderId: 1, leaderEpoch: epoch } });
     expect((await described()).nodes).toEqual([{ nodeId: 1, listeners }]);
-    // More endpoints than fit in a log batch: the request is rejected and the node keeps running.
+    // Send more endpoints than fit in one log batch. The request must be rejected, and the node must keep running.
     const many = Array.from({ length: 1200 }, (_, i) => ({
       name: `${i}${'x'.repeat(4000)}`,
       host: 'h'.repeat(4000),

@@ -51,7 +51,7 @@ it('batches from one connection keep their order during recompression, even duri
   expect(await Promise.all(numbers.map((number) => produce(client, number)))).toEqual(numbers);
 
   const late = Promise.allSettled(numbers.map((number) => produce(client, 60 + number)));
-  // Every accepted batch gets a response, whichever stage it has reached at shutdown.
+  // Every accepted batch must get a response, no matter how far its processing had progressed when shutdown began.
   await new Promise((resolve) => setImmediate(resolve));
   await samsa.broker.stop();
   const responded = (await late).filter(({ status }) => status === 'fulfilled').length;

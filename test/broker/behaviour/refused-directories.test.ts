@@ -38,7 +38,7 @@ async function failedStart(directory: string, ...more: string[]): Promise<string
 }
 
 it.runIf(isRoot)(
-  'the error for a volume owned by another user names the owner, the broker user and a chown command',
+  'the error for a volume owned by another user names the owner and the user running the broker, and suggests a chown command',
   async () => {
     const directory = join(place(), 'data');
     mkdirSync(directory);

@@ -1,4 +1,7 @@
-/** A leader and its controller, with the test acting as the follower: broker 2 exists only in the metadata. */
+/**
+ * Runs a real partition leader and controller, while the test itself acts as the follower. The follower, broker 2,
+ * exists only in the metadata.
+ */
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { batches } from '../../../protocol/records/batch.ts';
@@ -230,7 +233,7 @@ describe('a partition with a follower', () => {
     expect([await offsetOf(LATEST), await offsetOf(NOW)]).toEqual([1, 0]);
   });
 
-  it('is removed from a broker after a reassignment, and the broker still knows its leader', async () => {
+  it('is removed from a broker after being reassigned away from it, and that broker can still tell clients who the leader is', async () => {
     const { samsa, client, follow, reassign } = await withFollower();
     const consumer = await samsa.connect();
     const waiting = consumer.request(api.fetch, 16, {

@@ -15,7 +15,7 @@ import { NEVER_MS } from '../../support/timeouts.ts';
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const ALICE = { mechanism: 'PLAIN', username: 'alice', password: "alice's" } as const;
-/** The delay before the response to a wrong password. */
+/** How long the broker delays its response to a wrong password. */
 const DELAY_MS = 20;
 
 async function startSasl(
@@ -139,7 +139,7 @@ test('a handshake for a disabled mechanism returns the enabled mechanisms and cl
   const client = await raw();
   expect(await client.request(api.saslHandshake, 1, { mechanism: 'GSSAPI' })).toEqual({
     errorCode: ErrorCode.UNSUPPORTED_SASL_MECHANISM,
-    // In the order that Apache Kafka returns them, not the configured order.
+    // The mechanisms are listed in the order in which Apache Kafka returns them, not in the configured order.
     mechanisms: ['PLAIN', 'SCRAM-SHA-512', 'SCRAM-SHA-256'],
   });
   await client.closed;
@@ -203,7 +203,7 @@ test('connections that send no valid SASL request are closed without delay and n
   expect(await metric('_failed_authentication_total')).toBe(0);
 });
 
-test('tokens are sent as raw frames after a version 0 handshake', async () => {
+test('after a version 0 SASL handshake, tokens are exchanged as raw frames instead of Kafka requests', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   await client.request(api.saslHandshake, 0, { mechanism: 'PLAIN' });

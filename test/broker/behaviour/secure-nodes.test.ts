@@ -143,7 +143,7 @@ test('a controller-only node presents its renewed certificate', { tags: 'long' }
   await eventually(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
 });
 
-test('the log message for an unauthenticated node does not suggest making it a super user', async () => {
+test('the log message about an unauthenticated node does not suggest making that node a super user', async () => {
   const lines: string[] = [];
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings }, undefined, lines);
@@ -158,7 +158,7 @@ test('the log message for an unauthenticated node does not suggest making it a s
   expect(lines.join()).not.toContain('super.users');
 });
 
-test('an envelope cannot contain DescribeDelegationToken, and is accepted only on the inter-broker listener', async () => {
+test('an Envelope request cannot contain DescribeDelegationToken, and is accepted only on the inter-broker listener', async () => {
   const samsa = await startTestBroker({
     listeners: 'PLAINTEXT://127.0.0.1:0,CLIENTS://127.0.0.1:0',
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CLIENTS:PLAINTEXT',

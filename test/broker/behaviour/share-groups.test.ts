@@ -33,7 +33,7 @@ const join = (groupId: string, ...names: string[]) => ({
 });
 const codes = (entries: readonly { readonly errorCode: number }[]) => entries.map(({ errorCode }) => errorCode);
 
-/** Starts a broker on which the group `mine` is at offset 1 in two topics. */
+/** Starts a broker on which the share group `mine` has reached offset 1 in two topics. */
 async function prepared(settings: Record<string, string>) {
   const samsa = await startTestBroker(settings);
   const client = await samsa.connect();
@@ -44,7 +44,7 @@ async function prepared(settings: Record<string, string>) {
   return { samsa, client, topicId };
 }
 
-it('a client can access only its authorized groups and topics, and never the share coordinator', async () => {
+it('a client can access only the groups and topics it is authorized for, and cannot call the share coordinator directly', async () => {
   const { samsa, client: admin, topicId } = await prepared({ ...STANDARD, 'super.users': 'User:ANONYMOUS' });
   const allowed = {
     principal: 'User:ANONYMOUS',
@@ -131,7 +131,7 @@ it('lag is reported in responses and metrics until share groups are disabled via
   expect(codes(responses)).toEqual(Array(5).fill(ErrorCode.UNSUPPORTED_VERSION));
 });
 
-it('the response to a request for thousands of partitions preserves their order', async () => {
+it('the response to a request with thousands of partitions lists them in request order', async () => {
   const { client } = await prepared(SMALL);
   const indexes = Array.from({ length: 2500 }, (_, at) => at % 2);
   const partitions = indexes.map((partitionIndex) => ({ partitionIndex, startOffset: 0 }));

@@ -1,6 +1,7 @@
 /**
  * Apache Kafka sends unset strings as null in some responses, and as empty strings (the schema default) in others. The
- * expected values come from Kafka; `npm run test:compat -- differential --full` compares many more.
+ * expected values here were taken from Kafka. `npm run test:compat -- differential --full` compares many more
+ * responses.
  */
 import { expect, it } from 'vitest';
 import { describeQuorumRequest, describeQuorumResponse } from '../../../protocol/schema/55-describe-quorum.ts';

@@ -65,7 +65,7 @@ function startsOn(takeTime: () => Promise<void>) {
 }
 
 describe('shutdown', () => {
-  it('during startup preserves the clean shutdown state of the directory', async () => {
+  it('during startup leaves the log directory marked as cleanly shut down', async () => {
     let untilAbort = Number.POSITIVE_INFINITY;
     let stopping = new AbortController();
     const { start, epochOfCleanStop } = startsOn(async () => {
@@ -102,7 +102,7 @@ describe('shutdown', () => {
     expect(clock.size).toBe(0);
   });
 
-  it('completes accepted commits, and responds to members that are waiting for a rebalance', async () => {
+  it('completes offset commits that were already accepted, and responds to members that are waiting for a rebalance', async () => {
     const samsa = await startTestBroker();
     const [waiting, syncing, busy] = await Promise.all([samsa.connect(), samsa.connect(), samsa.connect()]);
     await busy.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
@@ -138,7 +138,7 @@ describe('shutdown', () => {
     );
     const responded = errors.filter((error) => error !== 'closed');
     expect(new Set(responded)).toEqual(new Set([ErrorCode.NONE]));
-    // Rejected requests all come after the accepted ones in the pipeline.
+    // Once one pipelined request has been rejected, all later ones must be rejected too.
     expect(errors.slice(0, responded.length)).toEqual(responded);
 
     const again = await (await samsa.restart()).connect();

@@ -107,7 +107,7 @@ it('clients need permissions for the group and for all its topics', async () => 
   expect(await describe()).toMatchObject({ errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED });
 });
 
-it('errors and statuses that list many topics fit in the response', async () => {
+it('error and status messages that list many topics are short enough to fit in the response', async () => {
   const { client, join, deny } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   const acl = { resourceType: ResourceType.TOPIC, resourceName: 's', resourcePatternType: PREFIXED, host: '*' };

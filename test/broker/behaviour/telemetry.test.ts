@@ -85,7 +85,7 @@ describe('a telemetry client', () => {
     expect(none).toMatchObject({ metrics: [], pushIntervalMs: 300_000 });
   });
 
-  it('still gets the other subscriptions if one has a pattern that only Java supports', async () => {
+  it('still gets the other subscriptions if one subscription has a regular expression that only Java supports', async () => {
     const { metrics } = fixture({ java: { metrics: 'a.', match: 'client_id=shop-1++' }, all: { metrics: 'b.' } });
     expect((await metrics.subscribe(ZERO, client)).metrics).toEqual(['b.']);
   });
@@ -117,7 +117,7 @@ describe('a telemetry client', () => {
     expect(await push({ compressionType: 9 })).toBe('UNSUPPORTED_COMPRESSION_TYPE');
     expect(await push({ metrics: Buffer.alloc(1001) })).toBe('TELEMETRY_TOO_LARGE');
     expect(await push({ compressionType: GZIP, metrics: Buffer.from('no gzip') })).toBe('INVALID_RECORD');
-    // The decompression ratio of a push is limited.
+    // A push is rejected if it expands too much when decompressed.
     expect(await push({ compressionType: GZIP, metrics: gzipSync(Buffer.alloc(20_000)) })).toBe('INVALID_RECORD');
     expect(await push({ clientInstanceId: ZERO })).toBe('INVALID_REQUEST');
     alter({ all: { metrics: 'a.', 'interval.ms': '1000' } });
@@ -127,7 +127,7 @@ describe('a telemetry client', () => {
     expect(await push({ subscriptionId: again.subscriptionId })).toBeNull();
   });
 
-  it('has its latest push stored in decompressed form', async () => {
+  it('has its most recent metrics stored in decompressed form', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const body = Buffer.from('otlp');
@@ -136,7 +136,7 @@ describe('a telemetry client', () => {
     expect([...metrics.latest()]).toEqual([[clientInstanceId, body]]);
   });
 
-  it('has its push copied, so that the request buffer is not retained', async () => {
+  it('has its pushed metrics copied, so that the broker does not retain the request buffer', async () => {
     const { metrics } = fixture({ all: { metrics: '*' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const request = Buffer.alloc(1024 * 1024, 'm');
@@ -178,7 +178,7 @@ describe('a telemetry client', () => {
   });
 });
 
-it('cannot use up all instance slots or evict the instances of other clients', async () => {
+it('one telemetry client cannot use up all instance slots or evict the instances of other clients', async () => {
   const { metrics } = fixture({ all: { metrics: 'a.' } });
   const throttled = { error: 'THROTTLING_QUOTA_EXCEEDED' };
   const { clientInstanceId } = await metrics.subscribe(ZERO, client);
@@ -188,7 +188,8 @@ it('cannot use up all instance slots or evict the instances of other clients', a
   };
   await expect(flood()).rejects.toMatchObject(throttled);
   await metrics.subscribe(ZERO, client);
-  // A repeated request is throttled only if the instance is still known, so it has not been evicted.
+  // A repeated request is throttled only if the broker still knows the instance, so throttling proves that it was not
+  // evicted.
   await expect(metrics.subscribe(clientInstanceId, client)).rejects.toMatchObject(throttled);
 });
 

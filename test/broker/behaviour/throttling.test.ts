@@ -1,4 +1,7 @@
-/** Quotas over the Kafka protocol and HTTP. Quota windows last an hour, so that machine speed does not matter. */
+/**
+ * Tests quotas over the Kafka protocol and HTTP. The quota windows are one hour long, so that the results do not depend
+ * on the speed of the machine.
+ */
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -44,7 +47,7 @@ async function withQuota(
 }
 
 describe('a producer over its quota', () => {
-  it('gets its response immediately; its next request is delayed, but other clients are not', async () => {
+  it('gets its response immediately and has its next request delayed, without affecting other clients', async () => {
     const { samsa, admin, client } = await withQuota('producer_byte_rate', 1);
     const first = produce(client, 7200);
     produce(client, 1).catch(() => {});
@@ -88,7 +91,7 @@ describe('a consumer over its quota', () => {
     expect(third.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(3000);
   });
 
-  it('is throttled, but a follower is not', async () => {
+  it('is throttled, whereas a follower replica is not', async () => {
     const { client, admin } = await withQuota('request_percentage', 1e-12);
     await produce(admin, 3000, 'other');
     const body = { maxWaitMs: 0, sessionEpoch: -1, topics: partitions(0) };
@@ -101,7 +104,8 @@ describe('request_percentage', () => {
   it('does not apply to WriteTxnMarkers, or to OffsetForLeaderEpoch from a follower', async () => {
     const { client } = await withQuota('request_percentage', 1e-12);
     expect((await client.request(api.offsetForLeaderEpoch, 4, { replicaId: 7, topics: [] })).throttleTimeMs).toBe(0);
-    // This response has no throttle time field, but throttling would mute the connection for an hour.
+    // The WriteTxnMarkers response has no throttle time field, so check indirectly: if it were throttled, the
+    // connection would be muted for an hour and the next request would hang.
     await client.request(api.writeTxnMarkers, 1, { markers: [] });
     expect((await client.request(api.offsetForLeaderEpoch, 4, { replicaId: -1, topics: [] })).throttleTimeMs).toBe(
       HOUR_MS,

@@ -10,7 +10,7 @@ import * as api from '../../support/apis.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
 const ENABLE = 'remote.storage.enable';
-/** Kafka's `ConfigSource`. */
+/** Values of Kafka's `ConfigSource` enum. */
 const [TOPIC_CONFIG, DEFAULT_CONFIG] = [1, 5];
 const INHERITED = { value: 'true', configSource: DEFAULT_CONFIG };
 const TOPIC = { resourceType: 2, resourceName: 'orders' };
@@ -53,12 +53,12 @@ describe('a topic that is tiered by default', () => {
     const topic = await topicWith({});
     expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
     expect(await topic.remove(ENABLE)).toMatchObject({ errorCode: 0 });
-    // This would delete the remote records if an absent `remote.storage.enable` meant false.
+    // If omitting `remote.storage.enable` disabled tiering, this request would delete the remote records.
     expect(await topic.replace({ 'remote.log.delete.on.disable': 'true' })).toMatchObject({ errorCode: 0 });
     expect(await topic.described()).toMatchObject(INHERITED);
   });
 
-  it("accepts a retention below the broker's local retention, but not below the topic's local retention", async () => {
+  it("accepts a total retention that is shorter than the broker's default local retention, but not shorter than the topic's own local retention", async () => {
     const topic = await topicWith({}, { 'log.local.retention.ms': '5000', 'log.remote.copy.lag.ms': '2000' });
     expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
     expect(await topic.replace({ 'retention.ms': '1000', 'local.retention.ms': '5000' })).toMatchObject({
@@ -66,7 +66,7 @@ describe('a topic that is tiered by default', () => {
     });
   });
 
-  it('stops being tiered only if tiering is disabled explicitly, and rejects compaction with an explanation', async () => {
+  it('stays tiered unless tiering is disabled explicitly, and explains why compaction cannot be enabled', async () => {
     const topic = await topicWith({});
     const compacted = { 'cleanup.policy': 'compact' };
     expect((await topic.replace(compacted))?.errorMessage).toMatch(

@@ -85,7 +85,7 @@ function serialShown(port: number, rejectUnauthorized = true): Promise<string> {
   });
 }
 
-test('a client is served over TLS, and gets the addresses of its own listener', async () => {
+test('a client can connect over TLS, and receives the advertised addresses of the listener that it connected to', async () => {
   const { open, port } = await startTls();
   const connection = await open();
   const { brokers } = await connection.send(api.metadata, { topics: [] });
@@ -119,7 +119,7 @@ test('concurrent responses larger than a TLS record arrive intact', { tags: 'lon
   for (const { topics } of await Promise.all(asked)) expect(topics).toHaveLength(names.length);
 });
 
-test('the certificate subject is the principal for ACLs', async () => {
+test('the subject of the client certificate is used as the principal for ACLs', async () => {
   const { open } = await startTls({
     'listener.name.ssl.ssl.client.auth': 'requested',
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',

@@ -26,7 +26,7 @@ it.each([
     'the topic __transaction_state cannot be created, and transactional producers',
   ],
 ])(
-  'a value of %s that prevents the creation of a required internal topic is logged once',
+  'the broker logs once if the value of %s prevents it from creating a required internal topic',
   async (key, value, keyType, who) => {
     // Add a controller listener; a standalone broker would refuse to start with a replication factor of 3.
     const lines = await linesOfClient(keyType, { ...WITH_CONTROLLER, [key]: value });
@@ -36,7 +36,7 @@ it.each([
   },
 );
 
-it('a num.partitions value that prevents automatic topic creation is logged once', async () => {
+it('the broker logs once if the value of num.partitions prevents automatic topic creation', async () => {
   const lines: string[] = [];
   const client = await (await startTestBroker({ 'num.partitions': '10001' }, undefined, lines)).connect();
   for (const name of ['a', 'b', 'a']) {

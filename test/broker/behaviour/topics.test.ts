@@ -25,7 +25,7 @@ describe('a Metadata request', () => {
     ]);
   });
 
-  it('sent concurrently by many clients creates the topic only once', async () => {
+  it('creates the topic only once when many clients send it concurrently', async () => {
     const samsa = await startTestBroker();
     const clients = await Promise.all(Array.from({ length: 8 }, () => samsa.connect()));
     const responses = await Promise.all(
@@ -37,7 +37,7 @@ describe('a Metadata request', () => {
     expect(responses.every(({ topics }) => topics[0]?.errorCode === 0)).toBe(true);
   });
 
-  it('creates no topics with invalid names or without allowAutoTopicCreation', async () => {
+  it('does not create a topic if its name is invalid or allowAutoTopicCreation is false', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const ask = async (name: string, allowAutoTopicCreation: boolean) =>
@@ -86,7 +86,7 @@ describe('topics', () => {
     expect(topics.map(({ name }) => name)).toEqual(['orders']);
   });
 
-  it('with unknown names fail individually in DeleteTopics, and the other topics are deleted', async () => {
+  it('that do not exist get individual errors from DeleteTopics, which still deletes the other topics', async () => {
     const client = await (await startTestBroker()).connect();
     const names = ['a', 'b', 'c'];
     const made = await client.request(api.createTopics, 7, {
@@ -240,7 +240,7 @@ describe('ApiVersions', () => {
     const listed = new Set(apiKeys.map(({ apiKey }) => apiKey));
     const hidden = brokerHandlers.filter(({ request }) => !listed.has(request.apiKey!));
     expect(hidden.map(({ request }) => request.name)).toEqual([
-      // Only Samsa brokers send Envelope to each other. Apache Kafka serves it only on controllers.
+      // Samsa brokers accept Envelope requests from each other, whereas Apache Kafka accepts them only on controllers.
       'EnvelopeRequest',
       'GetTelemetrySubscriptionsRequest',
       'PushTelemetryRequest',

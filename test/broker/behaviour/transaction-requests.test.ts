@@ -52,7 +52,7 @@ async function describeId(client: RawClient) {
 }
 
 describe('transactional requests', () => {
-  it('run consecutive transactions, each with a new epoch', async () => {
+  it('can run several transactions in a row, each with a new producer epoch', async () => {
     const client = await ready();
     const first = await init(client);
     expect(await add(client, first)).toEqual(['NONE', 'NONE']);
@@ -97,7 +97,7 @@ describe('transactional requests', () => {
     }
   });
 
-  it('add no partitions if any of them is rejected', async () => {
+  it('add no partitions to the transaction if any one of the partitions is rejected', async () => {
     const client = await ready();
     const producer = await init(client);
     const topics = [...ORDERS, { name: 'missing', partitions: [0] }, { name: '__consumer_offsets', partitions: [0] }];

@@ -128,7 +128,7 @@ describe('a partition in a transaction', () => {
     const { samsa, client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     await produce(client, 'x'.repeat(5000));
     const consuming = consume(await samsa.connect(), 1, { minBytes: 3000, maxWaitMs: NEVER_MS });
-    // A round trip on another connection ensures that the fetch is already waiting.
+    // A round trip on another connection ensures that the broker has received the fetch and is waiting for records.
     await producers(client);
     await end(client, { producerEpoch: 1 });
     expect((await consuming).values).toHaveLength(1);
@@ -142,7 +142,7 @@ describe('a partition in a transaction', () => {
       errorCode: ErrorCode.NONE,
       activeProducers: [{ ...producer, coordinatorEpoch: -1, currentTxnStartOffset: 0 }],
     });
-    // The transaction counts as late because its record timestamps are from 1970.
+    // The transaction is counted as overdue because its record timestamps are from 1970.
     expect(await lateTransactions(samsa)).toBe(1);
     await end(client, { producerEpoch: 4, coordinatorEpoch: 6 });
     expect(await lateTransactions(samsa)).toBe(0);
@@ -154,7 +154,7 @@ describe('a partition in a transaction', () => {
     expect((await producers(client, 'a/b')).errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
   });
 
-  it('rejects markers with stale epochs, according to the transaction version', async () => {
+  it("rejects transaction markers with a stale epoch, using the rules of the marker's transaction version", async () => {
     const { client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     await produce(client, 'a', { producerEpoch: 3 });
     expect(await end(client, { producerEpoch: 3 })).toBe('INVALID_PRODUCER_EPOCH');
@@ -221,7 +221,7 @@ describe('a transactional batch', () => {
     });
   });
 
-  it('keeps its order among the pipelined batches of its producer', async () => {
+  it('stays in order relative to other pipelined batches from the same producer', async () => {
     const { client } = await withTopic();
     let producer = await initProducer(client);
     for (const round of [1, 2, 3]) {

@@ -88,7 +88,7 @@ describe('TxnOffsetCommit', () => {
     expect(await committed()).toBe(5);
   });
 
-  it('requires AddOffsetsToTxn in older versions, and returns an error that each version supports', async () => {
+  it('requires a prior AddOffsetsToTxn in older versions, and returns an error code that the request version supports', async () => {
     const producer = await newProducer();
     expect(await commit(producer, 3)).toBe('INVALID_TXN_STATE');
     expect(await commit(producer, 4)).toBe('TRANSACTION_ABORTABLE');

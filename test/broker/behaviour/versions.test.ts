@@ -94,7 +94,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   ],
   11: () => [
     {
-      // Use a new group each time, because a second member would wait for the first.
+      // Use a new group each time, because a second member's join would block until the first member rejoined.
       groupId: `joined-${groups++}`,
       sessionTimeoutMs: 10_000,
       rebalanceTimeoutMs: 10_000,

@@ -1,6 +1,6 @@
 /**
- * Anyone who can reach a controller can create users, so the controller listener never defaults to PLAINTEXT if another
- * listener is secured.
+ * Anyone who can reach a controller can create users, so the controller listener must not default to PLAINTEXT when
+ * another listener is secured.
  */
 import { expect, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -25,7 +25,7 @@ test('a broker does not assume that its controllers use PLAINTEXT', () => {
   expect(() => load(...broker, 'listeners=SSL://localhost:9092')).toThrow(REFUSAL);
 });
 
-test('a controller protocol is required with --brokers, but not for a single broker', () => {
+test("the controller listener's security protocol must be set with --brokers, but not for a single broker", () => {
   const single = load('listeners=SASL_PLAINTEXT://localhost:9092');
   expect(() => planNodes(single, 3)).toThrow(REFUSAL);
 });

@@ -75,7 +75,8 @@ const groupOverrides = new Map([
   ['streams.num.warmup.replicas', '1'],
 ]);
 
-// A new Kafka cluster sets this at bootstrap, for eligible leader replicas.
+// A new Kafka cluster sets `min.insync.replicas` cluster-wide at bootstrap, because the eligible leader replicas
+// feature requires it.
 const fresh: DynamicConfigs = { broker: new Map(), clusterDefault: new Map([['min.insync.replicas', '1']]) };
 const altered: DynamicConfigs = {
   broker: new Map([['log.retention.ms', '5000']]),
@@ -114,7 +115,8 @@ describe('DescribeConfigs responses match Apache Kafka', () => {
 
 describe("invalid config changes are rejected with Apache Kafka's messages", () => {
   const refused = Object.entries<string>(golden.errors).filter(([, outcome]) => outcome !== 'OK');
-  // Skipped cases: Kafka either crashes ("/ by zero") or checks state that only a running broker has.
+  // These cases are skipped, because Kafka either crashes on them ("/ by zero") or checks state that only a running
+  // broker has.
   const others = [
     "broker '1' listeners=PLAINTEXT://:1",
     "broker '1' log.cleaner.threads=0",

@@ -20,14 +20,15 @@ test("docs/differences.md lists every default that differs from Kafka's", () => 
   expect(keys.filter((key) => !page.includes(`\`${key}\``))).toEqual([]);
 });
 
-test('every key listed as implemented is read somewhere', () => {
+test('every config key that is listed as implemented is read somewhere in the source code', () => {
   const source = readSources(join(import.meta.dirname, '../../../src'));
   const throughTopics = ACTED_ON_TOPIC_KEYS.flatMap((name) => topicSynonyms[name] ?? []);
   // Broker defaults and limits for group configs are looked up by names derived from the group config names.
   const throughGroups = [...groupKeys().keys()].flatMap((name) =>
     ['.', '.min.', '.max.'].map((bound) => `group.${name.replace('.', bound)}`),
   );
-  // The client receives all assertion keys and looks them up by suffix.
+  // These keys do not appear literally in the source: they are passed to the OAuth client as a group, and it looks them
+  // up by suffix.
   const ofAssertions = ACTED_ON.filter((key) => key.startsWith('sasl.oauthbearer.assertion.'));
   const elsewhere: ReadonlySet<string> = new Set([...STRUCTURED, ...ofAssertions, ...throughTopics, ...throughGroups]);
   const unread = ACTED_ON.filter((key) => {

@@ -118,7 +118,7 @@ describe("legacy host name and port variables (wurstmeister's image, Kafka befor
   });
 });
 
-test('a host name from the environment does not override the listeners in the config file', () => {
+test('a host name set in the environment does not override the listeners in the config file', () => {
   const directory = mkdtempSync(join(tmpdir(), 'samsa-old-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, 'server.properties'), 'listeners=PLAINTEXT://:19092');
@@ -138,7 +138,7 @@ test('Confluent-only keys are reported in a single warning', () => {
   ]);
 });
 
-describe('unsupported image variables fail startup with a suggested replacement', () => {
+describe('unsupported variables from other Kafka images make startup fail with a suggested replacement', () => {
   test.each([
     ['KAFKA_CLIENT_USERS', /KAFKA_LISTENER_NAME_<LISTENER>_PLAIN_SASL_JAAS_CONFIG/],
     ['KAFKA_CLIENT_PASSWORDS_FILE', /_SASL_JAAS_CONFIG/],
@@ -168,7 +168,7 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const file = join(directory, 'jaas.conf');
     writeFileSync(file, text);
-    // Spaces separate the options, so a path that contains one has to be a URL.
+    // JVM options are separated by spaces, so a path that contains a space must be given as a file URL.
     const location = file.includes(' ') ? pathToFileURL(file) : file;
     const KAFKA_OPTS = `-Xmx1g -Djava.security.auth.login.config=${location} -Dx=y`;
     return loadBrokerConfig({ env: { ...sasl, KAFKA_OPTS, ...more } }).config;
@@ -205,7 +205,7 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
     );
   });
 
-  test('is rejected without a KafkaServer section, and its contents are never shown', () => {
+  test('is rejected if it has no KafkaServer section, and the error does not reveal its contents', () => {
     expect(() => load('Client { a.B required password="secret"; };')).toThrow(
       /has no section named KafkaServer or sasl_plaintext\.KafkaServer/,
     );

@@ -11,7 +11,10 @@ const SASL = {
   'listener.name.outside.plain.sasl.jaas.config': `${PLAIN} user_alice="a";`,
 };
 
-/** The HTTP authentication mechanisms with their configured usernames; null if no login is required. */
+/**
+ * Returns the HTTP authentication mechanisms with their configured usernames, or null if authentication is not
+ * required.
+ */
 function usersOf(settings: Record<string, string>) {
   const set = Object.entries({ 'http.listeners': 'http://localhost:8082', ...settings });
   const { config, warnings } = loadBrokerConfig({ set: set.map(([key, value]) => `${key}=${value}`) });
@@ -39,7 +42,7 @@ describe('HTTP authentication', () => {
     expect(usersOf({ 'sasl.enabled.mechanisms': 'PLAIN', ...own })).toEqual([['PLAIN', 'carol']]);
   });
 
-  test('falls back to the SCRAM users in the metadata if it is required and no listener has users', () => {
+  test('falls back to the SCRAM users in the cluster metadata if authentication is required but no listener defines users', () => {
     expect(usersOf({ 'http.authentication.method': 'BASIC' })).toEqual(SCRAM);
     const certificates = { listeners: 'SSL://127.0.0.1:9093', 'ssl.client.auth': 'required' };
     expect(usersOf(certificates)).toEqual(SCRAM);
@@ -64,7 +67,7 @@ describe('HTTP authentication', () => {
     expect(() => usersOf(misplaced)).toThrow(/listener\.name\.http\.plain\.sasl\.jaas\.config/);
   });
 
-  test('ignores a controller listener unless it is the only listener', () => {
+  test('ignores the users of a controller listener unless it is the only listener', () => {
     const controller = {
       listeners: 'PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093',
       'controller.listener.names': 'CONTROLLER',

@@ -104,7 +104,7 @@ describe('loadBrokerConfig', () => {
     });
   });
 
-  test('an error in listeners derived from advertised.listeners names the key that the user set', () => {
+  test('names advertised.listeners in the error if the invalid listeners were derived from it', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'localhost:9092' };
     expect(() => loadBrokerConfig({ env })).toThrow(
       /^advertised\.listeners=localhost:9092: .*expected NAME:\/\/host:port/,

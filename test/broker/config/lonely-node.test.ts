@@ -1,4 +1,7 @@
-/** Multi-node configurations with no controllers configured. Apache Kafka 4 rejects all of them. */
+/**
+ * Tests configurations that are meant for a multi-node cluster but name no controllers. Apache Kafka 4 rejects all of
+ * them.
+ */
 import { expect, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
 import { standaloneBootstrapError } from '../../../src/broker/config/lonely-node.ts';

@@ -58,7 +58,7 @@ describe('a UTF-8 path in a properties file', () => {
     writeFileSync(join(root, name, 'kafka', 'meta.properties'), 'version=1');
   };
 
-  test('resolves to the directory that Apache Kafka created, with a warning that explains how to escape it', () => {
+  test('resolves to the Latin-1 decoding if Apache Kafka created that directory, with a warning that shows how to escape the path', () => {
     const { logDir, warnings } = logDirOf((root) => {
       format(root, LATIN_1);
       mkdirSync(join(root, UTF_8, 'kafka'), { recursive: true });
@@ -69,7 +69,7 @@ describe('a UTF-8 path in a properties file', () => {
     ]);
   });
 
-  test('resolves to the UTF-8 spelling if that directory holds the data', () => {
+  test('resolves to the path decoded as UTF-8 if that directory holds the data', () => {
     const make = (root: string): void => {
       mkdirSync(join(root, LATIN_1, 'kafka'), { recursive: true });
       format(root, UTF_8);
@@ -77,7 +77,7 @@ describe('a UTF-8 path in a properties file', () => {
     expect(logDirOf(make).logDir).toBe(`${UTF_8}/kafka`);
   });
 
-  test('resolves to the spelling whose mount point exists', () => {
+  test('resolves to whichever decoding (UTF-8 or Latin-1) has an existing mount point', () => {
     expect(logDirOf((root) => mkdirSync(join(root, UTF_8))).logDir).toBe(`${UTF_8}/kafka`);
   });
 
@@ -85,7 +85,7 @@ describe('a UTF-8 path in a properties file', () => {
     expect(logDirOf(() => {}).logDir).toBe(`${LATIN_1}/kafka`);
   });
 
-  test('is rejected if both spellings hold data', () => {
+  test('is rejected if the UTF-8 and Latin-1 decodings both name a directory with data', () => {
     const make = (root: string): void => {
       format(root, UTF_8);
       format(root, LATIN_1);
@@ -93,7 +93,7 @@ describe('a UTF-8 path in a properties file', () => {
     expect(() => logDirOf(make)).toThrow(/^log\.dirs: both .* hold a broker's data/);
   });
 
-  test('is unambiguous when escaped', () => {
+  test('is unambiguous when written with Unicode escapes', () => {
     const escaped = (root: string): string => `log.dirs=${root}/donn\\u00e9es/kafka`;
     expect(logDirOf((root) => format(root, LATIN_1), escaped)).toEqual({ logDir: `${UTF_8}/kafka`, warnings: [] });
   });

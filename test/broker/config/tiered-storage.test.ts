@@ -33,7 +33,7 @@ describe('a tiered topic', () => {
     expect(() => validateTopicConfigs(off, mapOf(TIERED))).toThrow('Tiered Storage functionality is disabled');
   });
 
-  it('derives unset tiering limits from its retention', () => {
+  it('derives its local retention and copy lag from its other retention configs if they are not set', () => {
     const configs = { ...TIERED, 'retention.bytes': '100', 'local.retention.ms': '7', 'remote.copy.lag.ms': '-1' };
     expect(logConfigFor(broker, mapOf(configs)).tiering).toEqual({
       isCopying: true,
@@ -70,7 +70,7 @@ it.each([
   [['storage.s3.bucket.name=logs', 'key.prefix=one/'], 'Set samsa.remote.storage=s3://logs/one instead'],
   [['storage.root=/mnt/tier'], 'Set samsa.remote.storage=file:///mnt/tier instead'],
   [['storage.aws.secret.access.key=very-secret'], 'samsa.remote.storage.s3.secret.access.key instead'],
-])("the warning about Aiven's settings %j names their replacement", (keys, advice) => {
+])('the warning about the Aiven tiered storage settings %j names the Samsa setting to use instead', (keys, advice) => {
   const plugin = 'remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager';
   const { warnings } = loadBrokerConfig({ set: [plugin, ...keys.map((key) => `rsm.config.${key}`)] });
   expect(warnings).toEqual([expect.stringContaining(advice)]);

@@ -46,7 +46,7 @@ describe('logConfigFor', () => {
   });
 });
 
-test('validateTopicConfigs compares min and max compaction lag, including broker defaults', () => {
+test('validateTopicConfigs rejects a minimum compaction lag above the maximum, taking broker defaults into account', () => {
   const strict = broker('log.cleaner.max.compaction.lag.ms=50');
   expect(() => validateTopicConfigs(strict, new Map([['min.compaction.lag.ms', '50']]))).not.toThrow();
   expect(() => validateTopicConfigs(strict, new Map([['min.compaction.lag.ms', '51']]))).toThrow(

@@ -136,7 +136,7 @@ it.each(KINDS)('a client that tries to fill the budget with %s is rejected with 
 });
 
 describe('a client that has used up its share of the state budget', () => {
-  it('can still overwrite existing offsets, but cannot add new offsets or long metadata', async () => {
+  it('can still overwrite its existing offsets, but cannot add new offsets or attach long metadata', async () => {
     const { mallory } = await start();
     await fill(mallory, commit);
     const refused = ErrorCode.INVALID_COMMIT_OFFSET_SIZE;
@@ -145,7 +145,7 @@ describe('a client that has used up its share of the state budget', () => {
     expect((await fill(mallory, grow)).count).toBeLessThan(10);
   });
 
-  it('keeps its members and transactions, but cannot make them much larger', async () => {
+  it('keeps its existing members and transactions, but cannot significantly increase their size', async () => {
     const { mallory } = await start();
     const classic = await join(mallory, 3, 'classic');
     const { memberEpoch } = await joinConsumer(mallory, 'consumer');
@@ -177,7 +177,7 @@ describe('a client that has used up its share of the state budget', () => {
     expect([added, committed.topics[0]!.partitions[0]!, ended].map(({ errorCode }) => errorCode)).toEqual([0, 0, 0]);
   });
 
-  it('cannot grow a classic member through many small increments', async () => {
+  it("cannot bypass the limit by growing a classic member's metadata in many small steps", async () => {
     const { mallory } = await start();
     const { memberId } = await join(mallory, 3, 'classic');
     await fill(mallory, commit);
@@ -199,7 +199,7 @@ describe('a client that has used up its share of the state budget', () => {
   });
 });
 
-it('task offsets over the client budget are ignored, and the heartbeat succeeds', async () => {
+it("task offsets that exceed the client's state budget are ignored, and the heartbeat still succeeds", async () => {
   const { mallory } = await start();
   const retained = async (groupId: string, count: number) => {
     const { memberEpoch } = await joinStreams(mallory, groupId);
@@ -220,10 +220,11 @@ it('task offsets over the client budget are ignored, and the heartbeat succeeds'
   expect(await retained('second', 800)).toBe(800);
 });
 
-it('task offsets over the client budget are not indexed', async () => {
+it("task offsets that exceed the client's state budget are dropped before they are indexed", async () => {
   const { mallory } = await start();
   const { memberEpoch } = await joinStreams(mallory, 'g');
-  // These offsets contain duplicates, so the heartbeat fails if they are indexed.
+  // These offsets contain duplicates, which are detected during indexing, so the heartbeat fails only if they are
+  // indexed.
   const errorOf = async (length: number) => {
     const taskOffsets = Array.from({ length }, () => ({ subtopologyId: '0', partition: 0, offset: 1 }));
     const beat = { groupId: 'g', memberId: 'a', memberEpoch, taskOffsets };
@@ -232,7 +233,7 @@ it('task offsets over the client budget are not indexed', async () => {
   expect([await errorOf(2), await errorOf(10_000)]).toEqual([ErrorCode.INVALID_REQUEST, ErrorCode.NONE]);
 });
 
-it('state that exceeds the budget is still loaded, and leaves half of the budget for clients', async () => {
+it('stored state that exceeds the budget is still loaded, and half of the budget remains available to clients', async () => {
   let { samsa, mallory } = await start();
   const counts: number[] = [];
   for (let round = 0; round < 3; round++) {

@@ -31,7 +31,7 @@ it.each(['broker', 'controller'] as const)('a %s listener serves the same APIs a
   const names = new Map(apis.map(({ apiKey, name }) => [apiKey, name]));
   const expected = servedByUs.filter(({ listeners }) => listeners.includes(listener)).map(({ name }) => name);
   const differences = {
-    // Samsa brokers forward their HTTP users' requests to each other.
+    // Samsa brokers also accept Envelope, which they use to forward their HTTP users' requests to each other.
     broker: { more: ['Envelope'], less: [] },
     // Apache Kafka's controller advertises this API but rejects every request.
     controller: { more: [], less: ['DescribeDelegationToken'] },
@@ -42,7 +42,7 @@ it.each(['broker', 'controller'] as const)('a %s listener serves the same APIs a
   expect(new Set(actual).size).toBe(actual.length);
 });
 
-it('the controller accepts the same APIs in envelopes that Apache Kafka forwards', () => {
+it('the controller accepts Envelope requests for exactly the APIs that Apache Kafka brokers forward', () => {
   const forwardable = servedByUs.filter(({ apiKey }) => isForwardable(apiKey, 'controller'));
   expect(forwardable.map(({ name }) => name)).toEqual(
     servedByUs.filter((api) => api.forwardable).map(({ name }) => name),

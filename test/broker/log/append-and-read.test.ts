@@ -43,7 +43,7 @@ describe('append', () => {
     expect(log.endOffsetForEpoch(3)).toEqual({ leaderEpoch: 3, endOffset: 3 });
   });
 
-  it('coalesces the appends of one tick into a single write', async () => {
+  it('combines the appends made in one event loop tick into a single write', async () => {
     const { log, fs } = await openLog();
     await append(log, batch(['first']));
     const before = fs.mutations;
@@ -59,7 +59,7 @@ describe('append', () => {
     expect(log.logEndOffset).toBe(1);
   });
 
-  it('sets the broker time under LogAppendTime and keeps the checksum valid', async () => {
+  it("stamps batches with the broker's time when LogAppendTime is configured, and keeps their checksums valid", async () => {
     const { log } = await openLog({ messageTimestampType: 'LogAppendTime' });
     const info = await append(log, batch(['a'], { timestamp: 5 }));
     expect(info.logAppendTimeMs).toBe(NOW);
@@ -93,7 +93,7 @@ describe('append', () => {
     expect(onStorageFailure).not.toHaveBeenCalled();
   });
 
-  it('continues with other appends after rejecting one', async () => {
+  it('continues to accept appends after rejecting one', async () => {
     const { log } = await openLog();
     const bad = batch(['x']);
     bad[bad.length - 1]! ^= 1;
@@ -115,7 +115,7 @@ describe('append', () => {
     expect(log.recoveryPoint).toBe(3);
   });
 
-  it('goes offline after a failed write, reports the failure once, and rejects all requests', async () => {
+  it('takes the log offline after a failed write, reports the failure once, and rejects all later requests', async () => {
     const failures: string[] = [];
     const { log, fs } = await openLog({}, { onStorageFailure: ({ error }) => failures.push(error) });
     await append(log, batch(['a']));
@@ -141,7 +141,7 @@ describe.each([
     },
   ],
 ])('a read %s', (_, source) => {
-  it('stops at the last complete batch within the isolation level’s bound', async () => {
+  it('stops at the last complete batch below the offset limit of its isolation level', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b']));
     await append(bench.log, batch(['c', 'd']));
@@ -227,7 +227,8 @@ describe.each([
     const later = await log.read(0, { ...ALL, isolation: 'highWatermark' });
     expect(now?.sizeInBytes).toBe(isInMemory ? later.sizeInBytes : undefined);
     expect(now?.records).toEqual(isInMemory ? later.records : undefined);
-    // An empty read needs no file I/O; invalid offsets are left for `read` to reject.
+    // An empty read needs no file I/O, so it is synchronous. For an invalid offset, `readNow` returns undefined and
+    // leaves it to `read` to report the error.
     expect(log.readNow(2, { ...ALL, isolation: 'highWatermark' })?.sizeInBytes).toBe(0);
     expect(log.readNow(4, ALL)).toBeUndefined();
   });

@@ -9,7 +9,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NOW } from './fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
-/** Enough logs to trigger a batched flush. */
+/** Enough logs that shutdown flushes them together instead of one by one. */
 const MANY = 50;
 const SEEDS = [1, 2, 3, 4, 5];
 
@@ -50,7 +50,7 @@ describe.each([
         await fill(logs, count, 4);
         return logs;
       };
-      // Taken together, the seeds cover each of the last 30 steps.
+      // Each seed tests different crash points; together, the seeds cover each of the last 30 disk operations.
       const whole = new Disk(seed);
       const logs = await filled(whole);
       const before = whole.fs.mutations;
@@ -137,8 +137,8 @@ async function fill(logs: LogManager, count: number, leaderEpoch: number, flushe
 }
 
 /**
- * Expects one record per epoch, starting at epoch 1, and checks the state that a clean startup loads without scanning
- * the log.
+ * Checks that each log has one record per leader epoch, starting at epoch 1. Also checks the state that startup loads
+ * without scanning the log after a clean shutdown.
  */
 async function expectRecords(logs: LogManager, count: number, epochs: number): Promise<void> {
   expect([...logs.all()]).toHaveLength(count);

@@ -65,8 +65,8 @@ async function load(
 }
 
 /**
- * Checks that the log holds a prefix of the acknowledged records (possibly plus unacknowledged ones) that includes
- * everything flushed.
+ * Checks that the log contains a prefix of the acknowledged records, and that this prefix includes every flushed
+ * record. The log may also contain unacknowledged records.
  */
 async function check(log: Awaited<ReturnType<LogManager['getOrCreate']>>, run: Run): Promise<void> {
   expect(log.logEndOffset).toBeGreaterThanOrEqual(run.flushedTo);
@@ -103,7 +103,7 @@ describe('crash recovery', () => {
     }
   });
 
-  it('with flush.messages=1 keeps all records that were readable between a kill -9 and a later power failure', async () => {
+  it('with flush.messages=1, records that were readable after a kill -9 also survive a later power failure', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
       await fs.makeDirectory('/data');

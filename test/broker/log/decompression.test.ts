@@ -6,7 +6,7 @@ import { excerptsBy } from '../../../src/broker/log/excerpt.ts';
 import type { Executor, Job, RunOptions } from '../../../src/common/platform/workers/executor.ts';
 import { append, NOW, openLog } from './fixture.ts';
 
-/** Runs each job immediately, and records where it was meant to run. */
+/** An executor that runs each job immediately, and records where the caller asked for it to run. */
 class WatchedExecutor implements Executor {
   readonly runs: string[] = [];
 
@@ -52,13 +52,13 @@ describe('a compressed batch', () => {
     expect(executor.runs).toEqual(['time-lookup', 'time-lookup, alone']);
   });
 
-  it('is rejected if it exceeds the highest decompression limit', async () => {
+  it('is rejected if its decompressed size exceeds the largest decompression limit', async () => {
     const { log } = await openLog({}, { executor: new WatchedExecutor() });
     const tooLarge = compressed(KIB);
     const part = gzipSync(Buffer.alloc(KIB * KIB));
     const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 257 }, () => part)]);
     sent.writeInt32BE(sent.length - 12, 8);
-    // Recompute the checksum.
+    // Setting the timestamp is only a way to recompute the batch's checksum.
     new BatchView(sent).setMaxTimestamp('CreateTime', NOW);
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
   });

@@ -3,7 +3,7 @@ import { lockDirectories } from '../../../src/broker/log/directories/directory-l
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 
-test('locking log directories is all-or-nothing, and a crash leaves no stale lock', async () => {
+test('either all log directories are locked or none are, and a crash leaves no stale lock', async () => {
   const fs = new MemoryFileSystem();
   const first = await lockDirectories(['/one', '/two', '/one'], fs, silentLogger);
   await expect(lockDirectories(['/three', '/two'], fs, silentLogger)).rejects.toThrow(

@@ -7,7 +7,7 @@ import { append, batch, DIRECTORY, openLog, values } from './fixture.ts';
 
 const LOSS = { reason: 'of a test', isLoss: true };
 
-/** Offsets 0 to 5, flushed, in segments of two batches. */
+/** Creates a flushed log with offsets 0 to 5 and two batches per segment. */
 async function filled(fs = new MemoryFileSystem()) {
   const bench = await openLog({ segmentBytes: 150 }, { fs });
   for (const value of values('v', 6)) await append(bench.log, batch([value]));
@@ -23,7 +23,7 @@ function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
     .sort();
 }
 
-it('a follower saves the committed records that it truncates to match a shorter leader log, one file per segment', async () => {
+it('a follower that must truncate committed records to match a shorter leader log first saves them, in one file per segment', async () => {
   const { log, fs, bytes } = await filled();
   log.updateHighWatermark(6);
   await new Follower({ log, mayBeElected: false }, 1, () => {}).outOfRange({ logStartOffset: 0, logEndOffset: 1 });
@@ -52,7 +52,7 @@ it('a power failure at any step of a truncation leaves every record either in th
 it('a full disk blocks the truncation of committed records, but not of uncommitted ones', async () => {
   const { log, fs, bytes, all } = await filled();
   fs.capacityBytes = 1024 ** 2;
-  // Only the first of the three files fits.
+  // Leave enough disk space to save only the first of the three files.
   fs.capacityBytes -= (await fs.space(DIRECTORY)).usableBytes - 100;
   await expect(log.truncateTo(1, LOSS)).rejects.toThrow(DiskFullError);
   expect([log.isOffline, log.logEndOffset, all(), namesIn(fs, /lost/)]).toEqual([false, 6, bytes, []]);

@@ -9,7 +9,7 @@ test('writes of up to 1 MB run on the event loop, and larger writes run in the t
   expect([100, MB, 10 * MB].map((bytes) => writes.mayBlock(bytes))).toEqual([true, true, false]);
 });
 
-test('a slow write diverts writes to the thread pool for ten times its duration, and a fast write does not', async () => {
+test('after a slow write, writes use the thread pool for ten times as long as that write took; a fast write has no such effect', async () => {
   const clock = new SimulatedClock();
   const writes = new DiskWrites(clock);
   await writes.timed(() => clock.advance(1));
@@ -22,7 +22,7 @@ test('a slow write diverts writes to the thread pool for ten times its duration,
 });
 
 describe('large writes from several logs in one event loop turn', () => {
-  /** Returns where each write runs when `logs` logs each write `bytes` in the same event loop turn. */
+  /** Simulates one write of `bytes` per log in a single event loop turn, and returns where each write ran. */
   async function placesOf(logs: number, bytes: number): Promise<string[]> {
     const clock = new SimulatedClock();
     const writes = new DiskWrites(clock);
@@ -38,7 +38,7 @@ describe('large writes from several logs in one event loop turn', () => {
     return places;
   }
 
-  test('run in the thread pool, up to two at a time, and otherwise on the event loop', async () => {
+  test('run in the thread pool up to two at a time, while the rest run on the event loop', async () => {
     expect(await placesOf(4, 64 * 1024)).toEqual(['thread pool', 'thread pool', 'event loop', 'event loop']);
     expect(await placesOf(2, 64 * 1024)).toEqual(['thread pool', 'event loop']);
   });

@@ -32,13 +32,13 @@ it.each([
   ['an 8-day system suspend', { sleptMs: 8 * DAY_MS }, 8 * DAY_MS],
   ['a 5-minute forward clock jump', { skewMs: 5 * MINUTE_MS }, 5 * MINUTE_MS],
   ['a backward clock jump', { skewMs: -DAY_MS }, -DAY_MS],
-])('the expiry clock follows %s immediately', async (_, change, expectedMs) => {
+])('the clock used for expiring data reflects %s immediately', async (_, change, expectedMs) => {
   const { clock, expiryClock } = await opened();
   Object.assign(clock, change);
   expect([expiryClock.now() - NOW, expiryClock.jump]).toEqual([expectedMs, undefined]);
 });
 
-it('the expiry clock keeps running during the grace period, and a second clock jump restarts that period', async () => {
+it('the expiry clock keeps running during the grace period after a clock jump, and a second jump restarts the grace period', async () => {
   const { clock, expiryClock } = await opened();
   clock.skewMs = DAY_MS;
   expect(expiryClock.now()).toBe(NOW);

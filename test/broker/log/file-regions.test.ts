@@ -38,7 +38,7 @@ async function filledLog(random: Random) {
   }
   await bench.log.close();
   const log = await bench.reopen({ wasCleanlyClosed: true });
-  // This read opens the segment file.
+  // Read once, so that the segment file is already open.
   await log.read(0, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
   return { ...bench, log };
 }
@@ -81,7 +81,8 @@ describe('file region reads', () => {
       expect(bytes.equals(wanted)).toBe(true);
       expect(response.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
       const inMemory = await read(log, from, bytes.length, isolation, false);
-      // Skip cases where the buffered read, which starts at an index entry, stopped earlier.
+      // Skip the comparison if the in-memory read stopped at an earlier offset, which can happen because it starts at
+      // an index entry.
       if (inMemory.nextOffset !== response.nextOffset) continue;
       expect(response.abortedTransactions).toEqual(inMemory.abortedTransactions);
       if ((response.abortedTransactions?.length ?? 0) > 0) aborted++;
@@ -122,7 +123,7 @@ async function storedBatches(log: Log): Promise<Stored[]> {
   return found;
 }
 
-/** The longest run of complete batches that `read` may return, ignoring segment boundaries. */
+/** Returns the longest sequence of complete batches that `read` may return, ignoring segment boundaries. */
 function wantedOf(stored: readonly Stored[], from: number, bound: number, maxBytes: number): Buffer {
   const first = stored.findIndex(({ lastOffset }) => lastOffset >= from);
   const wanted: Buffer[] = [];

@@ -43,7 +43,10 @@ export async function openLog(
   return { fs, clock, log: await open(), reopen: open };
 }
 
-/** Builds a client batch with these values and matching keys. The records' timestamps are 1 ms apart. */
+/**
+ * Builds a batch as a client would send it, with one record per value and a key derived from each value. The records'
+ * timestamps are 1 ms apart.
+ */
 export function batch(values: readonly string[], options: BatchOptions & { timestamp?: number } = {}): Buffer {
   const { timestamp = NOW } = options;
   return buildBatch(
@@ -96,7 +99,7 @@ export function values(prefix: string, count: number): string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}${index}`);
 }
 
-/** The text of a checkpoint as Apache Kafka writes it, without the checksum entry. */
+/** Strips the checksum entry from a checkpoint file's text, leaving the text that Apache Kafka would write. */
 export function withoutChecksum(text: string): string {
   const [version, count, ...lines] = text.trimEnd().split('\n');
   const entries = lines.filter((line) => !/^#crc32c 0 \d+$/.test(line));

@@ -24,7 +24,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(4)).toBeNull();
   });
 
-  it('that becomes leader starts its epoch at the offset after its in-flight writes', async () => {
+  it('that becomes leader starts its epoch at the first offset after the writes that are still in flight', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -37,7 +37,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
 
-  it('rejects records that were fetched in an earlier epoch and are not written yet', async () => {
+  it('rejects records that were fetched in an earlier leader epoch but have not been written yet', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -82,7 +82,7 @@ describe('a follower', () => {
   });
 
   it.each([true, false])(
-    'behaves after a truncation as if it never had the removed records (flushed: %s)',
+    'behaves after a truncation as if it had never contained the removed records (flushed: %s)',
     async (isFlushed) => {
       for (let offset = 0; offset <= 12; offset++) {
         const { log, reopen } = await openLog({ segmentBytes: 400, indexIntervalBytes: 0 });

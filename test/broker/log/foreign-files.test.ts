@@ -63,7 +63,7 @@ test('an empty directory is loaded as a log only if its topic exists', async () 
   expect(files('/data/run-1')).toEqual([]);
 });
 
-test('no log is created in, or moved to, a foreign directory with the same name', async () => {
+test('a log is never created in, or moved to, a directory of the same name that belongs to another program', async () => {
   const { open, write, files } = disk();
   await write('/data/orders-0', ['notes.txt']);
   const refusal = {
@@ -110,7 +110,7 @@ test.each(['after the delay', 'at the next start'])(
   },
 );
 
-test('only unfinished snapshots are removed from the metadata log directory', async () => {
+test('cleanup of the metadata log directory removes unfinished snapshots and no other files', async () => {
   const { fs, write, files } = disk();
   const id = '00000000000000000042-0000000001';
   // Unfinished snapshots, as named by Apache Kafka and by Samsa.

@@ -34,7 +34,7 @@ describe('the built worker', () => {
     }
   });
 
-  it('sends a validated batch back only if it had to be corrected', async () => {
+  it('returns a validated batch to the main thread only if it had to be modified', async () => {
     const sent = batch(values('v', 50), { compression: 'lz4' });
     expect(await converted(sent, 'lz4')).toBe(sent);
     const right = Buffer.from(sent);
@@ -50,7 +50,7 @@ describe('the built worker', () => {
     });
     const torn = batch(values('v', 50), { compression: 'gzip' });
     torn.fill(0, 100);
-    // Recompute the checksum.
+    // Setting the timestamp is only a way to recompute the batch's checksum.
     new BatchView(torn).setMaxTimestamp('CreateTime', NOW);
     await expect(converted(torn, 'lz4')).rejects.toMatchObject({ error: 'INVALID_RECORD', errorCode: 87 });
   });

@@ -1,4 +1,7 @@
-/** The journal of `flush.messages=1` (ADR 0090). `power-loss.test.ts` also crashes it at every disk operation. */
+/**
+ * Tests the write-ahead journal that is used with `flush.messages=1` (ADR 0090). In addition, `power-loss.test.ts`
+ * simulates a crash at every disk operation.
+ */
 import { readdirSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,7 +27,7 @@ const JOURNAL = '/data/.samsa-journal';
 const SEGMENT = '/data/orders-0/00000000000000000000.log';
 const PAGE = 4096;
 
-/** A machine whose power failures lose every unflushed write, but keep all directory changes. */
+/** A simulated machine on which a power failure loses every unflushed write but keeps all directory changes. */
 class Machine {
   readonly clock = new SimulatedClock(NOW);
   readonly fs = new HeldFileSystem({ tracksDurability: true, random: { ...seededRandom(1), float: () => 0.999 } });
@@ -59,7 +62,9 @@ class Machine {
     return dataSafetyProblems({ logs: this.logs, expiryClock: { jump: undefined } });
   }
 
-  /** Cuts the power, and returns the values in `TP` after the restart. */
+  /**
+   * Simulates a power failure and a restart, and returns the record values that the test partition `TP` then contains.
+   */
   async reboot(whileOff: () => Promise<unknown> = async () => {}): Promise<string[]> {
     this.fs.crash();
     await whileOff();
@@ -83,7 +88,10 @@ async function valuesIn(log: Log): Promise<string[]> {
   return (await readAll(log)).map(([, value]) => value);
 }
 
-/** Appends one batch at a time. The first append to a segment flushes the segment, and the others use the journal. */
+/**
+ * Appends the values one batch at a time. The first append to a segment flushes the segment itself; later appends are
+ * made durable through the journal.
+ */
 async function write(log: Log, ...all: string[]): Promise<void> {
   for (const value of all) await append(log, batch([value]));
 }
@@ -100,18 +108,21 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b', 'c']);
   });
 
-  it.each([30, 70, 200])('loses nothing after %i appends that reuse a journal of bounded size', async (count) => {
-    const machine = new Machine();
-    const log = await machine.start();
-    // The entries of an idle log must not be lost when the journal wraps around.
-    await write(await machine.logs.getOrCreate(OTHER, TOPIC_ID), 'idle0', 'idle1');
-    const written = values('v', count).map((value, index) => value.padEnd((index % 5) * 1500));
-    await write(log, ...written);
-    expect((await machine.fs.stat(JOURNAL)).size).toBeLessThanOrEqual(256 * 1024 + 2 * PAGE);
-    expect(await machine.reboot()).toEqual(written);
-    expect(await valuesIn(machine.logs.get(OTHER)!)).toEqual(['idle0', 'idle1']);
-    expect(machine.lines.join()).not.toMatch(/corrupt|not restored/);
-  });
+  it.each([30, 70, 200])(
+    'loses nothing after %i appends, even if the fixed-size journal has wrapped around',
+    async (count) => {
+      const machine = new Machine();
+      const log = await machine.start();
+      // The entries of an idle log must not be lost when the journal wraps around.
+      await write(await machine.logs.getOrCreate(OTHER, TOPIC_ID), 'idle0', 'idle1');
+      const written = values('v', count).map((value, index) => value.padEnd((index % 5) * 1500));
+      await write(log, ...written);
+      expect((await machine.fs.stat(JOURNAL)).size).toBeLessThanOrEqual(256 * 1024 + 2 * PAGE);
+      expect(await machine.reboot()).toEqual(written);
+      expect(await valuesIn(machine.logs.get(OTHER)!)).toEqual(['idle0', 'idle1']);
+      expect(machine.lines.join()).not.toMatch(/corrupt|not restored/);
+    },
+  );
 
   it('loses nothing if appends had to wait for a slow checkpoint', async () => {
     const machine = new Machine();
@@ -129,14 +140,14 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['first', ...values('v', 100)]);
   });
 
-  it('loses no batch that is too large for the journal', async () => {
+  it('does not lose a batch that is too large to be written to the journal', async () => {
     const machine = new Machine();
     const written = ['a', 'b', 'x'.repeat(200_000), 'c'];
     await write(await machine.start(), ...written);
     expect(await machine.reboot()).toEqual(written);
   });
 
-  it('keeps records that were appended while flush.messages was off, once a later one is acknowledged', async () => {
+  it('keeps records that were appended before flush.messages was enabled, once a later record has been acknowledged', async () => {
     const machine = new Machine();
     const log = await machine.start();
     const { config } = log;
@@ -148,13 +159,13 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
-  it('keeps the segments that follow a preallocated one', async () => {
+  it('keeps the segments that follow a preallocated segment', async () => {
     const machine = new Machine({ preallocate: true, segmentBytes: 250 });
     await write(await machine.start(), ...values('v', 8));
     expect(await machine.reboot()).toEqual(values('v', 8));
   });
 
-  it('keeps the segments that follow a preallocated segment trimmed by a graceful shutdown', async () => {
+  it('keeps the segments that follow a preallocated segment that was trimmed during a graceful shutdown', async () => {
     const machine = new Machine({ preallocate: true, segmentBytes: 250, segmentMs: 1000 });
     await write(await machine.start(), 'a');
     await machine.logs.close();
@@ -163,7 +174,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b']);
   });
 
-  it('keeps the records that follow a corrupt batch whose journal entry was freed by a checkpoint', async () => {
+  it('keeps the records after a corrupt batch, even if a checkpoint has already removed that batch from the journal', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'rotten', ...values('v', 100));
     await machine.logs.checkpointOffsets();
@@ -180,7 +191,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a']);
   });
 
-  it('keeps the records that replaced truncated ones', async () => {
+  it('keeps the records that were appended after a truncation', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'a', 'b', 'c', 'd');
@@ -357,7 +368,7 @@ describe('journal replay', () => {
     expect(machine.lines.join()).not.toMatch(/corrupt/);
   });
 
-  it('reports a corrupt block that precedes valid ones, and saves the records after the gap', async () => {
+  it('reports a corrupt block that is followed by valid blocks, and saves the records from those blocks', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'rotten', 'after');
     const rot = async () => machine.overwrite(JOURNAL, await machine.find('rotten'), Buffer.from('R'));
@@ -408,7 +419,7 @@ describe('journal replay', () => {
     expect(await valuesIn(machine.logs.get(OTHER)!)).toEqual(['a']);
   });
 
-  it('keeps a journal in which the table of a block is corrupt', async () => {
+  it('keeps the journal file if a block has a corrupt table of entries', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'rotten', 'after');
     expect(await machine.reboot(() => machine.overwrite(JOURNAL, 3 * PAGE, Buffer.alloc(8)))).toEqual(['a', 'b']);
@@ -421,7 +432,7 @@ describe('journal replay', () => {
     expect(await machine.reboot(() => machine.overwrite(JOURNAL, 20, Buffer.alloc(8)))).toEqual(['a', 'b']);
   });
 
-  it('repairs a batch whose offset was lost, although its checksum is valid', async () => {
+  it("repairs a batch whose base offset was lost, which the batch's checksum cannot detect", async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'a');
@@ -431,7 +442,7 @@ describe('journal replay', () => {
     expect(await machine.reboot(() => machine.overwrite(SEGMENT, position, Buffer.alloc(8)))).toEqual(['a', 'b']);
   });
 
-  it('refuses to start, and changes nothing, if the file is not a journal', async () => {
+  it('fails startup without changing anything if the file is not a valid journal', async () => {
     const machine = new Machine();
     await machine.fs.makeDirectory('/data');
     await machine.fs.writeFile(JOURNAL, 'notes');
@@ -439,7 +450,7 @@ describe('journal replay', () => {
     expect(String(await machine.fs.readFile(JOURNAL))).toBe('notes');
   });
 
-  it('saves the records of a log that was moved away after the crash', async () => {
+  it('saves the journaled records of a log whose directory was moved away after the crash', async () => {
     const machine = new Machine();
     const { fs } = machine;
     await write(await machine.start(), 'a', 'b', 'c');

@@ -44,16 +44,19 @@ afterEach(() => {
 });
 
 describe('a log written by Kafka', () => {
-  it.each(['codecs-0', 'txn-0'])('(%s) has its other files rebuilt identically from the .log file', async (name) => {
-    const directory = copyOf(name, (file) => file.endsWith('.log'));
-    const log = await open(directory, false);
-    await log.close();
-    for (const file of readdirSync(join(GOLDEN, name))) {
-      if (file === 'partition.metadata' || file.endsWith('.snapshot')) continue;
-      expect(readFileSync(join(directory, file)), file).toEqual(readFileSync(join(GOLDEN, name, file)));
-    }
-    expect(snapshot(directory)).toEqual(snapshot(join(GOLDEN, name)));
-  });
+  it.each(['codecs-0', 'txn-0'])(
+    '(%s) has identical auxiliary files after they are rebuilt from its .log file',
+    async (name) => {
+      const directory = copyOf(name, (file) => file.endsWith('.log'));
+      const log = await open(directory, false);
+      await log.close();
+      for (const file of readdirSync(join(GOLDEN, name))) {
+        if (file === 'partition.metadata' || file.endsWith('.snapshot')) continue;
+        expect(readFileSync(join(directory, file)), file).toEqual(readFileSync(join(GOLDEN, name, file)));
+      }
+      expect(snapshot(directory)).toEqual(snapshot(join(GOLDEN, name)));
+    },
+  );
 
   it.each([
     ['codecs-0', 500],
@@ -68,7 +71,7 @@ describe('a log written by Kafka', () => {
     await log.close();
   });
 
-  it('may have preallocated zeros at the end of its indexes', async () => {
+  it('can be opened even if its indexes end in preallocated zeros', async () => {
     const directory = copyOf('codecs-0');
     for (const suffix of ['index', 'timeindex'])
       appendFileSync(join(directory, `00000000000000000000.${suffix}`), Buffer.alloc(24_000));
@@ -80,7 +83,7 @@ describe('a log written by Kafka', () => {
     expect(readFileSync(join(directory, index))).toEqual(readFileSync(join(GOLDEN, 'codecs-0', index)));
   });
 
-  it('has producer snapshots that round-trip byte for byte', () => {
+  it('has producer snapshots that can be decoded and re-encoded to exactly the same bytes', () => {
     for (const name of ['codecs-0', 'txn-0']) {
       const file = readdirSync(join(GOLDEN, name)).find((each) => each.endsWith('.snapshot'))!;
       const bytes = readFileSync(join(GOLDEN, name, file));

@@ -50,7 +50,7 @@ describe('LogManager', () => {
     first.updateHighWatermark(9);
     first.incrementLogStartOffset(7);
     await Promise.all([logs.checkpointOffsets(), logs.checkpointHighWatermarks()]);
-    // Checkpoint writes that race with the deletion must not bring the log back.
+    // A checkpoint write that races with the deletion must not reintroduce the deleted log.
     await Promise.all([logs.checkpointOffsets(), logs.delete([ORDERS]), logs.checkpointHighWatermarks()]);
     const second = await logs.getOrCreate(ORDERS, OTHER_ID);
     for (const value of values('new', 3)) await append(second, batch([value]));
@@ -202,7 +202,7 @@ describe('LogManager', () => {
     { what: 'identical', one: [], two: [], serves: '/one', left: /-delete$/ },
     { what: 'one has extra records', one: [], two: ['b'], serves: '/two', left: /-delete$/ },
     { what: 'diverged', one: ['c'], two: ['b'], serves: '/one', left: /-stray$/ },
-  ])('loses no records if a partition has two logs ($what)', async ({ one, two, serves, left }) => {
+  ])('loses no records if a partition has a log in two directories ($what)', async ({ one, two, serves, left }) => {
     const dirs = ['/one', '/two'];
     const { fs, open } = bench({ dirs, directoryIds: new Map(dirs.map((dir) => [dir, dir])) });
     const logs = await open();
@@ -259,7 +259,7 @@ describe('LogManager', () => {
     expect(kept.filter((name) => found.includes(name))).toEqual(kept);
   });
 
-  it('makes the topic ID durable before the first record, so that a deleted topic’s log is recognized', async () => {
+  it('makes the topic ID durable before the first record, so that a log that belongs to a deleted topic can be recognized', async () => {
     const fs = new MemoryFileSystem({ tracksDurability: true });
     const { open } = bench({ fs });
     await fs.makeDirectory('/data');
@@ -338,7 +338,7 @@ describe('LogManager', () => {
     expect((await open()).epochBeforeKill).toBe(-1);
   });
 
-  it('truncates a log where a power failure lost writes, even if the first startup afterwards was interrupted', async () => {
+  it('truncates a log at the point where a power failure lost writes, even if the first startup afterwards was interrupted', async () => {
     const { fs, open } = bench();
     const log = await (await open()).getOrCreate(ORDERS, TOPIC_ID);
     for (const value of values('v', 3)) await append(log, batch([value]));
@@ -351,7 +351,8 @@ describe('LogManager', () => {
     fs.inject({ operation: 'write', path: /orders-0/, code: 'ENOSPC', times: 1 });
     await open().catch(() => {});
     const recovered = await open();
-    // An empty batch in the gap would make this replica look in sync, although it lacks the record.
+    // The log must be truncated at the gap. Filling the gap with an empty batch would make this replica appear to be in
+    // sync even though it lacks the record.
     expect(recovered.get(ORDERS)?.logEndOffset).toBe(1);
     await recovered.close();
   });
@@ -406,7 +407,7 @@ describe('LogManager', () => {
     ]);
   });
 
-  it('tries the next directory if a log cannot be created, and rejects if all directories fail', async () => {
+  it('tries the next directory if a log cannot be created, and fails only if every directory fails', async () => {
     const failed: string[] = [];
     const { fs, open } = bench({ dirs: ['/one', '/two'], onDirectoryFailure: (directory) => failed.push(directory) });
     const logs = await open();

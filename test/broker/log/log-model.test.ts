@@ -33,7 +33,10 @@ class Model {
     return all.filter(({ offset }) => offset >= this.start);
   }
 
-  /** The rows returned by a read of complete batches below `bound`. */
+  /**
+   * Returns the rows that a read starting at `from` should yield: those of the complete batches below the offset
+   * `bound`.
+   */
   below(bound: number, from: number): [number, string][] {
     const whole = this.batches.filter(({ base, values }) => base + values.length <= bound);
     const end = whole.length === 0 ? 0 : whole.at(-1)!.base + whole.at(-1)!.values.length;
@@ -136,8 +139,8 @@ describe('a log', () => {
               else await log.abandon();
               const { recoveryPoint } = log;
               const wasCleanlyClosed = each.kind === 'close';
-              // A mid-batch truncation offset is not persisted; after a restart the log ends at the last complete
-              // batch.
+              // A truncation offset in the middle of a batch is not persisted, so after a restart the log ends at the
+              // last complete batch.
               const last = model.batches.at(-1);
               log = await bench.reopen({ wasCleanlyClosed, recoveryPoint, logStartOffset: model.start });
               const end = last === undefined ? 0 : last.base + last.values.length;

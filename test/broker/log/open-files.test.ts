@@ -5,7 +5,7 @@ import type { File } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { append, batch, openLog } from './fixture.ts';
 
-/** Counts open files, and throws if a closed file is used. */
+/** Sets up a file system that counts the open files and throws if a file is used after it was closed. */
 async function counted(names: number, maxFiles: number) {
   const fs = new MemoryFileSystem();
   const files = new OpenFiles(maxFiles);
@@ -57,7 +57,7 @@ describe('open files', () => {
     expect(state.most).toBe(2);
   });
 
-  it('wait for a free slot while all slots are in use', async () => {
+  it('are not opened until a slot is free if all slots are in use', async () => {
     const { shared, state } = await counted(3, 1);
     const order: number[] = [];
     await Promise.all(
@@ -126,7 +126,7 @@ describe('open files', () => {
     );
   });
 
-  it('are evicted when idle, even while another file is waiting to be closed after use', async () => {
+  it('are evicted when idle, even if another file is already due to be closed once it is no longer in use', async () => {
     const { shared } = await counted(3, 2);
     let letGo = (): void => {};
     const using = shared[0]!.use(

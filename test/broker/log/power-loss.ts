@@ -24,7 +24,7 @@ const CRC_FROM = 21;
 export interface Crash {
   /** Whether power is lost. Otherwise only the process is killed, and all writes survive. */
   readonly losesPower: boolean;
-  /** `flush.messages` for every log: 1, or never. */
+  /** The `flush.messages` value for every log: either 1, or a value so high that appends never trigger a flush. */
   readonly flushMessages: number;
 }
 
@@ -49,8 +49,8 @@ class Ledger {
   producerId: number;
   readonly tp: TopicPartition;
   /**
-   * The log's entries by offset, with one version from before each truncation followed by the current one. Old versions
-   * are kept because a crash may undo an unflushed truncation.
+   * Snapshots of the log's entries, indexed by offset: one from before each truncation, followed by the current one.
+   * The older snapshots are kept because a crash can undo a truncation that was not flushed.
    */
   versions: Entry[][] = [[]];
   acknowledgedTo = 0;
@@ -72,7 +72,7 @@ class Ledger {
     return this.versions.at(-1)!;
   }
 
-  /** Drops the earlier versions, which a crash can no longer restore. */
+  /** Drops the snapshots from before earlier truncations, once a crash can no longer undo those truncations. */
   forget(): void {
     this.versions = [this.current];
     this.truncatedVersions = 0;
@@ -204,14 +204,17 @@ export class History {
     const offset = await this.#batchStart(log, end - Math.floor(this.#random() * Math.min(8, end + 1)));
     ledger.truncateTo(offset);
     ledger.epoch++;
-    // Reset the sequence: how a producer handles lost records is out of scope here.
+    // Reset the producer's sequence number, because this test does not cover how a producer handles lost records.
     ledger.sequence = 0;
     this.#renew(ledger);
     await log.truncateTo(offset);
     ledger.truncatedVersions = ledger.versions.length - 1;
   }
 
-  /** Aligns an offset to a batch boundary, like the end offset of an epoch. */
+  /**
+   * Rounds an offset down to a batch boundary, since a real truncation offset (the end offset of an epoch) always lies
+   * on one.
+   */
   async #batchStart(log: Log, offset: number): Promise<number> {
     if (offset >= log.logEndOffset) return log.logEndOffset;
     const { records: found } = await log.read(offset, { maxBytes: 1, minOneMessage: true, isolation: 'logEnd' });
@@ -258,7 +261,7 @@ export class History {
     }
   }
 
-  /** Crashes, restarts, and checks all invariants; the history can then continue. */
+  /** Simulates a crash, restarts, and checks all invariants. More operations can be run afterwards. */
   async crashAndCheck(): Promise<void> {
     const before = this.#ledgers.map((ledger) => {
       const log = this.#logs!.get(ledger.tp);
@@ -321,7 +324,7 @@ export class History {
 
   /** Checks that a clean shutdown makes everything durable, even if the power fails right afterwards. */
   async stopAndLosePower(): Promise<void> {
-    // Some logs have had no appends since the last restart.
+    // Skip the first two logs, so that some logs have had no appends since the last restart.
     for (const ledger of this.#ledgers.slice(2)) await this.#append(ledger, this.#logs!.get(ledger.tp)!);
     const seen = await this.#seen();
     await this.#logs!.close();
@@ -347,7 +350,7 @@ export class History {
     return seen;
   }
 
-  /** Ends the history, and returns the number of disk operations. */
+  /** Closes the logs, and returns the total number of disk operations that were performed. */
   async end(): Promise<number> {
     await this.#logs!.close();
     return this.fs.mutations;
@@ -358,8 +361,8 @@ export class History {
 export const STEPS = 60;
 
 /**
- * Crashes at disk mutation number `step`, later crashes again at a random point, and finally loses power after a clean
- * shutdown.
+ * Runs one scenario: it crashes at disk write number `step`, crashes again later at a random point, and finally loses
+ * power after a clean shutdown.
  */
 export async function lives(seed: number, step: number, crash: Crash): Promise<void> {
   const history = new History(seed, step, crash);

@@ -31,7 +31,7 @@ describe('preallocate', () => {
     expect(await sizes(fs)).toEqual([PER_SEGMENT * SIZE, SIZE]);
   });
 
-  it('leaves zeros after a crash, which recovery truncates', async () => {
+  it('leaves trailing zeros in the segment after a crash, and recovery truncates them', async () => {
     const { fs, log, reopen } = await openLog(config);
     await fill(log, 0, PER_SEGMENT + 2);
     const before = await readAll(log);

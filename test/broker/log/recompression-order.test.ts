@@ -87,7 +87,7 @@ describe('appends that are recompressed in a worker', () => {
     expect([...batches(Buffer.concat(stored))].map(({ compression }) => compression)).toEqual(Array(5).fill('gzip'));
   });
 
-  it('fail individually without consuming an offset', async () => {
+  it('can fail without affecting other appends or using up an offset', async () => {
     const { log, executor } = await bench({ maxMessageBytes: 1_000_000 });
     const broken = large('b', { compression: 'none' });
     broken.writeUInt8(broken[70]! ^ 1, 70);
@@ -141,7 +141,7 @@ describe('appends that are recompressed in a worker', () => {
         ),
       ),
     );
-    // The third batch is lost, so the fourth must be rejected.
+    // The third batch fails, which leaves a sequence gap, so the fourth must be rejected.
     executor.held[2]!.fail(new ExecutorError('WORKER_DIED', 'the worker thread died'));
     for (const at of [4, 3, 1, 0]) executor.held[at]!.finish();
     expect(await outcomes).toEqual([
@@ -158,7 +158,7 @@ describe('appends that are recompressed in a worker', () => {
     expect(await names(log)).toEqual(['0:a', '1:b', '2:c']);
   });
 
-  it('complete before a later truncation or close', async () => {
+  it('complete before a truncation or close that was requested after them', async () => {
     const { log, executor, reopen } = await bench();
     const before = append(log, large('a'));
     const truncated = log.truncateTo(0);

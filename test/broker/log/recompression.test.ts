@@ -74,7 +74,7 @@ describe('compression.type', () => {
     expect(made).toMatchObject({ timestampType: 'LogAppendTime', maxTimestamp: NOW, compression: 'zstd' });
   });
 
-  it('rejects a batch that grows beyond max.message.bytes', async () => {
+  it('rejects a batch that exceeds max.message.bytes after recompression', async () => {
     const sent = batch(VALUES, { compression: 'gzip' });
     const { log } = await openLog({ compressionType: 'uncompressed', maxMessageBytes: sent.length });
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });

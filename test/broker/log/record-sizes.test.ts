@@ -35,7 +35,7 @@ describe('a record above max.decompressed.message.bytes', () => {
     },
   );
 
-  it('that is already in the log fails timestamp lookups and compaction until the limit is raised', async () => {
+  it('that is already in the log makes timestamp lookups and compaction fail until the limit is raised', async () => {
     const { log, clock } = await openLog({ cleanupPolicy: new Set(['compact']) });
     await append(log, withLarge());
     const { config } = log;

@@ -105,7 +105,7 @@ describe('recovery', () => {
     const { log, fs, reopen } = await openLog({ segmentBytes: 2000, indexIntervalBytes: 100 });
     for (const value of values('v', 100)) await append(log, batch([value]));
     await log.close();
-    // A log that is corrupt in the middle still loads, because only its last batches are read.
+    // Startup reads only a log's last batches, so a log that is corrupt in the middle still loads.
     await fs.writeFile(LAST, Buffer.alloc((await fs.stat(LAST)).size, 0xff));
     const again = await reopen({ wasCleanlyClosed: true });
     expect([again.logStartOffset, again.logEndOffset, again.recoveryPoint]).toEqual([0, 100, 100]);
@@ -179,7 +179,7 @@ describe('recovery', () => {
     expect((await again.read(end - 1, options)).abortedTransactions).toEqual([]);
   });
 
-  it('resets the log to its checkpointed start offset if that is above the log end offset', async () => {
+  it('resets the log to its checkpointed start offset if that offset is beyond the end of the log', async () => {
     const { log, reopen } = await openLog();
     await append(log, batch(['a']));
     await log.abandon();
@@ -198,13 +198,14 @@ describe('recovery', () => {
     expect(await fs.exists(left)).toBe(false);
   });
 
-  it('rejects reads of a cold segment with a corrupt batch size, and serves the other segments', async () => {
+  it('rejects reads of an older segment that has a corrupt batch size, and still serves the other segments', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
     for (const value of values('v', 5)) await append(log, batch([value]));
     await log.close();
     const bytes = await fs.readFile(LAST);
-    // A length of −12 gives a batch size of 0, so a scan would never advance.
+    // The length field excludes a 12-byte header, so a length of -12 gives a batch size of 0, at which a scan would
+    // never advance.
     for (const length of [-12, -400, 0]) {
       bytes.writeInt32BE(length, 8);
       await fs.writeFile(LAST, bytes);
@@ -217,7 +218,7 @@ describe('recovery', () => {
   });
 
   it.each(['a corrupt size', 'a truncated segment file'])(
-    'rejects reads of a batch that overruns its segment because of %s, and serves other batches',
+    'rejects reads of a batch that extends past the end of its segment because of %s, and still serves other batches',
     async (by) => {
       const size = batch(['v0']).length;
       const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
@@ -255,7 +256,7 @@ describe('recovery', () => {
     expect(again.logEndOffset).toBe(5);
   });
 
-  describe('of a log that lost no writes', () => {
+  describe('of a corrupt log when no writes were lost in a crash', () => {
     const RECORDS = 6;
     const size = batch(['v0']).length;
 
@@ -273,7 +274,7 @@ describe('recovery', () => {
     }
 
     it.each([...Array(size).keys()].filter((at) => isTried(at, 7)))(
-      'removes and saves a batch whose byte %i is corrupt, and keeps all other batches',
+      'moves a batch to a separate file if its byte %i is corrupt, and keeps all other batches',
       { tags: 'both' },
       async (at) => {
         // The checksum does not cover the leader epoch, so the record survives.
@@ -340,7 +341,7 @@ describe('recovery', () => {
       expect((await reopen({ wasCleanlyClosed: true })).damagedFrom).toBeUndefined();
     });
 
-    it('fails on corruption if refusesDamage is set', async () => {
+    it('fails instead of repairing the log if refusesDamage is set', async () => {
       const { log, fs, reopen } = await openLog();
       for (const value of values('v', 3)) await append(log, batch([value]));
       await log.abandon();
@@ -352,7 +353,7 @@ describe('recovery', () => {
     });
   });
 
-  it('moves any records found after lost writes into a separate file', async () => {
+  it('moves any records that follow a gap of lost writes into a separate file', async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 3 });
     for (const value of values('v', 5)) await append(log, batch([value]));

@@ -4,7 +4,7 @@ import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixtu
 
 const SIZE = batch(['v0']).length;
 
-/** Ten single-record batches, two per segment, one second apart. */
+/** Creates a log with ten single-record batches, two per segment, with timestamps one second apart. */
 async function tenBatches(config: Partial<LogConfig>) {
   const bench = await openLog({ segmentBytes: SIZE * 2, ...config });
   for (const [at, value] of values('v', 10).entries()) {
@@ -57,12 +57,12 @@ describe('deleteOldSegments', () => {
     await log.tiered.deleteOldSegments(true);
     expect(log.tiered.copyableEnd).toBe(0);
     await clock.advance(1);
-    // The segment stays until it has been copied.
+    // The segment is not deleted until it has been copied to remote storage.
     expect(await log.tiered.deleteOldSegments(true)).toBe(0);
     expect(log.tiered.copyableEnd).toBe(1);
   });
 
-  it('does not trust a corrupt time index', async () => {
+  it('does not delete segments based on a corrupt time index', async () => {
     const { log, fs, reopen } = await tenBatches({ retentionMs: 60_000 });
     await log.close();
     // Corrupt the last entry's timestamp to be 200 days too early.
@@ -76,7 +76,7 @@ describe('deleteOldSegments', () => {
     expect(await readAll(again)).toHaveLength(10);
   });
 
-  it('keeps records above the high watermark, and deletes from a compacted log only below its start offset', async () => {
+  it('never deletes records above the high watermark, and deletes segments of a compacted log only if they are below its start offset', async () => {
     const { log } = await tenBatches({ retentionMs: 0 });
     log.updateHighWatermark(5);
     expect(await log.deleteOldSegments()).toBe(2);

@@ -78,7 +78,7 @@ describe.each([
     await log.close();
   });
 
-  it('are writable again when the log is truncated into their segment', async () => {
+  it('become writable again when a truncation makes their segment the active one', async () => {
     const { log, open, directory } = await bench(usesMaps, { tailBudget: noTail() });
     await readAll(log, 0);
     await log.truncateTo(300);

@@ -4,7 +4,10 @@ import { OpenFiles } from '../../../src/broker/log/segments/open-files.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { append, batch, DIRECTORY, NOW, openLog, readAll, values } from './fixture.ts';
 
-/** Blocks whole-file writes to matching names, and records the writes that were let through. */
+/**
+ * A file system that can block whole-file writes to matching file names, and records the writes that were allowed to
+ * proceed.
+ */
 class HeldFileSystem extends MemoryFileSystem {
   readonly written: string[] = [];
   #held: { readonly names: RegExp; readonly released: Promise<void> } | undefined;
@@ -107,7 +110,7 @@ describe('the checkpointed recovery point', () => {
 });
 
 describe('index files', () => {
-  it('are written when a segment is sealed, with the .index last', async () => {
+  it('are written when a segment is sealed, and the .index file is written last', async () => {
     const { log, fs } = await bench();
     for (const value of values('', 3)) await append(log, batch([value]));
     expect(fs.written).toEqual([]);
@@ -119,7 +122,7 @@ describe('index files', () => {
     await log.close();
   });
 
-  it('are not rewritten if they are up to date, so a crash cannot tear them', async () => {
+  it('are not rewritten if they are up to date, so a crash cannot leave them partially written', async () => {
     const { log, fs, reopen } = await bench();
     for (const value of values('', 3)) await append(log, batch([value]));
     await log.close();
@@ -156,7 +159,7 @@ describe('index files', () => {
     for (const value of values('', 7)) await append(log, batch([value]));
     await log.close();
     await fs.remove(`${DIRECTORY}/${FIRST}.index`);
-    // Both startups trust everything below offset 6.
+    // Both startups use a recovery point of 6, so neither of them scans the records below that offset.
     const mend = fs.inject({ operation: 'write', path: /0\.timeindex$/, code: 'EIO' });
     await expect(reopen({ recoveryPoint: 6 })).rejects.toThrow('EIO');
     mend();
@@ -168,7 +171,7 @@ describe('index files', () => {
 });
 
 describe('a closed log', () => {
-  it('opens no file for timestamp searches', async () => {
+  it('does not open any file when it is searched by timestamp', async () => {
     const openFiles = new OpenFiles(100);
     const { log, reopen } = await bench();
     for (const value of values('', 7)) await append(log, batch([value]));

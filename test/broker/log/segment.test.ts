@@ -26,7 +26,7 @@ test('the max timestamp excludes in-flight writes', async () => {
 });
 
 test.each(['remove', 'close'] as const)(
-  'after %s(), a late reader does not see the bytes of the compacted replacement',
+  'after %s(), a delayed read does not return bytes from the compacted segment that replaced this one',
   async (end) => {
     const fs = new MemoryFileSystem({ now: () => NOW });
     await fs.makeDirectory(DIRECTORY);

@@ -59,7 +59,7 @@ it.each([
   expect([logStartOffset, logEndOffset]).toEqual([3, 3]);
 });
 
-it('the log start offset is not treated as lowered if its checkpoint write failed', async () => {
+it('a truncation does not lower the log start offset if the checkpoint write fails', async () => {
   const { disk, fs, logs, log, afterKill } = await startingAt8();
   // Flush first, so that the checkpoint has a new recovery point to write and the concurrent truncation must wait for
   // it.

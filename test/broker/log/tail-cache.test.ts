@@ -3,13 +3,13 @@ import { BatchView } from '../../../protocol/records/batch.ts';
 import { TailBudget, TailCache } from '../../../src/broker/log/tail-cache.ts';
 import { append, batch, openLog } from './fixture.ts';
 
-/** Batches of two records at these offsets, as one append. */
+/** Builds the bytes of one append, with a two-record batch at each of the given base offsets. */
 function at(...baseOffsets: number[]): Buffer {
   return Buffer.concat(baseOffsets.map((baseOffset) => batch(['a', 'b'], { baseOffset })));
 }
 
 const SIZE = at(0).length;
-/** The size that the cache charges for an append of this many batches. */
+/** Returns how many bytes an append of this many batches counts towards the cache's size limit. */
 const COUNTED = (batches: number): number => 256 + batches * SIZE;
 
 describe('TailCache', () => {
@@ -71,7 +71,7 @@ describe('TailCache', () => {
     expect([first.sizeInBytes, second.sizeInBytes, budget.usedBytes]).toEqual([0, 2 * COUNTED(1), 2 * COUNTED(1)]);
   });
 
-  it('serves complete batches from any offset within the offset and size limits, even from a multi-batch append', () => {
+  it('returns whole batches from any offset and respects the offset and size limits, even within a multi-batch append', () => {
     const cache = new TailCache(new TailBudget());
     cache.append(0, 6, at(0, 2, 4));
     cache.append(6, 8, at(6));

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { append, batch, NOW, openLog, values } from './fixture.ts';
 
-/** Single-record batches with these timestamps, three per segment. */
+/** Creates a log with one single-record batch for each given timestamp, and three batches per segment. */
 async function withTimes(times: readonly number[]) {
   const size = batch(['x']).length;
   const bench = await openLog({ segmentBytes: size * 3, indexIntervalBytes: 0 });
@@ -11,7 +11,7 @@ async function withTimes(times: readonly number[]) {
   return bench;
 }
 
-/** A naive reference implementation of the lookup. */
+/** A naive reference implementation of the offset lookup by timestamp. */
 function first(times: readonly number[], from: number, time: number): number | undefined {
   const found = times.findIndex((each, offset) => offset >= from && each >= time);
   return found < 0 ? undefined : found;

@@ -1,4 +1,7 @@
-/** Transaction markers and first batches, following the rules of Kafka's `ProducerAppendInfo` (KIP-890). */
+/**
+ * Tests how the log validates transaction markers and the first batch of a transaction. The rules follow Kafka's
+ * `ProducerAppendInfo` (KIP-890).
+ */
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Log, TransactionRules, Verification } from '../../../src/broker/log/log.ts';
@@ -181,7 +184,7 @@ describe('the first batch of a transaction', () => {
   });
 });
 
-it('the timestamp of the oldest open transaction comes from its last batch', async () => {
+it('the timestamp reported for the oldest open transaction is that of the transaction’s last batch', async () => {
   const { log } = await openLog();
   const at = (timestamp: number, producerId: number, baseSequence: number) =>
     append(log, batch(['a'], { timestamp, producerId, producerEpoch: 0, baseSequence, isTransactional: true }));

@@ -168,7 +168,7 @@ describe('a producer', () => {
     });
   });
 
-  it('that retries a batch in the same tick receives a result for both attempts once the batch is written', async () => {
+  it('that retries a batch within the same tick receives a result for both attempts once the batch is written', async () => {
     const { log } = await openLog();
     const [first, second] = await Promise.all([append(log, produced(7, 0, ['a'])), append(log, produced(7, 0, ['a']))]);
     expect([first.isDuplicate, second.isDuplicate, second.baseOffset]).toEqual([false, true, 0]);
@@ -189,7 +189,7 @@ describe('a producer', () => {
     expect(log.logEndOffset).toBe(4);
   });
 
-  it('with an older epoch is fenced; a new epoch starts at sequence 0', async () => {
+  it('is fenced if it uses an older epoch, and must start a new epoch at sequence 0', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 0, ['a'], { producerEpoch: 1 }));
     await expect(append(log, produced(7, 1, ['b'], { producerEpoch: 0 }))).rejects.toMatchObject({

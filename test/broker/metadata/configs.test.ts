@@ -51,7 +51,7 @@ describe('incrementalAlterConfigs', () => {
       await alter(TOPIC, 't', [name, SET, list(1)]);
       const { includes } = Array.prototype;
       let searchedElements = 0;
-      // `vi.spyOn` cannot be used here, because it searches arrays itself.
+      // `vi.spyOn` cannot be used here, because the spy itself searches arrays.
       Array.prototype.includes = function (this: unknown[], ...args) {
         searchedElements += this.length;
         return includes.apply(this, args);

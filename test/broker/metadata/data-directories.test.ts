@@ -81,7 +81,7 @@ describe('node directories', () => {
     await expect(test.start({ logDirs: [test.logDir, other] })).rejects.toThrow('belongs to cluster');
   });
 
-  it('can be extended with a new directory', async () => {
+  it('may include a newly added directory', async () => {
     await (await test.start()).close();
     const added = join(test.directory, 'added');
     const node = await test.start({ logDirs: [test.logDir, added] });
@@ -116,7 +116,7 @@ describe('node directories', () => {
     await expect(test.start()).rejects.toThrow('holds a metadata log but no meta.properties');
   });
 
-  it('are formatted again when formatting was interrupted', async () => {
+  it('are formatted again if an earlier attempt to format them was interrupted', async () => {
     await (await test.start()).close();
     rmSync(metaProperties());
     test.disk.bytes = Buffer.alloc(0);

@@ -70,7 +70,7 @@ describe('a delegation token', () => {
     });
   });
 
-  it('cannot be renewed or expired by the requester if another user owns it', async () => {
+  it('cannot be renewed or expired by the user who requested it if another user owns it', async () => {
     const { hmac } = await requestsTo(node.controller).createToken({ ...alice, requester: 'User:gateway' });
     const change = { principal: 'User:gateway', hmac, periodMs: HOUR };
     const refused = { error: 'DELEGATION_TOKEN_OWNER_MISMATCH' };

@@ -39,7 +39,7 @@ test.each<Omit<Fault, 'code'>>([
   expect(fs.openPaths).toEqual([]);
 });
 
-test('the error for a corrupt metadata log names the log and explains recovery in a cluster', async () => {
+test('the error for a corrupt metadata log names the log and explains how to recover a node that is part of a cluster', async () => {
   const { fs, options } = await usedDisk();
   const path = `${DIRECTORY}/00000000000000000000.log`;
   const bytes = await fs.readFile(path);

@@ -68,7 +68,7 @@ describe('a data directory written by Apache Kafka', () => {
     ]);
   });
 
-  it('resumes with the next quorum epoch, broker epoch and leader epochs', async () => {
+  it('continues from the stored state with the next quorum epoch, broker epoch and leader epochs', async () => {
     const node = await test.startBroker();
     expect(node.quorum.epoch).toBe(2);
     // Offsets 182 to 184 start the epoch and rewrite the voters, whose port changed. Offset 185 registers the
@@ -110,7 +110,7 @@ describe('an empty directory', () => {
     const content = (data: Buffer) =>
       parseCheckpoint(data, FIRST).map(({ controls, frames, epoch }) => ({
         controls: controls.map(({ type }) => type),
-        // The archive also contains a SCRAM user.
+        // Compare only the feature records, because the data that Kafka wrote also contains a SCRAM user.
         records: frames.map(decodeRecord).filter(({ type }) => type === 'FeatureLevelRecord'),
         epoch,
       }));

@@ -51,7 +51,7 @@ describe('metadata listeners', () => {
     expect(names).toEqual(['t']);
   });
 
-  it('stop the metadata loader if they throw', async () => {
+  it('cause the metadata loader to stop if they throw', async () => {
     const failures: Error[] = [];
     const loading = loader(failures);
     const failure = new Error('no');

@@ -11,7 +11,7 @@ import { config, startLife, startNode } from './test-node.ts';
 const LIVES = 6;
 const LOG_DIR = '/data';
 
-/** The client's view: topics known to exist, and topics whose creation or deletion got no response. */
+/** Tracks what the client knows: which topics exist, and which create or delete requests received no response. */
 class Ledger {
   readonly present = new Set<string>();
   readonly unheard = new Set<string>();

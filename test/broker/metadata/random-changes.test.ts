@@ -12,12 +12,12 @@ import { TestNode } from './test-node.ts';
 
 const CHANGES = 60;
 
-/** An image's content, without its offset, epoch and controller ID. */
+/** Returns the content of a metadata image, without its offset, epoch and controller ID. */
 function content({ offset: _offset, epoch: _epoch, controllerId: _id, configs: _configs, ...fields }: MetadataImage) {
   return fields;
 }
 
-/** Makes a random change. Names come from a small set, so that changes collide. */
+/** Makes a random metadata change. Names are drawn from a small set, so that changes often affect the same resource. */
 function change(random: Random, controller: QuorumController, image: MetadataImage): Promise<unknown> {
   const below = (count: number) => Math.floor(random.float() * count);
   const one = <T>(...values: T[]): T => values[below(values.length)]!;

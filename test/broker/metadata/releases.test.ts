@@ -16,7 +16,7 @@ const BEFORE_CONTROLLERS = 14;
 /** 3.7-IV1: the metadata has no directory IDs (KIP-858). */
 const BEFORE_DIRECTORIES = 16;
 
-/** An image's content, without its offset, epoch and controller ID. */
+/** Returns the content of a metadata image, without its offset, epoch and controller ID. */
 function content({ offset: _offset, epoch: _epoch, controllerId: _id, configs: _configs, ...fields }: MetadataImage) {
   return fields;
 }

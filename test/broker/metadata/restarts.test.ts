@@ -17,7 +17,7 @@ interface Entry {
   readonly data: Json;
 }
 
-/** The kafka-dump-log output for a metadata log. */
+/** Decodes a metadata log into the entries that kafka-dump-log would print. */
 function dump(log: Buffer): Entry[] {
   const entries: Entry[] = [];
   for (const batch of batches(log)) {
@@ -58,7 +58,8 @@ function comparable(entries: readonly Entry[]): Json[] {
       return Object.fromEntries(Object.entries(json).map(([name, member]) => [name, walk(name, member)]));
     }
     if (key === 'brokerEpoch') return named('epoch', String(json));
-    // Apache Kafka 4.3.1 wrote the log, with that release's feature levels.
+    // Ignore feature levels, because the reference log was written by Apache Kafka 4.3.1 and has the levels of that
+    // release.
     if (key === 'maxSupportedVersion' || key === 'featureLevel') return null;
     if (typeof json === 'string' && /^[\w-]{22}$/.test(json)) return named('id', json);
     return json;

@@ -32,7 +32,7 @@ class Connection {
 let test: TestNode;
 let node: MetadataNode;
 let connection: Connection;
-/** Whether the ports of other brokers are closed. */
+/** Simulates the check for whether another broker's port is closed. */
 let hasEnded: () => Promise<boolean>;
 beforeEach(async () => {
   test = new TestNode();
@@ -401,7 +401,7 @@ describe('a broker whose connection closes', () => {
 });
 
 describe('brokers whose sessions expire together', () => {
-  it('are not elected to replace each other', async () => {
+  it('are not elected as leaders in place of one another', async () => {
     await heartbeat(await register());
     await heartbeat(await registerThird(), { brokerId: THIRD });
     await reassign([SECOND, THIRD]);
@@ -425,7 +425,7 @@ describe('a broker registration', () => {
     expect(node.image().brokers.get(1)?.fenced).toBe(false);
   });
 
-  it('can be replaced by a new incarnation until the first heartbeat', async () => {
+  it('can be replaced by a new incarnation of the broker until the first heartbeat arrives', async () => {
     const first = await register();
     const second = await register('AAAAAAAAAAAAAAAAAAAA0A');
     expect(second).toBeGreaterThan(first);
@@ -449,7 +449,7 @@ describe('a broker registration', () => {
     });
   });
 
-  it('that is repeated keeps the broker fenced until it has applied the new record', async () => {
+  it('that is sent again keeps the broker fenced until the broker has applied the new registration record', async () => {
     const brokerEpoch = await register();
     expect(await register()).toBe(brokerEpoch);
     const early = { currentMetadataOffset: brokerEpoch };
@@ -472,7 +472,7 @@ describe('a broker registration', () => {
 });
 
 describe('a heartbeat', () => {
-  it('grants a controlled shutdown once all other brokers know the new leaders', async () => {
+  it('allows the broker to complete a controlled shutdown once all other brokers know the new leaders', async () => {
     const second = await register();
     await heartbeat(second);
     const third = await registerThird();

@@ -20,7 +20,7 @@ const topic = (name: string, numPartitions = 2) => ({
   configs: [{ name: 'retention.ms', value: '1000' }],
 });
 
-/** An image's content, without its offset, epoch and controller ID. */
+/** Returns the content of a metadata image, without its offset, epoch and controller ID. */
 function content({ offset: _offset, epoch: _epoch, controllerId: _id, configs: _configs, ...fields }: MetadataImage) {
   return fields;
 }
@@ -54,7 +54,7 @@ describe('metadata snapshots', () => {
     await test.node.close();
   });
 
-  it('start with the features, metadata.version first, and list the voters in the header batch', async () => {
+  it('start with the feature records (metadata.version first), and list the voters in the header batch', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     const end = test.node.image().offset + 1;
@@ -133,7 +133,8 @@ describe('metadata snapshots', () => {
     await test.start({ openLog: openRaftLog, snapshotConfig });
     await test.clock.advance(540_000);
     expect(checkpoints()).toEqual(before);
-    // Each check waits for disk I/O, and the next check is due one minute after it completes.
+    // Each retention check waits for disk I/O, and the next check is scheduled one minute after the previous one
+    // completes.
     await eventually(async () => {
       await test.clock.advance(60_000);
       expect(checkpoints()).toEqual(before.slice(-1));

@@ -40,7 +40,7 @@ describe('a single-voter quorum', () => {
     await expect(asked).rejects.toMatchObject({ error: 'NOT_CONTROLLER' });
     expect(await vote).toMatchObject({ error: 'NONE', voteGranted: false });
     await expect.poll(() => quorum.isLeader).toBe(true);
-    // The new epoch has started once the controller responds.
+    // A response from the controller shows that the new epoch has started.
     await expect
       .poll(() =>
         requestsTo(controller)

@@ -110,7 +110,7 @@ export class TestNode {
     return node;
   }
 
-  /** Runs a broker's graceful shutdown, including the log manager's clean shutdown file. */
+  /** Shuts down gracefully as a broker does, which includes writing the log manager's clean shutdown file. */
   async stopBroker(): Promise<void> {
     await this.life.shutDown();
     const brokerEpoch = this.life.epoch;

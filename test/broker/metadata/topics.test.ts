@@ -22,7 +22,7 @@ async function create(...topics: CreatableTopic[]): Promise<CreatedTopic[]> {
   return requestsTo(test.node.controller).createTopics({ topics, validateOnly: false });
 }
 
-/** The Kafka error name and message from creating one topic. */
+/** Tries to create one topic, and returns the name and message of the resulting Kafka error. */
 async function refusal(wanted: CreatableTopic): Promise<[string | undefined, string | undefined]> {
   const [result] = await create(wanted);
   expect(result?.topicId).toBe(ZERO_UUID);
@@ -179,7 +179,7 @@ describe('createTopics', () => {
     expect(second[0]?.error?.error).toBe('TOPIC_ALREADY_EXISTS');
   });
 
-  it('flushes once for concurrent requests', async () => {
+  it('flushes the metadata log only once for several concurrent requests', async () => {
     const before = test.log.flushes;
     await Promise.all(Array.from({ length: 20 }, (_, i) => create(topic(`t${i}`))));
     expect(test.log.flushes - before).toBe(1);

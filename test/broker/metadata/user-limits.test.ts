@@ -1,4 +1,6 @@
-/** The limit on records per request: Kafka's `MAX_RECORDS_PER_USER_OP`. */
+/**
+ * Tests the limit on the number of metadata records that one request may generate (Kafka's `MAX_RECORDS_PER_USER_OP`).
+ */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { securityRecords } from '../../../src/broker/metadata/image/security-records.ts';
@@ -110,7 +112,7 @@ describe('a request that would exhaust memory is rejected before it is executed'
   });
 });
 
-it('one topic with too many partitions fails all topics in the request', async () => {
+it('a request fails for all of its topics if one topic has too many partitions', async () => {
   const topic = { replicationFactor: 1, assignments: [], configs: [] };
   const topics = [
     { name: 'few', numPartitions: 1, ...topic },

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { nextVoterChange, type QuorumSeat } from '../../../src/broker/metadata/control/voter-choice.ts';
 
 /**
- * Parses a quorum: `A1` is voter 1 on machine a, and `a1` is an observer. `?` means away, `!` lost, and `@x` in rack x.
- * The first replica is the leader.
+ * Parses a compact description of a quorum. `A1` is voter 1 on machine a, and lowercase `a1` is an observer. The suffix
+ * `?` marks a replica as away, `!` marks it as lost, and `@x` puts it in rack x. The first replica is the leader.
  */
 function seatsOf(text: string): QuorumSeat[] {
   return text.split(' ').map((word, at) => {
@@ -20,7 +20,7 @@ function seatsOf(text: string): QuorumSeat[] {
   });
 }
 
-/** Applies changes until none is left. Returns each change with the resulting voters. */
+/** Applies voter changes until no more are needed. Returns each change along with the resulting voters. */
 function follow(first: readonly QuorumSeat[]) {
   const steps: { name: string; voters: QuorumSeat[] }[] = [];
   for (let seats = first; ; ) {

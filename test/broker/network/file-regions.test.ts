@@ -52,7 +52,10 @@ function regionOf(file: File, position: number, length: number, sent: Sent = { b
   };
 }
 
-/** Responds to `position length` with that file region, between two in-memory parts. */
+/**
+ * Creates a handler that responds to the request `<position> <length>` with that region of the file, placed between two
+ * in-memory buffers.
+ */
 function serving(file: File, sent?: Sent): FrameHandler {
   return (frame) => {
     const [position, length] = frame.toString().split(' ').map(Number);
@@ -178,7 +181,8 @@ describe('responses sent from files', () => {
     while (taken.size === 0) await new Promise(setImmediate);
     expect(gone).toEqual([]);
     client.socket.destroy();
-    // No buffer is held between chunks, so also wait for onSent.
+    // No buffer is in use between two chunks, so an empty `taken` does not prove that the response has ended. Wait for
+    // onSent as well.
     while (gone.length === 0 || taken.size > 0) await new Promise(setImmediate);
     expect(gone).toEqual(['records']);
   });
@@ -227,7 +231,7 @@ describe('responses sent from files', () => {
     }
   });
 
-  test('yield to other work while large in-memory parts are written, and keep their order', async () => {
+  test('let other work run while their large in-memory parts are written, and stay in order', async () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };

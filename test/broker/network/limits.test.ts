@@ -3,7 +3,10 @@ import { READ_BYTES } from '../../../src/broker/network/request-memory.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, NotedPool, plaintext, startServer, TestClient } from './support.ts';
 
-/** Waits long enough for every other connection to be served many times, so that all pending work has settled. */
+/**
+ * Lets pending work settle by making many round trips to the server, which gives every other connection many chances to
+ * be served.
+ */
 async function turns(port: number, count = 100): Promise<void> {
   const client = await TestClient.connect(port);
   for (let turn = 0; turn < count; turn++) {
@@ -88,7 +91,7 @@ describe('backpressure', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('partial requests that together exhaust the memory still complete', async () => {
+  test('partially received requests still complete when together they exhaust the request memory', async () => {
     const { port, server } = await startServer(echo, {
       limits: { queuedMaxRequestBytes: 300_000, socketRequestMaxBytes: 400_000 },
     });
@@ -157,7 +160,7 @@ describe('backpressure', () => {
     const largest = 8 * 1024 * 1024;
     const { port, server } = await startServer(echo, {
       clock,
-      // This address's fair share is `largest`.
+      // With these limits, this client address's fair share of the request memory is `largest` bytes.
       limits: { queuedMaxRequestBytes: 1.25 * largest, socketRequestMaxBytes: largest },
     });
     const part = framed(Buffer.alloc(largest)).subarray(0, 0.95 * largest);

@@ -13,11 +13,11 @@ const neverAsked = () => {
 describe('a client that speaks another protocol is logged and disconnected', () => {
   it.each([
     ['HTTP/1.1', 'DELETE /topics/a HTTP/1.1\r\nHost: a\r\n\r\n', HTTP],
-    // RFC 9113, 3.4.
+    // The HTTP/2 connection preface (RFC 9113, section 3.4).
     ['HTTP/2', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', HTTP],
-    // RFC 4253, 4.2.
+    // The SSH identification string (RFC 4253, section 4.2).
     ['SSH', 'SSH-2.0-OpenSSH_9.6\r\n', 'an SSH client connected to the Kafka listener PLAINTEXT.'],
-    // HAProxy's proxy-protocol.txt, 2.1 and 2.2.
+    // The PROXY protocol headers (HAProxy's proxy-protocol.txt, sections 2.1 and 2.2).
     ['PROXY protocol v1', 'PROXY TCP4 10.0.0.1 10.0.0.2 5000 9092\r\n', /^a proxy sent a PROXY protocol header to/],
     ['PROXY protocol v2', '\r\n\r\n\0\r\nQUIT\n\x21\x11\0\f', /^a proxy sent a PROXY protocol header to/],
     ['the Redis protocol', '*1\r\n$4\r\nPING\r\n', /^a client that does not speak Kafka's protocol connected to/],

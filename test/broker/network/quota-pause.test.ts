@@ -1,4 +1,7 @@
-/** Tests `ResponseTurn.pause`: a client over its quota gets its response immediately, and is then muted for a while. */
+/**
+ * Tests `ResponseTurn.pause`. A client that exceeds its quota receives its response immediately, and the server then
+ * stops reading from the connection for a while.
+ */
 import { expect, test } from 'vitest';
 import type { FrameHandler } from '../../../src/common/net/connection.ts';
 import type { NetLimits } from '../../../src/common/net/limits.ts';
@@ -13,7 +16,10 @@ interface Fixture extends TestServer {
   turns(): Promise<void>;
 }
 
-/** Echoes requests. `pause N` pauses for N ms; `held …` requests a 100 ms pause and waits for the test to respond. */
+/**
+ * Starts a server that echoes requests. The request `pause N` pauses the connection for N ms. A request that starts
+ * with `held` sets a 100 ms pause and stays pending until the test responds to it.
+ */
 async function start(limits: Partial<NetLimits> = {}): Promise<Fixture> {
   const clock = new SimulatedClock();
   const held = new HeldRequests();

@@ -24,7 +24,7 @@ test('connections waiting for memory are eventually served, even if earlier ones
 test.each([
   ['another principal', 0, 'User:alice'],
   ['a broker with the same principal', 1, 'User:mallory'],
-])('a client that has exhausted its fair share does not delay %s', async (_, listener, principal) => {
+])('a client that has used up its share of the request memory does not delay %s', async (_, listener, principal) => {
   const held = new HeldRequests();
   const handler: FrameHandler = (frame, connection) => {
     if (frame.length < 100) connection.admit(frame.toString());
@@ -40,7 +40,8 @@ test.each([
     await client.text();
     return client;
   };
-  // These requests never complete, so one of them keeps the overdraft for large requests.
+  // These requests never complete, so one of them keeps holding the extra memory that a large request may use beyond
+  // the limit.
   for (let i = 0; i < 12; i++) (await connect(0, 'User:mallory')).send(framed(Buffer.alloc(2_900_000)));
   while (server.queuedRequestBytes < 20_000_000) await nextTurn();
   const other = await connect(listener, principal);

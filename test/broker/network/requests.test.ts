@@ -38,7 +38,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('that complete within the same turn have their responses sent in one write', async () => {
+  test('that complete in the same event loop turn have their responses sent in one write', async () => {
     const write = vi.spyOn(Socket.prototype, 'write');
     onTestFinished(() => write.mockRestore());
     const handler: FrameHandler = (frame) => {
@@ -55,7 +55,7 @@ describe('requests', () => {
     expect(writes).toHaveLength(1);
   });
 
-  test('that complete immediately wait for earlier responses', async () => {
+  test('that complete immediately have their responses held until earlier responses are sent', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame) => (frame.toString() === 'slow' ? held.handler(frame) : [frame]));
     const client = await TestClient.connect(port);
@@ -158,7 +158,7 @@ describe('requests', () => {
     expect(warnings()).toEqual(['closing connection: a request failed: no such thing']);
   });
 
-  test('that fail repeatedly from a reconnecting client are logged once per minute', async () => {
+  test('that keep failing as a client reconnects are logged only once per minute', async () => {
     const clock = new SimulatedClock();
     const refuse = async (): Promise<never> => {
       throw new Error('no login');
@@ -268,7 +268,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['response to large', 'response to next']);
   });
 
-  test('share the event loop fairly between clients, however long each one takes', async () => {
+  test('from different clients get a fair share of the event loop, however long each request takes', async () => {
     const order: string[] = [];
     const { port } = await startServer((frame) => {
       order.push(frame.toString());
@@ -281,7 +281,7 @@ describe('requests', () => {
       client.send(Buffer.concat(new Array<Buffer>(50).fill(framed(String(i)))));
     }
     for (const client of clients) for (let i = 0; i < 50; i++) await client.frame();
-    // Once both have arrived, the requests of the two clients alternate.
+    // Once requests from both clients have arrived, the server alternates between the two clients.
     const both = order.slice(order.indexOf('1'), order.lastIndexOf('0'));
     expect(both.length).toBeGreaterThan(50);
     expect(both.join('')).toMatch(/^1?(01)*0?$/);

@@ -69,7 +69,7 @@ describe('listeners', () => {
     await expect(startServer(echo, { listeners })).rejects.toThrow('the host is not an address of this machine');
   });
 
-  test('fail startup with a clear error if the host does not resolve, with or without a name server', async () => {
+  test('fail startup with a clear error if the host name cannot be resolved, whether or not a DNS server is available', async () => {
     const listeners = [{ ...plaintext, host: 'kafka.invalid' }];
     await expect(startServer(echo, { listeners })).rejects.toThrow('the host cannot be resolved');
   });

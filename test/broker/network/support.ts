@@ -1,4 +1,4 @@
-/** A server on a free port and raw-frame clients, for the tests in this folder. */
+/** Test helpers for this directory: a server that listens on a free port, and clients that exchange raw frames. */
 import { type AddressInfo, connect, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import { SocketServer } from '../../../src/broker/network/server.ts';

@@ -33,8 +33,8 @@ async function echoed(socket: TLSSocket, text: string): Promise<string> {
 }
 
 /**
- * Captures a TLS ClientHello. Restricted to X25519, because newer OpenSSL versions also send an ML-KEM key share, whose
- * 1,200 bytes add no coverage.
+ * Captures a TLS ClientHello. The key exchange is restricted to X25519, because newer OpenSSL versions would also send
+ * a 1,200-byte ML-KEM key share, which adds no test coverage.
  */
 async function clientHello(): Promise<Buffer> {
   const server = createServer();

@@ -12,8 +12,8 @@ const saslListener: ListenerConfig = {
 };
 
 /**
- * Echoes requests. A request starting with `login` authenticates the connection immediately; `later` does so once its
- * response is ready.
+ * Echoes requests. A request that starts with `login` authenticates the connection immediately. The request `later`
+ * authenticates it only once the response is ready.
  */
 const loginHandler: FrameHandler = (frame, connection) => {
   const response = [Buffer.from(frame)];
@@ -52,7 +52,8 @@ describe('unauthenticated clients', () => {
       await echoes(known, Buffer.alloc(100_000, round));
       await echoes(newcomer, Buffer.alloc(MIB, round));
     }
-    // The clients sent 150 MiB in total. 32 clients fill the memory limit, and their last reads may exceed it.
+    // The clients sent 150 MiB in total. It takes 32 clients to reach the memory limit, and the last read from each may
+    // go over the limit.
     await until(() => server.connectionCount < 50);
     expect(server.queuedRequestBytes).toBeLessThan(16 * MIB + 32 * 64 * 1024);
     expect(new Set(warnings())).toEqual(

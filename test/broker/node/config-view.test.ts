@@ -16,7 +16,7 @@ const VALUES = [
   ...['true', 'compact', 'gzip', 'LogAppendTime', '*', 'a,b', '10.0.0.1:5'],
 ];
 
-/** A broker with these configs in the metadata. */
+/** Returns the config view of a broker for which these configs are stored in the cluster metadata. */
 function brokerWith(configs: ReadonlyMap<string, string>, logger = silentLogger): ConfigView {
   const view = new ConfigView(config, { levels: () => new Map() }, logger);
   const { configs: _, ...fields } = emptyImage('cluster');
@@ -37,7 +37,7 @@ function isTaken(name: string, value: string): boolean {
 }
 
 describe('a broker', () => {
-  it('can run with every value that AlterConfigs accepts', { tags: 'long' }, () => {
+  it('can run with any config value that AlterConfigs accepts', { tags: 'long' }, () => {
     let count = 0;
     for (const name of altered) {
       for (const value of VALUES) {

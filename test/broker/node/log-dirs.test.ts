@@ -8,7 +8,9 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const TIMEOUT_MS = 30_000;
 
-/** Two log directories, of which `/b` has failed, and a controller that responds on demand. */
+/**
+ * Sets up two log directories, of which `/b` has failed, and a controller that responds only when the test tells it to.
+ */
 function bench() {
   const clock = new SimulatedClock(0);
   const fatal: Error[] = [];

@@ -5,7 +5,7 @@ import { ApiStats, RequestStats } from '../../../src/broker/node/metrics/request
 import type { Clock, Timer } from '../../../src/common/platform/clock.ts';
 import { linesLogger } from '../../support/lines-logger.ts';
 
-/** A clock whose only timer fires when the event loop is free. */
+/** A fake clock with a single timer, which fires only when the simulated event loop is not blocked. */
 class LoopClock implements Clock {
   nowMs = 0;
   #dueMs = 0;
@@ -86,7 +86,7 @@ it("attributes a handler's microtasks to its request", async () => {
   expect(lines).toEqual([expect.stringContaining('Metadata from client slow ran for 300 ms')]);
 });
 
-it('does not attribute a stall to a request if the process got no CPU time meanwhile', async () => {
+it('does not attribute a stall to a request if the process received no CPU time during the stall', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 318, 2);
   clock.free();
@@ -101,7 +101,7 @@ it('does not attribute later background work to the previous request', async () 
   const { clock, watch, lines, run, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 1);
   run(200);
-  // A slice of background work.
+  // Simulate one time slice of background work.
   watch.turn(clock.nowMs);
   run(200);
   await setImmediate();

@@ -9,7 +9,7 @@ import { RawClient } from '../../support/raw-client.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { turnsOfTheLoop } from '../../support/turns.ts';
 
-/** A clock that advances on every read. */
+/** A clock that advances every time it is read. */
 class SlowClock extends SystemClock {
   aLookMs = 0;
   #lateMs = 0;
@@ -44,7 +44,7 @@ describe('metrics', () => {
     clock.aLookMs = 1;
     await broker.metrics();
     clock.aLookMs = 0;
-    // Each 2 ms time slice covers two replicas or partitions.
+    // Each 2 ms time slice is long enough to collect the metrics of two replicas or partitions.
     expect(turns()).toBeGreaterThan(300 / 3);
   });
 

@@ -24,7 +24,7 @@ const one = ca.issue({ CN: 'one' });
 const two = ca.issue({ CN: 'two' });
 const untrusted = authority('another authority').issue({ CN: 'mallory' });
 
-/** The connections of a node with these settings. */
+/** Creates the connections from a node with these settings to other nodes. */
 function connectionsWith(settings: Record<string, string>, lines: string[] = []) {
   const set = { listeners: 'PLAINTEXT://localhost:0,NODES://localhost:0', 'log.dirs': '/none', ...settings };
   const { config } = loadBrokerConfig({ set: Object.entries(set).map(([key, value]) => `${key}=${value}`) });
@@ -181,7 +181,7 @@ test('new connections use updated certificates, unless they cannot be read', asy
   expect(await shown()).toBe('CN=two');
 });
 
-test('an unresponsive node does not trigger advice about certificates', async () => {
+test('the error for an unresponsive node includes no advice about certificates', async () => {
   const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(0, '127.0.0.1');
   onTestFinished(() => void silent.close());
   await once(silent, 'listening');

@@ -1,6 +1,6 @@
 /**
- * Tests a single replica against KIP-595, KIP-630 and KIP-853, covering bugs that timeouts would mask in the
- * simulation. The election timeout is 100 to 200 ms, and the fetch timeout is 200 ms.
+ * Tests a single replica against KIP-595, KIP-630 and KIP-853, to catch bugs that timeouts would mask in the simulation
+ * tests. The election timeout is 100 to 200 ms, and the fetch timeout is 200 ms.
  */
 import { describe, expect, it, vi } from 'vitest';
 import { emptyFetch, keyOf, ScriptedNode, view } from './scripted-node.ts';
@@ -76,7 +76,7 @@ describe('a replica without a leader', () => {
 });
 
 describe('a follower', () => {
-  // Kafka's `strictExponentialElectionBackoffMs`, for a maximum backoff of 100 ms.
+  // The expected delays follow Kafka's `strictExponentialElectionBackoffMs`, with a maximum backoff of 100 ms.
   it.each([
     [[2, 1, 3], 25],
     [[2, 3, 1], 50],
@@ -160,7 +160,7 @@ describe('a leader', () => {
     return node;
   }
 
-  it('responds to a fetch immediately if it has records, and parks it otherwise', async () => {
+  it('responds to a fetch immediately if records are available, and delays the response otherwise', async () => {
     const node = await leading();
     const behind = await node.fetch(3, { fetchOffset: 5, lastFetchedEpoch: 1, maxWaitMs: 50 });
     expect(behind?.records).toHaveLength(1);

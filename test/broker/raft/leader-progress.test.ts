@@ -13,7 +13,7 @@ const voters = (...ids: number[]): Voters =>
     kRaftVersionFeature: { minSupportedVersion: 0, maxSupportedVersion: 1 },
   }));
 
-/** Node 1 leads an epoch that started at offset 10. */
+/** Creates the progress tracker of node 1, which is the leader of an epoch that started at offset 10. */
 function leader(nowMs = 1000): LeaderProgress {
   return new LeaderProgress({ local: key(1), epochStartOffset: 10, granting: [1, 2], fetchTimeoutMs: 2000, nowMs });
 }
@@ -22,7 +22,7 @@ describe('the high watermark', () => {
   it('is the offset flushed by a majority, once the majority has a record from the current epoch', () => {
     const progress = leader();
     expect(progress.flushed(15, voters(1, 2, 3))).toBe(false);
-    // Replicated to a majority, but all records are from earlier epochs.
+    // The records are replicated to a majority, but all of them are from earlier epochs, so nothing is committed yet.
     expect(progress.fetched(key(2), 10, 15, 1001, voters(1, 2, 3))).toBe(false);
     expect(progress.highWatermark).toBeUndefined();
     expect(progress.fetched(key(2), 11, 15, 1002, voters(1, 2, 3))).toBe(true);
@@ -47,7 +47,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBeUndefined();
   });
 
-  it('ignores a leader that is no longer a voter', () => {
+  it('does not count the leader’s own log once the leader is no longer a voter', () => {
     const progress = leader();
     progress.flushed(20, voters(2, 3));
     progress.fetched(key(2), 20, 20, 1001, voters(2, 3));

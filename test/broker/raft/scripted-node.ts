@@ -1,4 +1,7 @@
-/** One replica of the metadata log, on a simulated disk and in virtual time. The test acts as its peers. */
+/**
+ * A single replica of the metadata log that runs on a simulated disk in virtual time. The test plays the role of the
+ * other replicas.
+ */
 import { buildBatch } from '../../../protocol/records/builder.ts';
 import { KRaftNode, type KRaftNodeOptions } from '../../../src/broker/raft/kraft-node.ts';
 import type {
@@ -24,7 +27,7 @@ interface SentRequest {
 }
 
 interface ScriptedOptions {
-  /** The voters in the snapshot. If empty, there is no snapshot. */
+  /** The voters listed in the initial snapshot. If the list is empty, the node starts without a snapshot. */
   readonly voters?: readonly number[];
   readonly snapshotId?: OffsetAndEpoch;
   /** The number of records in the log, all in the snapshot's epoch. */
@@ -117,14 +120,17 @@ export class ScriptedNode {
     }
   }
 
-  /** The node's response to a request; undefined if the node parks it for longer than a disk operation takes. */
+  /**
+   * Returns the node's response to a request, or undefined if the node has not responded within the time that a disk
+   * operation takes.
+   */
   async responseTo<T>(call: Promise<T>): Promise<T | undefined> {
     const advanced = this.advance(DISK_MS).then(() => undefined);
     const [response] = await Promise.all([Promise.race([call, advanced]), advanced]);
     return response;
   }
 
-  /** Advances time until a request of this kind is pending, and returns the latest. */
+  /** Advances time until the node has a pending request for this API, and returns the most recent such request. */
   async next(api: RaftApi): Promise<SentRequest> {
     for (let passedMs = 0; passedMs < 5 * config.fetchTimeoutMs; passedMs++) {
       const found = this.sent.findLast((each) => each.api === api);
@@ -150,10 +156,10 @@ export class ScriptedNode {
     );
   }
 
-  /** Makes the node the leader, with a high watermark in its epoch. */
+  /** Makes the node the leader, and advances its high watermark into the new epoch. */
   async lead(): Promise<void> {
     const { raft } = this;
-    // The pre-vote, then the vote.
+    // Grant the pre-vote first, and then the actual vote.
     for (let round = 0; round < 2; round++) await this.respond('vote', { ...view(-1, raft.epoch), voteGranted: true });
     await this.fetch(2);
   }

@@ -96,7 +96,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
   });
 });
 
-it('the first election of a cluster needs all votes', () => {
+it('the first election in a new cluster requires the votes of all voters', () => {
   const election = new Votes(voters(1, 2, 3), key(1), true);
   election.record(2, true);
   expect([election.isGranted, election.isRejected]).toEqual([false, false]);

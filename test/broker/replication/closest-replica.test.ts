@@ -6,7 +6,10 @@ import { Replicas } from './replicas.ts';
 
 const PLACE = { rack: 'here', listenerName: 'CLIENTS' };
 
-/** Brokers 2, 3 and 4 follow broker 1, and have 5, 7 and 7 of its ten records. */
+/**
+ * Creates a partition with ten records on its leader, broker 1. The followers, brokers 2, 3 and 4, have replicated 5, 7
+ * and 7 of those records, respectively.
+ */
 async function followers(racks: readonly string[]): Promise<Replicas> {
   const replicas = await Replicas.open(4);
   const endpoints = [{ name: PLACE.listenerName, host: 'a', port: 1, securityProtocol: 0 }];

@@ -86,7 +86,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 2, []).partitions.map((p) => p.partition)).toEqual([1, 2, 0]);
   });
 
-  it('update fetch offsets, and add and forget partitions', () => {
+  it('let the client update fetch offsets, and add and remove partitions', () => {
     const { context, open } = cache();
     const id = open(2);
     const next = context(id, 1, [partition(0, 42), partition(7)], [partition(1)]);
@@ -161,7 +161,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(sessions.size).toBe(0);
   });
 
-  it('never get the ID 0, which means no session', () => {
+  it('are never assigned the ID 0, which means "no session"', () => {
     const random = seededRandom(7);
     vi.spyOn(random, 'bytes').mockReturnValueOnce(Buffer.alloc(4));
     expect(cache(10, random).open(1)).toBeGreaterThan(0);
@@ -207,7 +207,7 @@ describe('a single client', () => {
     expect(fixture.context(id, 2, []).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('loses a session that outgrows its memory share, and the memory is released', () => {
+  it('has its session evicted and the memory released if the session outgrows the client’s share of the memory', () => {
     const fixture = cache();
     const grow = (): number => {
       const id = openAs(fixture, 'mallory');
@@ -220,7 +220,7 @@ describe('a single client', () => {
     };
     const topic = 't'.repeat(10_000);
     const requests = grow();
-    // Each request adds 2 MB to a pool of 128 MiB.
+    // Each request makes the session 2 MB larger, and the total memory for sessions is 128 MiB.
     expect(requests).toBeGreaterThan(40);
     expect(grow()).toBe(requests);
   });

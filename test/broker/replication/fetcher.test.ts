@@ -20,11 +20,11 @@ const SESSION = 7;
 const MAX_BACKOFF_MS = 1000;
 const NO_DIVERGENCE = { epoch: -1, endOffset: -1 };
 
-/** The fetcher of broker 2 for the partitions that broker 1 leads. */
+/** A test fixture for the fetcher that broker 2 uses to replicate the partitions led by broker 1. */
 class Bench {
   readonly replicas: Replicas;
   readonly fetcher: Fetcher;
-  /** `follower.replication.throttled.rate` */
+  /** The value of `follower.replication.throttled.rate`. */
   bytesPerSecond = Number.POSITIVE_INFINITY;
   readonly #requests: { request: Request; resolve(response: FetchOutcome): void; reject(error: unknown): void }[] = [];
   #responded = 0;
@@ -133,7 +133,7 @@ describe('a fetcher', () => {
     expect(bench.follower.log.logEndOffset).toBe(1);
   });
 
-  it('forgets a partition that it no longer follows', async () => {
+  it('removes a partition from its fetch session when it no longer follows that partition', async () => {
     const bench = await following();
     await bench.response({});
     bench.fetcher.remove(bench.follower);
@@ -212,7 +212,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toMatchObject([{ topics: [{ partitions: [{ fetchOffset: 5, logStartOffset: 5 }] }] }]);
   });
 
-  it('omits a lagging throttled partition until the quota allows it', async () => {
+  it('omits a lagging throttled partition from its fetches until the replication quota allows more data', async () => {
     const bench = new Bench(
       await Replicas.open(2, { config: { throttledReplicas: { leader: [], follower: ['0:2'] } } }),
     );

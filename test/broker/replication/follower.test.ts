@@ -5,7 +5,7 @@ import { batch, DIRECTORY, openLog, readAll, values } from '../log/fixture.ts';
 import { HeldFileSystem, PooledWrites } from '../log/held-writes.ts';
 import { Replicas } from './replicas.ts';
 
-/** Everything that must be identical between replicas of a log. */
+/** Returns the state that must be identical on all replicas of a partition. */
 async function content({ log }: Partition) {
   const { logStartOffset, logEndOffset, highWatermark } = log;
   const { records } = await log.read(logStartOffset, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
@@ -81,7 +81,7 @@ describe('a follower', () => {
     const [one, two] = [replicas.get(1), replicas.get(2)];
     await replicas.append(...values('common', 2));
     await replicas.follow(2);
-    // Each broker leads alone for a while, as unclean elections allow.
+    // Each broker in turn is the leader and the only ISR member, as can happen with unclean elections.
     for (const [leader, value] of [
       [1, 'x'],
       [2, 'y'],
@@ -111,13 +111,13 @@ describe('a follower', () => {
     const records = Buffer.concat(data.records);
     await follower!.take({ ...response, records, fetchOffset: 5 });
     expect(log.logEndOffset).toBe(0);
-    // A new leader epoch with the same leader.
+    // Start a new leader epoch without changing the leader.
     replicas.elect(1);
     await follower!.take({ ...response, records, fetchOffset: 0 });
     expect([log.logEndOffset, replicas.get(2).follower === follower]).toEqual([0, false]);
   });
 
-  it('applies the high watermark of a response even if it has the records already', async () => {
+  it('applies the high watermark from a response even if it already has the records in that response', async () => {
     const { follower, log } = (await Replicas.open(2)).get(2);
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     await follower!.take({ fetchOffset: 0, records, highWatermark: 0, logStartOffset: 0 });

@@ -1,4 +1,7 @@
-/** Simulates three replicas whose brokers learn of elections late or never. Each seed gives a different event order. */
+/**
+ * Simulates three replicas whose brokers learn of leader elections late or not at all. Each seed produces a different
+ * order of events.
+ */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { batch, readAll } from '../log/fixture.ts';

@@ -4,7 +4,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 const never = () => new Promise<void>(() => {});
 
-/** A follower whose fetch from broker 1 gets no response. */
+/** Sets up a follower whose fetch request to broker 1 gets no response. */
 function waiting(probe: () => Promise<void>) {
   const clock = new SimulatedClock();
   const leader = { epoch: 7, fenced: false };
@@ -29,7 +29,7 @@ it('a follower that was paused reports a leader as unreachable only after probin
 });
 
 it.each([{ epoch: 8 }, { fenced: true }])(
-  'a leader is no longer reported once its registration changes to %o',
+  'a leader is no longer reported as unreachable once its registration changes to %o',
   async (change) => {
     const { leader, checkAfter } = waiting(never);
     await checkAfter(3000);

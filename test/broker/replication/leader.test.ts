@@ -12,7 +12,7 @@ import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
 import { batch, values } from '../log/fixture.ts';
 import { MAX_LAG_MS, Replicas } from './replicas.ts';
 
-/** Opens replicas and appends ten records to the leader only. */
+/** Opens the replicas, and appends ten records that only the leader has. */
 async function withTen(count: number, options: Parameters<typeof Replicas.open>[1] = {}): Promise<Replicas> {
   const replicas = await Replicas.open(count, options);
   for (const value of values('v', 10)) await replicas.append(value);
@@ -211,7 +211,7 @@ describe('ISR shrinking', () => {
     expect(isrOf(replicas)).toEqual([[1]]);
   });
 
-  it('keeps a follower at the log end offset, however old its last fetch (ShouldNotShrinkIsrIfFollowerCaughtUpToLogEnd)', async () => {
+  it('keeps a follower that is at the log end offset, no matter how long ago it last fetched (ShouldNotShrinkIsrIfFollowerCaughtUpToLogEnd)', async () => {
     const replicas = await withTen(2);
     await replicas.fetch(2, { fetchOffset: 10 });
     await replicas.clock.advance(MAX_LAG_MS + 1);
@@ -321,7 +321,7 @@ describe('a follower fetch', () => {
   it('whose file read spans a leader change does not count as progress in the new epoch', async () => {
     const replicas = await withTen(3);
     const { log } = replicas.leader;
-    // After a truncation, all records are only in the file.
+    // After a truncation, no records are cached in memory, so the fetch has to read the file.
     await log.truncateTo(9);
     const late = replicas.fetch(2, { fetchOffset: 5, currentLeaderEpoch: 1 });
     replicas.elect(3);
@@ -375,7 +375,7 @@ describe('a follower fetch', () => {
 });
 
 describe('a consumer with a parked fetch', () => {
-  /** Parks a fetch. The returned array receives its responses. */
+  /** Sends a fetch that has to wait for data. Its responses are added to the returned array. */
   function wait(replicas: Replicas, minBytes: number): unknown[] {
     const responses: unknown[] = [];
     const waiting = replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000, minBytes });
@@ -456,7 +456,7 @@ describe('a fetch', () => {
 });
 
 describe('an append with acks=all', () => {
-  /** Appends and records the outcome. */
+  /** Appends the records with acks=all, and collects the outcome of the append. */
   async function appendAll(replicas: Replicas, ...records: string[]) {
     const responses: string[] = [];
     const { leader } = replicas.leader;
@@ -498,7 +498,7 @@ describe('an append with acks=all', () => {
     const { leader, append, responses } = await appendAll(replicas, 'a');
     await replicas.fetch(2, { fetchOffset: 1 });
     replicas.update({ isr: [1] });
-    // A duplicate batch whose original was committed.
+    // Simulate a duplicate of a batch that has already been committed.
     leader.whenCommitted(append);
     expect(responses).toEqual(['committed', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND']);
   });

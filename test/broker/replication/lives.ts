@@ -19,7 +19,10 @@ export const config = { ...defaultLogConfig, segmentBytes: 500, flushMessages: 1
 
 export const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-/** Successive runs of a broker on one disk. Directory assignments are in the metadata and survive restarts. */
+/**
+ * A broker that can be restarted on the same disk. Its directory assignments are part of the cluster metadata, so they
+ * survive restarts.
+ */
 export class Lives {
   readonly clock = new SimulatedClock(NOW);
   readonly fs: MemoryFileSystem;
@@ -48,7 +51,8 @@ export class Lives {
     const replica = { topicId: TOPIC_ID, checkOnline: () => {}, replaceLog: (log: Log) => this.onReplaced(log) };
     this.moves = new LogDirMoves({
       logs: this.logs,
-      // A move calls only `get` and `find`. A real manager would need metadata and a controller.
+      // A stub is enough, because a replica move calls only `get` and `find`. A real replica manager would need
+      // metadata and a controller.
       replicas: { get: () => replica, find: () => replica } as unknown as ReplicaManager,
       clock,
       logger: silentLogger,

@@ -88,7 +88,7 @@ describe('a move to another log directory', () => {
   it.each([
     ['kill -9', false],
     ['a power failure', true],
-  ])('survives %s at every step', { tags: 'both' }, async (_, tracksDurability) => {
+  ])('survives %s, no matter which step of the move is interrupted', { tags: 'both' }, async (_, tracksDurability) => {
     let wasCutShort = true;
     let steps = 0;
     for (let after = 1; wasCutShort; after++) {

@@ -12,7 +12,7 @@ describe('a move to another log directory', () => {
     log.updateHighWatermark(40);
     log.incrementLogStartOffset(3);
     await lives.moves.begin(ORDERS, '/b');
-    // The old log accepts appends until the swap, and forwards later ones.
+    // The old log accepts appends until it is replaced by the copy, and forwards later appends to the new log.
     while (lives.logs.directoryId(ORDERS) === IDS.get('/a')) await write(log, acknowledged, 1);
     await write(log, acknowledged, 5);
     expect(lives.log).not.toBe(log);
@@ -60,7 +60,8 @@ describe('a move to another log directory', () => {
   it('is rejected if the future replica’s directory name would be too long', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
-    // The longest topic name: 255 characters minus '-0.', 32 hex digits and '-future'.
+    // The longest topic name that can be moved: the directory name is limited to 255 characters, and must also hold
+    // '-0.', 32 hex digits and '-future'.
     const longest = { topic: 't'.repeat(213), partition: 0 };
     const tooLong = { topic: 't'.repeat(214), partition: 0 };
     for (const tp of [longest, tooLong]) await lives.logs.getOrCreate(tp, TOPIC_ID, IDS.get('/a'));
@@ -210,7 +211,7 @@ describe('a move to another log directory', () => {
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
     for (const value of ['first', 'second', 'third']) await append(log, batch([value]));
-    // Remove the journal, whose replay would repair the record.
+    // Restart the broker to remove the journal, because replaying the journal would repair the corrupted record.
     await lives.logs.close();
     await lives.begin();
     const path = `/a/orders-0/${'0'.repeat(20)}.log`;
@@ -243,7 +244,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('accepts appends while the copy restarts after a truncation just before the swap', async () => {
+  it('accepts appends while copying starts over because the log was truncated just before the swap', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));

@@ -11,7 +11,7 @@ function parked(clock = new SimulatedClock()) {
 }
 
 describe('parked requests', () => {
-  it('complete once when an event on a watched key satisfies them', async () => {
+  it('complete exactly once when an event on a watched key satisfies their condition', async () => {
     const { clock, requests, completed, park } = parked();
     let isThere = false;
     park('fetch', ['a-0', 'a-1'], 500, () => isThere);
@@ -55,7 +55,7 @@ describe('parked requests', () => {
     expect(completed).toEqual(['fetch']);
   });
 
-  it('complete immediately if already satisfied when parked', () => {
+  it('complete immediately if their condition is already satisfied when they are parked', () => {
     const { completed, park } = parked();
     park('fetch', ['a-0'], 500, () => true);
     expect(completed).toEqual(['fetch']);

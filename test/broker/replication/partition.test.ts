@@ -27,7 +27,7 @@ const ledIn = (leaderEpoch: number): PartitionRegistration => ({
   lastKnownElr: [],
 });
 
-/** A leader in epoch 1 whose writes can be held back. */
+/** Creates a partition leader in epoch 1 whose disk writes the test can delay. */
 async function bench(config: Partial<LogConfig> = {}) {
   const fs = new HeldFileSystem();
   const { log, clock } = await openLog(config, { fs, writes: new PooledWrites() });
@@ -185,7 +185,7 @@ describe('a leader that loses leadership', () => {
     await expect(waiting).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
     await first;
     expect(await stamps(log)).toEqual([[0, 1]]);
-    // The new leader's epoch starts only with its first batch.
+    // The log records the new leader's epoch only when the first batch of that epoch arrives.
     expect(log.latestEpoch()).toBe(1);
   });
 });

@@ -13,7 +13,10 @@ import { ledBy, MAX_LAG_MS } from './replicas.ts';
 
 const CHANGED = { changed: ['orders'], deleted: [] };
 
-/** Topic `orders` with one replica per partition, on these brokers. Partition 0 is in `/a`, partition 1 in `/b`. */
+/**
+ * Builds a metadata image with the topic `orders`, whose partitions each have a single replica on the corresponding
+ * broker in `brokerIds`. Partition 0 is in `/a`, and partition 1 is in `/b`.
+ */
 function imageWith(brokerIds: readonly number[], epoch = 1): MetadataImage {
   const registrations = brokerIds.map((id, partition) => ({
     ...ledBy([id], epoch),
@@ -95,7 +98,7 @@ it('a log directory failure notifies only the requests waiting on its partitions
   expect(notified).toEqual(['orders-0']);
 });
 
-it('a sole replica whose log is missing at startup stays offline, and recovery steps are logged', async () => {
+it('a partition’s only replica stays offline if its log is missing at startup, and the broker logs recovery instructions', async () => {
   const image = imageWith([1]);
   const { replicas, lines } = await start(image, image);
   expect(() => replicas.get(ORDERS)).toThrow(expect.objectContaining({ error: 'KAFKA_STORAGE_ERROR' }));

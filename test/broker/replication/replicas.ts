@@ -1,6 +1,6 @@
 /**
- * The replicas of one partition, each on its own broker, without a network: tests deliver batches and metadata
- * manually.
+ * The replicas of one partition, each on its own broker. There is no network: tests deliver batches and metadata to the
+ * replicas directly.
  */
 
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -42,7 +42,7 @@ interface ReplicasOptions {
   readonly logger?: Logger;
 }
 
-/** A broker's replication throttle, with Kafka's 11 windows of 1 s. */
+/** Creates a broker's replication throttle, which measures the rate over 11 one-second windows, as Kafka does. */
 export function throttle(
   { clock }: Pick<Replicas, 'clock'>,
   role: 'leader' | 'follower',
@@ -52,7 +52,7 @@ export function throttle(
   return new ReplicationThrottle({ clock, role, localBrokerId, bytesPerSecond, windowMs: 1000, windows: 11 });
 }
 
-/** Partition 0 with all replicas in sync, led by the first. */
+/** Builds the registration of partition 0, with all replicas in sync and the first replica as the leader. */
 export function ledBy(replicas: readonly number[], leaderEpoch: number): PartitionRegistration {
   return {
     partition: 0,
@@ -217,8 +217,8 @@ export class Replicas {
   }
 
   /**
-   * Runs one replication round: follower `id` fetches from its known leader and applies the response. Returns any
-   * error.
+   * Runs one round of replication: follower `id` fetches from the broker that it believes is the leader, and applies
+   * the response. Returns the error, if any.
    */
   async follow(id: number): Promise<string | undefined> {
     const { follower, leaderId } = this.get(id);

@@ -1,4 +1,7 @@
-/** The rules of Apache Kafka's `ReplicationQuotaManager`, and of `ReplicaManager.shouldLeaderThrottle`. */
+/**
+ * Tests the replication throttle against the rules of Apache Kafka's `ReplicationQuotaManager` and
+ * `ReplicaManager.shouldLeaderThrottle`.
+ */
 import { expect, it } from 'vitest';
 import { SyncPromise } from '../../../src/common/async/sync-promise.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
@@ -23,7 +26,7 @@ it('the replication rate is averaged over the last eleven seconds', async () => 
   expect(limit.bytesPerSecond).toBe(1000);
 });
 
-it('bytes expire with the one-second window in which they were recorded', async () => {
+it('recorded bytes stop counting towards the rate when their one-second window expires', async () => {
   const clock = new SimulatedClock();
   const limit = throttle({ clock }, 'leader', 1, () => 1000);
   await clock.advance(5000);

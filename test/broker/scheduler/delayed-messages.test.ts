@@ -67,7 +67,7 @@ test('an invalid schedule header is rejected', async () => {
   );
 });
 
-test('messages survive a restart of every broker, and arrive once', async () => {
+test('delayed messages survive a restart of every broker, and are delivered exactly once', async () => {
   const cluster = await startCluster({ brokers: 3 });
   try {
     const values = Array.from({ length: 100 }, (_, n) => String(n).padEnd(1000));

@@ -1,4 +1,4 @@
-/** Delayed messages, retries and dead letters under quotas, limits, ACLs and unexpected headers. */
+/** Tests how delayed messages, retries and dead letters interact with quotas, limits, ACLs and unexpected headers. */
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
@@ -44,7 +44,7 @@ function recordWith(headers: Record<string, string>) {
 }
 
 test('a schedule header on the original record does not delay its dead letter', async () => {
-  // This config stores the header, as a mirror or Apache Kafka does.
+  // With this config, the broker stores the schedule header without acting on it, as a mirror or Apache Kafka would.
   const broker = await start({ 'samsa.log.check.compressed.records': 'false' });
   const record = recordWith({ 'samsa-delay-ms': String(HOUR_MS), trace: 'a' });
   await produce(broker, buildBatch([record], { compression: 'gzip' }));
@@ -79,7 +79,7 @@ test.each([0, SCHEDULER_REQUEST_OFFSET])('scheduling counts towards the quota (b
   expect([errorCode, throttleTimeMs > 0]).toEqual([ErrorCode.NONE, true]);
 });
 
-test('batches that pose as duplicates cannot schedule messages without limit', async () => {
+test('a client cannot schedule an unlimited number of messages by sending batches that look like duplicates', async () => {
   const broker = await start({ 'samsa.scheduler.max.messages': '40' });
   const send = async (baseSequence: number, headers: Record<string, string>) => {
     const batch = buildBatch(Array(30).fill(recordWith(headers)), { producerId: 7, producerEpoch: 0, baseSequence });
@@ -91,7 +91,7 @@ test('batches that pose as duplicates cannot schedule messages without limit', a
   expect(await broker.queue('jobs').counts()).toMatchObject({ delayed: 30 });
 });
 
-/** The queue `jobs`, for a user whose ACLs cover only its group and its topic. */
+/** Sets up the queue `jobs` for a user whose ACLs cover only the queue's group and topic. */
 async function restrictedQueue() {
   const broker = await start({
     listeners: 'SASL_PLAINTEXT://localhost:0',
@@ -114,7 +114,7 @@ async function restrictedQueue() {
   return { broker, jobs, allow, sasl };
 }
 
-test('scheduling and cancelling need Write for the target topic, and nothing else', async () => {
+test('scheduling and cancelling messages require only the Write permission on the target topic', async () => {
   const { broker, jobs, allow, sasl } = await restrictedQueue();
   expect(await jobs.cancel((await jobs.add(1, { delayMs: HOUR_MS })).id!)).toBe(true);
   const { id } = await broker.queue('payroll').add(1, { delayMs: HOUR_MS });
@@ -129,7 +129,7 @@ test('scheduling and cancelling need Write for the target topic, and nothing els
   expect(await broker.queue('payroll').counts()).toMatchObject({ waiting: 0, delayed: 1 });
 });
 
-test('reading __scheduled_messages needs ClusterAction as well as Read', async () => {
+test('reading __scheduled_messages requires both the ClusterAction and Read permissions', async () => {
   const { broker, jobs, allow, sasl } = await restrictedQueue();
   await jobs.add(1, { delayMs: HOUR_MS });
   const client = await RawClient.connect(broker.port);
@@ -146,7 +146,7 @@ test('reading __scheduled_messages needs ClusterAction as well as Read', async (
   await expect.poll(fetch, { timeout: POLL_TIMEOUT_MS }).toBe(ErrorCode.NONE);
 });
 
-test('counts() needs no permission for the retry topic', async () => {
+test('counts() requires no permission on the retry topic', async () => {
   const { jobs } = await restrictedQueue();
   await jobs.add(1);
   expect(await jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });

@@ -108,7 +108,7 @@ describe('a producer', () => {
     expect(produce(100_000_000)).toBe(2_147_483_647);
   });
 
-  it('is paused and counted each time it is throttled, but logged only once', () => {
+  it('is paused every time it is throttled; each occurrence is counted, but only one is logged', () => {
     const { produce, quotas, pauses, lines } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     for (const bytes of [1000, 100, 200]) produce(bytes);
     expect(pauses).toEqual([1000, 3000]);
@@ -128,7 +128,7 @@ describe('a consumer', () => {
     expect(pauses).toEqual([3000]);
   });
 
-  it('receives a batch that is larger than its quota allows, and is throttled afterwards', () => {
+  it('still receives a batch that exceeds its quota, and is throttled afterwards', () => {
     const { begin, pauses } = withQuotas([{ user: 'alice' }, { consumer_byte_rate: 100 }]);
     expect([5000, 5000].map((bytes) => begin().mayFetch(bytes))).toEqual([true, false]);
     expect(pauses[0]).toBe(40_000);
@@ -136,13 +136,13 @@ describe('a consumer', () => {
 });
 
 describe('request time', () => {
-  it('counts only time on the event loop, and throttles for at most one window', async () => {
+  it('includes only time spent on the event loop, and throttles a client for at most one quota window', async () => {
     const { begin, clock } = withQuotas([{ user: 'alice' }, { request_percentage: 1 }]);
     const waiting = begin();
     waiting.suspend();
     await clock.advance(5000);
     expect(waiting.finish(0)).toBe(0);
-    // 1% of ten seconds is 100 ms.
+    // A quota of 1% allows 100 ms of request time in ten seconds.
     const working = begin();
     await clock.advance(105);
     expect(working.finish(0)).toBe(395);

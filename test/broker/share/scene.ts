@@ -1,4 +1,7 @@
-/** A broker in virtual time with the topic `jobs` and the share group `workers`, whose state is initialized. */
+/**
+ * A test fixture: a broker that runs in virtual time, with the topic `jobs` and an initialized share group named
+ * `workers`.
+ */
 
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../../src/client/cluster.ts';
@@ -13,7 +16,7 @@ import { INITIALIZE_STATE, RawShareMember, READ_SUMMARY } from '../../support/sh
 
 export const TOPIC = 'jobs';
 export const GROUP = 'workers';
-/** Kafka's default. */
+/** Kafka's default duration for a record lock. */
 export const LOCK_MS = 30_000;
 
 type Configs = Readonly<Record<string, string>>;
@@ -21,7 +24,7 @@ type Configs = Readonly<Record<string, string>>;
 const SETTINGS = {
   'share.coordinator.state.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
-  // These tests span minutes of virtual time.
+  // Use long intervals, because these tests span minutes of virtual time.
   'broker.heartbeat.interval.ms': '60000',
   'broker.session.timeout.ms': '600000',
   'metadata.max.idle.interval.ms': '0',
@@ -89,7 +92,10 @@ export class Scene {
     for (const each of results[0]!.partitions) throwIfFailed(each, 'InitializeShareGroupState');
   }
 
-  /** The persisted start offset of partition 0 plus the number of completed records after it. */
+  /**
+   * Returns how many records of partition 0 are persisted as completed: the start offset plus the number of completed
+   * records after it.
+   */
   async completed(): Promise<number> {
     const topics = [{ topicId: this.topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }];
     const { results } = await (await this.client.any()).send(READ_SUMMARY, { groupId: GROUP, topics });

@@ -13,7 +13,7 @@ import { LOCK_MS, Scene, TOPIC } from './scene.ts';
 
 const STRICT = { shareAcquireMode: 1 };
 const LONG = { maxWaitMs: 300_000 };
-/** The duration of a few round trips over the simulated network. */
+/** An upper bound for an immediate response: the duration of a few round trips over the simulated network. */
 const AT_ONCE_MS = 15;
 
 describe('record acquisition', () => {
@@ -70,7 +70,7 @@ describe('record acquisition', () => {
     ['earliest', '0-3#1'],
     ['by_duration:PT1M30S', '2-3#1'],
   ])(
-    'starts according to share.auto.offset.reset=%s, even if the broker crashes before the first delivery',
+    'starts at the offset selected by share.auto.offset.reset=%s, even if the broker crashes before the first delivery',
     (reset, expected) =>
       Scene.of({ group: { 'share.auto.offset.reset': reset } }, async (scene) => {
         const nowMs = scene.world.time.now();
@@ -145,7 +145,7 @@ describe('record acquisition', () => {
 });
 
 describe('a waiting member is woken immediately', () => {
-  it('by an append, a release, a closed connection and an expired lock', () =>
+  it('by an append, a released record, a closed connection or an expired lock', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '10' } }, async (scene) => {
       const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
       const woken = async (waiting: Promise<string>, event: () => unknown) => {
@@ -251,7 +251,7 @@ describe('acknowledgement', () => {
       expect(await a.say([1, 1, ACCEPT])).toBe('NONE');
     }));
 
-  it('redelivers failing records in ever smaller subsets, then one at a time, and finally archives them', () =>
+  it('causes failing records to be redelivered in progressively smaller groups, then one at a time, and finally to be archived', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '6' } }, async (scene) => {
       await scene.produce(8);
       const a = await scene.member();
@@ -365,7 +365,7 @@ it('share fetches require READ on both the group and the topic', () =>
 
 it('metrics report in-flight records and delivery outcomes', () =>
   Scene.of({ group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } }, async (scene) => {
-    // `Broker.metrics` loads modules, and virtual time would keep advancing in the meantime.
+    // Avoid `Broker.metrics`, because it loads modules and virtual time would keep advancing while they load.
     const open = vi.spyOn(SharePartitions.prototype, 'open');
     onTestFinished(() => open.mockRestore());
     const metrics = () => {

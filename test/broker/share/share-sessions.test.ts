@@ -39,7 +39,7 @@ describe('share sessions', () => {
       expect(await later.say([0, 0, ACCEPT])).toBe('NONE');
     }));
 
-  it('give new members the altered offsets, even while an unresponsive member still has a session', () =>
+  it('serve new members from the altered offsets, even while an unresponsive member still has a session', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const silent = await scene.member();

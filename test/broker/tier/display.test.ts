@@ -1,4 +1,4 @@
-/** Tests what the CLI and the HTTP API report about a tiered topic whose store initially rejects uploads. */
+/** Tests what the CLI and the HTTP API report about a tiered topic whose remote storage initially rejects uploads. */
 import { expect, onTestFinished, test } from 'vitest';
 import { cli } from '../../cli/commands/support.ts';
 import { startHttp } from '../../services/http/support.ts';

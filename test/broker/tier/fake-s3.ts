@@ -1,4 +1,6 @@
-/** A fake S3 server on a loopback port, with two keys per page. It verifies Content-MD5, but not signatures. */
+/**
+ * A fake S3 server on a loopback port. It lists two keys per page, and verifies Content-MD5 but not request signatures.
+ */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -11,7 +13,7 @@ import type { Store } from '../../../src/common/storage/store.ts';
 
 export type Serve = (request: IncomingMessage, response: ServerResponse) => unknown;
 
-/** Starts a server. `serve` handles every request, including whether to send "100 Continue". */
+/** Starts an HTTP server. `serve` handles every request, and decides whether to send "100 Continue". */
 export async function listen(serve: Serve): Promise<{ url: string; close(): void }> {
   const server = createServer(serve).on('checkContinue', serve).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -23,9 +25,9 @@ interface FakeS3Options {
   /** Changes an uploaded body in transit. */
   readonly tamper?: (body: Buffer) => unknown;
   readonly ignoresMd5?: boolean;
-  /** Replaces the MD5 as the ETag. */
+  /** An ETag to return instead of the object's MD5 hash. */
   readonly etag?: string;
-  /** Receives the incomplete multipart uploads, by ID. */
+  /** The map in which the server keeps its incomplete multipart uploads, keyed by upload ID. */
   readonly uploads?: Map<string, { key: string; parts: Buffer[] }>;
 }
 

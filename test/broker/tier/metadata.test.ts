@@ -70,7 +70,7 @@ describe('the remote metadata state', () => {
     return { metadata, start, move, states };
   }
 
-  test('lists segments by start offset, from the start of their copy until their deletion finishes', () => {
+  test('lists segments by start offset, and includes each one from when its copy starts until its deletion finishes', () => {
     const { start, move, states } = partition();
     for (const [id, startOffset] of Object.entries({ c: 100, a: 9, b: 20, d: 200 })) start(id, startOffset);
     for (const id of ['a', 'b']) move(id, 'copyFinished');

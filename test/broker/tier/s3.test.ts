@@ -60,7 +60,7 @@ describe('S3 error handling', () => {
     [507, 'XMinioStorageFull', 'full', 'Free up space'],
     [503, 'SlowDown', 'failed', 'status 503, SlowDown, Why & how'],
   ])(
-    'status %i with code %s produces advice and does not echo the rest of the response',
+    'status %i with code %s produces an error that suggests a fix and omits the rest of the response',
     async (status, code, kind, advice) => {
       const xml = `<Error><Code>${code}</Code><Message>Why &amp; how.</Message><CanonicalRequest>token</CanonicalRequest></Error>`;
       const store = await storeOn((_, response) =>
@@ -190,7 +190,7 @@ describe('uploads', () => {
     expect((await store.read('a')).equals(large)).toBe(true);
   });
 
-  test('leave no parts after a failure, and parts left by a killed broker are deleted with the object', async () => {
+  test('leave no parts behind after a failure, and any parts left by a killed broker are deleted along with the object', async () => {
     const uploads = new Map([
       ['killed', { key: 'a & b+c/a', parts: [] }],
       ['other', { key: 'a & b+c/ab', parts: [] }],
@@ -240,7 +240,10 @@ describe('proxies', () => {
 });
 
 describe('credentials', () => {
-  /** A store without configured keys. `signed()` makes a request, and returns its key, region and session token. */
+  /**
+   * Creates a store with no access keys configured. `signed()` makes a request, and returns the access key, region and
+   * session token that the request used.
+   */
   async function signer(environment: Record<string, string>) {
     writeFileSync(join(home, 'token'), 'identity');
     setEnvironment(environment);
@@ -322,7 +325,7 @@ describe('credentials', () => {
     expect([await signed(), requests]).toEqual([['role', 'us-east-1', 'session'], 1]);
   });
 
-  test('that are invalid produce an error with advice and without secrets', async () => {
+  test('that are invalid produce an error that suggests a fix and reveals no secrets', async () => {
     writeFileSync(join(home, 'config'), '[default]\ncredential_process = echo very-secret\n');
     const { message } = await (await signer({})).signed().catch((error) => error);
     expect(message).toMatch(/^there are no credentials for S3 .* Set samsa.remote.storage.s3/);

@@ -118,7 +118,7 @@ describe('remote segment reads', () => {
     expect(Buffer.concat(parts).equals(log.subarray(0, 80_000))).toBe(true);
   });
 
-  test('in sequential order rarely wait and never download a block twice, even across segments', async () => {
+  test('in sequential order rarely wait for a download and never download a block twice, even across segments', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
     const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];
     const startMs = time.monotonic();

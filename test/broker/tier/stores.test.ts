@@ -1,6 +1,6 @@
 /**
- * The contract that every store must satisfy. Set `S3_ENDPOINT` to use a real server instead of the fake one, as
- * `compat-tests/tiered-storage/` does.
+ * Tests the contract that every object store must satisfy. Set `S3_ENDPOINT` to use a real S3 server instead of the
+ * fake one, as `compat-tests/tiered-storage/` does.
  */
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -66,14 +66,14 @@ describe.each(Object.keys(stores))('%s', (name) => {
     expect(await store.read('again')).toHaveLength(0);
   });
 
-  test('writes a large object in throttled chunks', async () => {
+  test('writes a large object in chunks whose rate is throttled', async () => {
     const paced: number[] = [];
     await store.put('large', bytesSource(large), { pace: async (bytes) => void paced.push(bytes) });
     expect(paced).toEqual([MIB, MIB, MIB / 2]);
     expect((await store.read('large')).equals(large)).toBe(true);
   });
 
-  test('writes an object of several upload parts', async () => {
+  test('writes an object that is large enough for a multipart upload', async () => {
     const content = Buffer.alloc(16 * MIB + 1, 'a pattern of 23 letters');
     await store.put('parts', bytesSource(content));
     expect((await store.read('parts')).equals(content)).toBe(true);
@@ -85,7 +85,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
     await expect(store.read('d/a')).rejects.toMatchObject({ kind: 'missing' });
   });
 
-  test('lists by prefix', async () => {
+  test('lists the objects whose keys start with a given prefix', async () => {
     for (const key of ['l/1/a', 'l/1/b', 'l/1/c/d', 'l/10/a', 'l/2/a']) await store.put(key, text(key));
     expect(await listed(store, 'l/1/')).toEqual(['l/1/a 5', 'l/1/b 5', 'l/1/c/d 7']);
     expect(await listed(store, 'l/1')).toEqual(['l/1/a 5', 'l/1/b 5', 'l/1/c/d 7', 'l/10/a 6']);
@@ -108,7 +108,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
 describe('a failing directory store', () => {
   const settings = { samsaRemoteStorage: 'file:///share/tier' };
 
-  test('keeps objects atomic in a power failure, and durable once the put has resolved', async () => {
+  test('never leaves a partial object after a power failure, and keeps every object whose put has resolved', async () => {
     let hasEnded = false;
     for (let steps = 1; !hasEnded; steps++) {
       for (let seed = 0; seed < 5; seed++) {
@@ -127,7 +127,7 @@ describe('a failing directory store', () => {
     }
   });
 
-  test('rejects a put whose file differs from what was written', async () => {
+  test('rejects a put if the stored file differs from the data that was written', async () => {
     const fs = new MemoryFileSystem();
     const rename = fs.rename.bind(fs);
     vi.spyOn(fs, 'rename').mockImplementation(async (from, to) => {

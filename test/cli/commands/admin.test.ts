@@ -57,7 +57,7 @@ test.each([
   },
 );
 
-test('topic alter changes either all topics that match a pattern or none', async () => {
+test('topic alter is all-or-nothing for the topics that match a pattern', async () => {
   const { samsa, json, topic, becomes, fails } = await started(3);
   for (const each of ['orders -p 2', 'orders.eu -p 4', 'other -p 1']) await samsa(`topic create ${each} -r 1`);
   await fails('topic alter orders* -p 3', 1, 'INVALID_PARTITIONS');

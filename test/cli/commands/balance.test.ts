@@ -10,7 +10,10 @@ import { reassign } from '../../support/reassign.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 import { type CliOptions, cli } from './support.ts';
 
-/** Starts four brokers, the first three of them voters, with all `orders` partitions on `replicas`. */
+/**
+ * Starts four brokers, of which the first three are voters, and places every partition of `orders` on the brokers
+ * listed in `replicas`.
+ */
 async function lopsided(replicas: number[], configs = {}) {
   const cluster = await startCluster({ brokers: 4, configs });
   const { address } = cluster.brokers[0]!;
@@ -119,7 +122,7 @@ test('cluster remove drains a broker, can be resumed, and rejects impossible rem
 
   expect((await samsa('cluster remove 4 --no-wait')).stdout).toContain('can be shut down');
   expect(await holders()).not.toContain(4);
-  // This topic puts replicas on the broker again; they are moved off after it shuts down.
+  // Creating this topic puts replicas on broker 4 again. They are moved to other brokers after it shuts down.
   await samsa('topic create late -p 4 -r 3');
   await cluster.stop(4);
   expect(await samsa('cluster remove 4')).toMatchObject({

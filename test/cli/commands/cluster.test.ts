@@ -128,7 +128,7 @@ test('reports a partition below min.insync.replicas as a problem', () => {
   ]);
 });
 
-test('a failed disk is not reported as a lagging replica, and a down broker is reported even if it hosts no replicas', () => {
+test('a failed disk is not reported as a lagging replica, and an offline broker is reported even if it hosts no replicas', () => {
   const failed = { ...partition(1, [1, 2, 3], [1, 3]), offlineReplicas: [2] };
   expect(partitionFindings([topic('orders', failed)], NONE, brokers([1, 2, 3], [4]))).toMatchObject([
     { status: 'warning', text: 'broker 4 is down' },
@@ -136,7 +136,7 @@ test('a failed disk is not reported as a lagging replica, and a down broker is r
   ]);
 });
 
-test('reports every topic that a single broker failure would make unavailable, with a fix', () => {
+test('reports every topic that would become unavailable if one broker failed, and suggests a fix', () => {
   const one = partition(1, [1], [1]);
   const three = partition(1, [1, 2, 3], [1, 2, 3]);
   const single = Array.from({ length: 120 }, (_, at) => `single${at}`);
@@ -162,7 +162,7 @@ test('reports every topic that a single broker failure would make unavailable, w
       topics: ['strict'],
     },
   ]);
-  // No warning for a single-broker cluster, where there is no fix.
+  // A single-broker cluster gets no warning, because there is no other broker to replicate to.
   expect(partitionFindings([topic('only', one)], NONE, brokers([1]))).toMatchObject([{ status: 'ok' }]);
 });
 

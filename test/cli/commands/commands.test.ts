@@ -95,7 +95,7 @@ describe('samsa produce and consume', () => {
     );
   });
 
-  test('JSON consumed from one topic can be produced to another, including binary values and tombstones', async () => {
+  test('JSON messages consumed from one topic can be produced to another topic, including binary values and tombstones', async () => {
     const { port } = await startTestBroker();
     const messages = [
       { key: 'a', value: 'text', headers: { h: ['1', '2'] }, timestamp: 1_700_000_000_123 },
@@ -131,7 +131,7 @@ describe('samsa produce and consume', () => {
     expect(result.stderr).toMatch(/^samsa: line 2 is not JSON/);
   });
 
-  test('JSON that is not a message is reported with its line number, and text-mode flags are rejected', async () => {
+  test('valid JSON that does not describe a message is reported with its line number, and text-mode flags are rejected', async () => {
     const { port } = await startTestBroker();
     const result = await cli(port, ['produce', 't', '--json'], { stdin: '{"value":"a"}\n{"value":{"id":1}}\n' });
     expect(result.code).toBe(2);

@@ -1,4 +1,6 @@
-/** Names and data chosen by other clients must not be able to control an administrator's terminal. */
+/**
+ * Checks that names and data chosen by other clients cannot inject escape sequences into an administrator's terminal.
+ */
 import { Writable } from 'node:stream';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Output } from '../../../src/cli/commands/output.ts';
@@ -6,7 +8,10 @@ import { LineWriter } from '../../../src/cli/dump-log/line-writer.ts';
 import { startBroker } from '../../../src/index.ts';
 import { cli } from './support.ts';
 
-/** Terminal escapes that set the clipboard, clear the screen with a C1 control character, and overwrite the line. */
+/**
+ * Escape sequences that set the clipboard, clear the screen (using a C1 control character), and overwrite the current
+ * line.
+ */
 const HOSTILE = 'a\x1b]52;c;eA==\x07\x9b2J\rb';
 const ESCAPED = String.raw`a\u001b]52;c;eA==\u0007\u009b2J\u000db`;
 

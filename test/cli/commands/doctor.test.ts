@@ -35,7 +35,7 @@ async function diagnosed(address: Address, lookup: (host: string) => Promise<str
   return findings;
 }
 
-/** The last finding of a diagnosis that ended with a problem. */
+/** Runs a diagnosis that is expected to find a problem, and returns its last finding. */
 async function problem(port: number, ...properties: string[]): Promise<{ text: string; advice: string }> {
   const flags = properties.flatMap((property) => ['-X', property]);
   const { stdout, code } = await cli(port, ['doctor', '--json', ...flags]);
@@ -116,7 +116,7 @@ describe('samsa doctor', () => {
     expect((await problem(port)).advice).toMatch(/^An HTTP server responded/);
   });
 
-  test('detects a non-Kafka server that responds or closes the connection', async () => {
+  test('detects a non-Kafka server, whether it sends a response or closes the connection', async () => {
     const other = await listening(
       createServer((socket) => {
         socket.on('error', () => {});
@@ -208,7 +208,7 @@ describe('samsa doctor', () => {
     expect(found.advice).toContain(`Set advertised.listeners of broker 1 to an address this machine can reach`);
   });
 
-  test('reports a nearly full log directory although its broker responds', async () => {
+  test('reports a nearly full log directory even though the broker is responsive', async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
@@ -217,7 +217,7 @@ describe('samsa doctor', () => {
     const { port } = broker.boundListeners[0]!;
     expect(await cli(port, ['doctor'])).toMatchObject({ code: 0 });
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
-    // Simulate other programs filling the disk. The reserve is 5% of the disk.
+    // Simulate other programs filling the disk. The broker's free-space reserve is 5% of the disk.
     await fs.writeFile('/other', Buffer.alloc((await fs.space('/')).usableBytes - MIB));
     const found = await problem(port);
     expect(found.text).toBe('the disk of /data on broker 1 is nearly full: writes are being rejected, or soon will be');
@@ -245,7 +245,7 @@ describe('samsa doctor', () => {
 
   test('reports that remote clients cannot use an advertised localhost address', async () => {
     const { port } = await startTestBroker({ 'advertised.listeners': 'PLAINTEXT://localhost:9092' });
-    // 0.0.0.0 reaches this machine but does not count as a local address.
+    // Connecting to 0.0.0.0 reaches this machine, but the diagnosis does not treat it as a local address.
     const findings = await diagnosed({ host: '0.0.0.0', port }, async () => ['127.0.0.1']);
     expect(findings.at(-1)!.text).toContain('which is a local address, although you connected through 0.0.0.0');
   });

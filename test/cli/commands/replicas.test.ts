@@ -20,7 +20,7 @@ test('a new replica goes to another rack if there is one', () => {
   ]);
 });
 
-test('lowering the replication factor drops the last replicas, and a factor above the broker count is rejected', () => {
+test('lowering the replication factor drops replicas from the end of the list, and a factor above the number of brokers is rejected', () => {
   expect(replicasFor([[3, 1, 2]], brokers(null, null, null), 1)).toEqual([[3]]);
   expect(() => replicasFor([[1]], brokers(null, null), 3)).toThrow('2 are live');
 });

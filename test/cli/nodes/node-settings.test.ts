@@ -97,7 +97,7 @@ async function formatted(brokers: number, fs = new MemoryFileSystem()): Promise<
   return fs;
 }
 
-test('a cluster can restart with more nodes, and restarting with fewer fails with advice', async () => {
+test('a cluster can be restarted with more nodes, but restarting it with fewer fails and suggests a fix', async () => {
   const fs = await formatted(2);
   const before = readMetaProperties(fs, '/data/node1')!;
   await formatted(4, fs);
@@ -106,7 +106,7 @@ test('a cluster can restart with more nodes, and restarting with fewer fails wit
   await expect(formatted(3, fs)).rejects.toThrow(
     /^\/data has the data of 4 nodes, so start 4: --brokers 4\. .* delete \/data\/node4$/,
   );
-  // The advice keeps three nodes, since shrinking to one would delete two of the three controllers.
+  // The error suggests keeping three nodes, because shrinking to one node would delete two of the three controllers.
   await expect(formatted(1, fs)).rejects.toThrow(/To use 3, .* delete \/data\/node4$/);
   await expect(formatted(1, await formatted(3))).rejects.toThrow(/--brokers 3\. They are controllers/);
 });

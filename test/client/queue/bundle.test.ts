@@ -1,4 +1,7 @@
-/** `samsa/queue` in a user's bundle, deployed without node_modules. `compat-tests/next` covers Next.js. */
+/**
+ * Checks that `samsa/queue` works when it is bundled into an application and deployed without node_modules.
+ * `compat-tests/next` covers Next.js.
+ */
 import { execFile } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

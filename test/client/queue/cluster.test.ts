@@ -25,7 +25,7 @@ test('a worker with concurrency 1 fetches from three leaders in turn and does no
   expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
 });
 
-test('waitForQueue waits for the messages of every leader', async () => {
+test('waitForQueue waits for the messages on all partition leaders', async () => {
   const cluster = await start();
   const jobs = cluster.queue('jobs');
   await jobs.send([0, 1, 2].map((partition) => ({ partition, value: `${partition}` })));
@@ -59,7 +59,8 @@ test('killing each broker in turn loses no messages and never redelivers an ackn
   }
   let sent = 0;
   const send = () => jobs.send(Array.from({ length: 150 }, () => ({ partition: sent % 3, value: `${sent++}` })));
-  // This kills the group coordinator, the share coordinator and every leader.
+  // Killing each broker in turn takes down the group coordinator, the share coordinator and every partition leader at
+  // some point.
   for (const broker of cluster.brokers) {
     await send();
     await cluster.waitFor(() => handled.size > sent - 140, POLL_TIMEOUT_MS);
@@ -92,7 +93,7 @@ test('a worker fails over from an isolated leader, whether or not that leader st
       'jobs',
       [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
     );
-    // The timeout is too short for the worker to sit through two request timeouts on this broker.
+    // The test would time out if the worker had to wait for two requests to this broker to time out.
     await cluster.waitFor(() => done.size === 3, POLL_TIMEOUT_MS);
   };
   await Promise.all([run(false), run(true)]);

@@ -79,7 +79,7 @@ test('recovers from a temporary failure of the token function', async () => {
   expect(calls).toBeGreaterThan(2);
 });
 
-test('a wrong password or an untrusted CA is fatal to the worker', async () => {
+test('a wrong password or an untrusted CA stops the worker with a fatal error', async () => {
   await expect(failureOf('jobs', { ssl, sasl: login('admin', 'wrong') })).rejects.toMatchObject({
     error: 'SASL_AUTHENTICATION_FAILED',
   });
@@ -120,7 +120,7 @@ async function withoutRetryTopic(name: string) {
   return { ssl, sasl: login('alice') };
 }
 
-test('a worker with long retries does not start without Read for the retry topic', async () => {
+test('a worker with long retry delays does not start without the Read permission on the retry topic', async () => {
   const options = { ...(await withoutRetryTopic('long')), attempts: 100 };
   const expected = { error: 'TOPIC_AUTHORIZATION_FAILED', message: expect.stringMatching(/Read.*samsa\.retry\.long/) };
   await expect(failureOf('long', options)).rejects.toMatchObject(expected);
@@ -128,7 +128,7 @@ test('a worker with long retries does not start without Read for the retry topic
   await failureOf('long', options);
 });
 
-test('a worker that could miss retried dead letters reports the missing ACL', async () => {
+test('a worker reports the missing ACL if it would be unable to read dead letters that are retried', async () => {
   const options = { ...(await withoutRetryTopic('dead')), deadLetterTopic: 'dlq.dead' };
   await letAlice(AclOperation.ALL, ResourceType.TOPIC, 'dlq.dead');
   const worker = open('dead', options).process(() => {});

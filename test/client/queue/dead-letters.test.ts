@@ -43,7 +43,7 @@ test.each([
   [{ isolation: 'serializable' }, /for isolation/],
   [{ deadLetterTopic: 'dead' }, /^deadLetterTopic must start with dlq\./],
   [{ deadLetterTopic: 'dlq.no spaces' }, /^deadLetterTopic /],
-])('the error for %o names the option and no config key', async (settings, expected) => {
+])('the error for %o names the queue option instead of the underlying config key', async (settings, expected) => {
   const start = async () => {
     const [error] = await once(
       broker.queue('jobs', settings as object).process(() => {}),
@@ -92,7 +92,7 @@ test('concurrent retries deliver each dead letter once, and only to its queue', 
   expect((await broker.queue('other').counts()).dead).toBe(1);
 });
 
-test('a client that crashes before it commits a retry neither loses nor duplicates the job', async () => {
+test('a client that crashes before committing a retry causes the job to be neither lost nor duplicated', async () => {
   const crashing = await withDeadLetters([1]);
   const { finish } = Transaction.prototype;
   const spy = vi.spyOn(Transaction.prototype, 'finish').mockImplementationOnce(async function (this: Transaction) {
@@ -107,7 +107,7 @@ test('a client that crashes before it commits a retry neither loses nor duplicat
   expect(await drain()).toEqual(['1 a 1']);
 });
 
-test('retrying dead letters that have no copy keeps only a few megabytes of original records in memory', async () => {
+test('retrying dead letters that do not contain a copy of the original record keeps only a few megabytes of those records in memory', async () => {
   const jobs = await withDeadLetters([0]);
   await jobs.discardDeadLetters('all');
   for (let offset = 1; offset <= 7; offset++) {
@@ -118,7 +118,8 @@ test('retrying dead letters that have no copy keeps only a few megabytes of orig
   }
   expect(await jobs.retryDeadLetters('all')).toBe(7);
   expect(await broker.records('samsa.retry.jobs')).toHaveLength(7);
-  // Each transaction writes one state record: the discard, and then 5 and 2 retries.
+  // Each transaction writes one state record: one for the discard, one for the first 5 retries, and one for the
+  // remaining 2.
   expect(await broker.records('dlq.jobs.resolved')).toHaveLength(3);
 });
 

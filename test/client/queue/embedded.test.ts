@@ -122,7 +122,7 @@ async function backlogOf(count: number) {
   return { jobs, values };
 }
 
-test('in a backlog, fetches carry acknowledgements, and each message completes before the next starts', async () => {
+test('while a worker drains a backlog, it piggybacks acknowledgements on fetches and completes each message before starting the next', async () => {
   const { jobs, values } = await backlogOf(20);
   const separate = broker.faults.inject({ api: 'ShareAcknowledge', delayMs: 0 });
   const events: string[] = [];
@@ -147,7 +147,7 @@ test('a message is not reported as completed if the fetch that carries its ackno
   expect(events.sort()).toEqual([...[0, 1, 2, 3, 4].map((value) => `completed ${value}`), 'lost 3']);
 });
 
-test('close() during a backlog waits for the last acknowledgement and locks no further message', async () => {
+test('close() with a backlog pending waits for the last acknowledgement and acquires no more messages', async () => {
   const { jobs } = await backlogOf(6);
   const completed: number[] = [];
   const worker: Worker<number> = jobs.process((message) => void (message.json() === 3 && worker.close()));

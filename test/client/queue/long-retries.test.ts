@@ -12,14 +12,14 @@ afterEach(() => broker.reset());
 afterAll(() => broker.close());
 
 /**
- * Adds 2,100 jobs. A message that waited in the partition would block the second batch, which starts beyond
- * share.partition.max.record.locks.
+ * Adds 2,100 jobs in two batches. The second batch starts beyond share.partition.max.record.locks, so it would be
+ * blocked if an earlier message stayed in the partition while waiting for a retry.
  */
 async function addHealthy(jobs: Pick<Queue, 'send'>): Promise<void> {
   for (const length of [2000, 100]) await jobs.send(Array.from({ length }, () => ({ value: 'healthy' })));
 }
 
-test('a job that fails for six hours completes, and neither delays other jobs nor reaches other queues', async () => {
+test('a job that keeps failing for six hours eventually completes, without delaying other jobs or appearing in other queues', async () => {
   const jobs = broker.queue<string>('jobs', { attempts: 100, retryDelayMs: HOUR_MS / 2 });
   const recoversMs = broker.clock.now() + 6 * HOUR_MS;
   const counts: number[] = [];
@@ -56,7 +56,7 @@ test('a handler chooses the delay of its next attempt', async () => {
   expect(message).toMatchObject({ topic: 'jobs', offset: 0, deliveryCount: 2 });
 });
 
-test('with one attempt, the first failure is dead-lettered', async () => {
+test('if only one attempt is allowed, a job is dead-lettered on its first failure', async () => {
   const jobs = broker.queue('jobs', { attempts: 1, deadLetterTopic: 'dlq.jobs' });
   let runs = 0;
   const worker = jobs.process(() => {
@@ -80,7 +80,7 @@ test('a job that waits for a short retry does not hold up the jobs behind it', a
   expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 1, dead: 0 });
 });
 
-test('jobs that fail together share the requests that schedule their retries', async () => {
+test('retries for jobs that fail at the same time are scheduled in shared requests', async () => {
   const jobs = broker.queue('jobs', { retryDelayMs: HOUR_MS });
   await jobs.send(Array.from({ length: 50 }, () => ({ value: 'failing' })));
   const produces = broker.faults.inject({ api: 'Produce', clientId: 'samsa-queue', delayMs: 0 });

@@ -10,7 +10,7 @@ import { GROUP, Scene, TOPIC } from '../../broker/share/scene.ts';
 
 const RECORD_LIMIT = 1;
 const JOBS = 200;
-/** Late enough for the worker to be prefetching. */
+/** A position in the backlog by which the worker has started prefetching. */
 const MIDDLE = 120;
 const OPTIONS = { broker: { 'offsets.topic.num.partitions': '1' } };
 const offsetsFrom = (first: number) => Array.from({ length: JOBS - first }, (_, at) => first + at);
@@ -45,7 +45,7 @@ async function fetchesFor(scene: Scene, settings: QueueOptions, options: WorkerO
 test('a fast handler gets many messages per fetch', () =>
   Scene.of(OPTIONS, async (scene) => expect(await fetchesFor(scene, {}, {})).toBeLessThan(JOBS / 3)));
 
-test('one slow handler does not stop prefetching, but three in a row do', () => {
+test('one slow handler call does not stop prefetching, but three in a row do', () => {
   const prefetch = new Prefetch(true);
   for (let count = 0; count < 100; count++) prefetch.handled(0);
   const isPrefetching = [1000, 1000, 1000].map((durationMs) => {
@@ -66,25 +66,27 @@ test.each([
   }),
 );
 
-test.each(['hangs', 'closes'])('if a worker %s, others get its prefetched messages with no attempt used', (what) =>
-  Scene.of(OPTIONS, async (scene) => {
-    await scene.produce(JOBS);
-    const jobs = open(scene, { retryDelayMs: 60_000 });
-    const first: Worker = jobs.process(({ offset }) => {
-      if (offset !== MIDDLE) return;
-      return what === 'hangs' ? new Promise(() => {}) : void first.close();
-    });
-    await (what === 'hangs' ? completed(first, MIDDLE) : once(first, 'closed'));
-    const startedMs = scene.nowMs;
-    const rest = await completed(
-      jobs.process(() => {}),
-      JOBS - MIDDLE - 1,
-    );
-    expect(rest.map(({ offset }) => offset).sort()).toEqual(offsetsFrom(MIDDLE + 1));
-    expect(rest.filter(({ deliveryCount }) => deliveryCount !== 1)).toEqual([]);
-    expect(scene.nowMs - startedMs).toBeLessThan(1000);
-    await jobs.close({ force: true });
-  }),
+test.each(['hangs', 'closes'])(
+  'if a worker %s, other workers receive its prefetched messages without an attempt being counted',
+  (what) =>
+    Scene.of(OPTIONS, async (scene) => {
+      await scene.produce(JOBS);
+      const jobs = open(scene, { retryDelayMs: 60_000 });
+      const first: Worker = jobs.process(({ offset }) => {
+        if (offset !== MIDDLE) return;
+        return what === 'hangs' ? new Promise(() => {}) : void first.close();
+      });
+      await (what === 'hangs' ? completed(first, MIDDLE) : once(first, 'closed'));
+      const startedMs = scene.nowMs;
+      const rest = await completed(
+        jobs.process(() => {}),
+        JOBS - MIDDLE - 1,
+      );
+      expect(rest.map(({ offset }) => offset).sort()).toEqual(offsetsFrom(MIDDLE + 1));
+      expect(rest.filter(({ deliveryCount }) => deliveryCount !== 1)).toEqual([]);
+      expect(scene.nowMs - startedMs).toBeLessThan(1000);
+      await jobs.close({ force: true });
+    }),
 );
 
 test('after a crash, the redelivered messages are not prefetched again', () =>

@@ -9,7 +9,7 @@ test('retry topics are valid and distinct for any queue name', () => {
   expect(new Set(topics.map((topic) => topic.replaceAll('.', '_'))).size).toBe(topics.length);
 });
 
-test('a worker gets a message from the retry topic as another delivery of its original', async () => {
+test('a worker receives a message from the retry topic as a redelivery of the original message', async () => {
   const broker = await startBroker();
   onTestFinished(() => broker.close());
   const headers = [{ key: 'source', value: Buffer.from('shop') }];

@@ -35,7 +35,7 @@ test('a mutex runs tasks one at a time in order, even after a failure', async ()
   expect(await b).toBe('b');
 });
 
-test('releasing a mutex twice does not release the next holder', async () => {
+test('releasing a mutex twice does not release the lock of the next holder', async () => {
   const { started, job } = jobs();
   const mutex = new Mutex();
   const release = await mutex.acquire();

@@ -18,12 +18,13 @@ it('runs one long work item per event loop turn, in FIFO order', async () => {
   }
 });
 
-it('runs several short work items per turn alongside a long one, and the rest in order in later turns', async () => {
+it('runs several short work items in the same turn as a long one, and runs the remaining items in order in later turns', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: number[] = [];
   let longParts = 0;
   const long = (): void => {
-    // Bound the chain, or it would keep a core busy during all later test files in this process.
+    // Limit how often this item reschedules itself, or it would keep a CPU core busy during all later test files in
+    // this process.
     if (++longParts < 10) scheduler.wait('long', long);
   };
   scheduler.wait('long', long);

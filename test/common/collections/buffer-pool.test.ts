@@ -5,7 +5,7 @@ import { BufferPool, MIN_POOLED_BYTES } from '../../../src/common/collections/bu
 const KIB = 1024;
 
 describe('BufferPool', () => {
-  it('reuses memory once its last owner has released it, through any view', () => {
+  it('reuses a buffer once its last owner has released it, whichever view of the buffer is released', () => {
     const pool = new BufferPool();
     const first = pool.take(64 * KIB);
     const memory = first.buffer;

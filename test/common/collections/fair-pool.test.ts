@@ -7,7 +7,7 @@ function fill(pool: FairPool, client: string): number {
 }
 
 describe('FairPool', () => {
-  test('the first client gets 80% of the capacity, and each new client 80% of the rest', () => {
+  test('the first client may use 80% of the capacity, and each further client may use 80% of what remains', () => {
     const pool = new FairPool(1000);
     expect(['a', 'b', 'c'].map((client) => fill(pool, client))).toEqual([800, 160, 32]);
     expect(pool.used).toBe(992);
@@ -25,7 +25,7 @@ describe('FairPool', () => {
     expect(Math.abs(pool.heldBy('a') - pool.heldBy('b'))).toBeLessThan(10);
   });
 
-  test('a client that holds nothing may acquire all free capacity, but no more', () => {
+  test('a client that holds none of the pool may acquire all of its free capacity, but no more', () => {
     const pool = new FairPool(10);
     expect(pool.tryTake('a', 11)).toBe(false);
     expect(pool.tryTake('a', 10)).toBe(true);
@@ -57,7 +57,7 @@ test('FairMemory: a client that exceeds its share blocks only itself', () => {
   expect([memory.heldBytes, memory.available('a')]).toEqual([0, 800]);
 });
 
-test('poolClient() shortens principals that V8 would hash by their length alone', () => {
+test('poolClient() shortens principals that are so long that V8 would hash them by length alone', () => {
   const [a, b] = ['a', 'b'].map((last) => poolClient(`User:${'x'.repeat(16_400)}${last}`, '192.0.2.1'));
   expect(a!.length).toBeLessThan(16_384);
   expect(a).not.toBe(b);

@@ -1,6 +1,7 @@
 /**
- * Test traffic between two threads over a ring. A seed determines the messages, each with a sequence number and
- * checksum, and the batch sizes. When run as a worker, this module is the blocking reader or writer.
+ * Generates test traffic between two threads over a shared ring buffer. A seed determines the batch sizes and the
+ * messages, each of which has a sequence number and a checksum. When run in a worker thread, this module acts as the
+ * blocking reader or writer.
  */
 import { isMainThread, workerData } from 'node:worker_threads';
 import { RingReader, RingWriter } from '../../../src/common/collections/shared-ring.ts';
@@ -31,7 +32,8 @@ class Messages {
 
   next(): Buffer {
     const room = this.#maxBytes - HEAD_BYTES + 1;
-    // Mostly small messages, so that several fit, and occasionally up to the maximum size.
+    // Most messages are small, so that several fit in the ring at once. An occasional message may be as large as the
+    // maximum size.
     const length = this.#below(8) === 0 ? this.#below(room) : this.#below(Math.min(room, 24));
     const message = Buffer.alloc(HEAD_BYTES + length);
     for (let at = HEAD_BYTES; at < message.length; at++) message[at] = this.#below(256);

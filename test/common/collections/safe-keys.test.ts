@@ -14,7 +14,7 @@ test('long strings get short, distinct keys, even if they differ only in an unpa
   expect(Math.max(...keys.map(({ length }) => length))).toBeLessThan(100);
 });
 
-test('an ACL key is short enough to be hashed by content', () => {
+test('an ACL key is short enough for V8 to hash it by content instead of by length', () => {
   const acl = {
     resourceType: ResourceType.GROUP,
     patternType: PatternType.LITERAL,

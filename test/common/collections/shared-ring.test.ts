@@ -161,14 +161,14 @@ describe('a shared ring', () => {
 });
 
 describe('a shared ring between threads', () => {
-  /** Each run uses two consecutive seeds; this lists the first of each pair. */
+  /** Each run uses two consecutive seeds. This array holds the first seed of each pair. */
   const SEEDS = seeds(1, 8).map((pair) => 2 * pair - 1);
   let start: Awaited<ReturnType<typeof workerOf>>;
   beforeAll(async () => {
     start = await workerOf('test/common/collections/ring-traffic.ts');
   });
 
-  /** Small rings, so that both sides constantly wait for each other. */
+  /** Use small rings, so that the reader and the writer constantly have to wait for each other. */
   const traffic = (seed: number): Traffic => ({ memory: newRing(64 << (seed % 4)), seed, count: 3000 });
 
   async function write(each: Traffic): Promise<void> {

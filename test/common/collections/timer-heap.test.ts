@@ -108,7 +108,7 @@ describe('timers in a heap', () => {
     expect(isFired).toBe(true);
   });
 
-  it('wait for the next turn if a callback sets them with zero delay', async () => {
+  it('fire in the next event loop turn if a timer callback sets them with zero delay', async () => {
     const clock = new SimulatedClock();
     const timers = new TimerHeap(clock);
     let rounds = 0;

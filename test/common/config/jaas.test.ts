@@ -15,7 +15,10 @@ const golden: readonly Golden[] = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../golden/jaas-texts.json'), 'utf8'),
 );
 
-/** Kafka leaves some checks to the parser's caller: multiple entries, and Java's built-in modules. */
+/**
+ * Kafka's JAAS parser leaves two checks to its caller: the check for multiple entries, and the check for Java's
+ * built-in login modules.
+ */
 function entryOf(text: string): Golden {
   const entries = parseJaas(text);
   if (entries.length !== 1)

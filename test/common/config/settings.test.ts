@@ -3,7 +3,8 @@ import { Settings } from '../../../src/common/config/settings.ts';
 
 function altered(given: Record<string, string>, changes: Record<string, string>): Settings {
   const settings = new Settings(new Map(Object.entries(given)));
-  // Read the values first, as a running broker would have: the cached values must not be returned after the update.
+  // Read the values first so that they are cached, as in a running broker. The update must then invalidate the cached
+  // values.
   for (const key of [...Object.keys(given), ...Object.keys(changes)]) settings.value(key);
   return settings.with(new Map(Object.entries(changes)));
 }
@@ -14,7 +15,7 @@ test('a dynamic update overrides its key and leaves other keys unchanged', () =>
   expect(settings.value('num.partitions')).toBe(3);
 });
 
-test('a dynamic update overrides a synonym in another unit', () => {
+test('a dynamic update overrides a synonymous config that uses a different unit', () => {
   const settings = altered({ 'log.retention.hours': '2' }, { 'log.retention.minutes': '5' });
   expect(settings.originals.has('log.retention.hours')).toBe(false);
   expect(settings.value('log.retention.hours')).toBe(168);

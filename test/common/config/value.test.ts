@@ -69,7 +69,7 @@ describe('parseValue', () => {
     expect(differing).toEqual([]);
   });
 
-  test('keeps the exact text of a long beyond 2^53 and rounds its numeric value', () => {
+  test('keeps the exact text of a 64-bit integer above 2^53, and rounds its numeric value', () => {
     expect(parseValue('retention.ms', topicKeys['retention.ms'], '9223372036854775807')).toEqual({
       value: 2 ** 63,
       text: '9223372036854775807',

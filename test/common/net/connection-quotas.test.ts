@@ -35,7 +35,7 @@ function withLimits(
 it("connections above the broker's creation rate are delayed, except those from other brokers", async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 5 });
   connect(900);
-  // A new listener may burst up to ten windows' worth of connections.
+  // A new listener may accept a burst of up to ten quota windows' worth of connections.
   expect(admitted.length).toBe(50);
   connect(100, brokers);
   expect(admitted.length).toBe(150);
@@ -105,13 +105,13 @@ it.each([
   expect(admitted).toHaveLength(181);
 });
 
-it('addresses in the same IPv6 /64 count towards one fair share', () => {
+it('addresses in the same IPv6 /64 network count as one client when connections are shared out fairly', () => {
   const { connect, admitted } = withLimits({ maxConnections: 100 });
   for (let i = 0; i < 100; i++) connect(1, clients, `2001:db8:0:0:0:0:0:${i}`);
   expect(admitted).toHaveLength(80);
 });
 
-it('max.connections.per.ip overrides the fair share', () => {
+it("max.connections.per.ip overrides an address's default fair share of connections", () => {
   const { connect, admitted } = withLimits({ maxConnections: 100, maxConnectionsPerIp: 100 });
   connect(100);
   expect(admitted).toHaveLength(100);

@@ -19,7 +19,7 @@ describe('when file descriptors run out, a file operation', () => {
     expect([opened, idle]).toEqual(['open', []]);
   });
 
-  test('fails if there is no shortage handler, or on other errors', async () => {
+  test('fails if no handler for descriptor shortages is registered, or if the error has another cause', async () => {
     const wait = new DescriptorWait();
     await expect(wait.run(() => Promise.reject(emfile))).rejects.toBe(emfile);
     wait.onShortage(async () => false);

@@ -1,4 +1,6 @@
-/** Jobs for the executor tests. Also the worker entry point that runs them. */
+/**
+ * Defines the jobs used by the executor tests. This module is also the entry point of the worker threads that run them.
+ */
 import { isMainThread } from 'node:worker_threads';
 import type { Job } from '../../../src/common/platform/workers/executor.ts';
 import { serveJobs } from '../../../src/common/platform/workers/worker-host.ts';
@@ -20,7 +22,7 @@ export const fail: Job<string, never> = {
   },
 };
 
-/** Kills its thread, as a fault in a native library would. */
+/** A job that kills its own thread, as a crash in a native library would. */
 export const die: Job<null, void> = {
   name: 'die',
   // biome-ignore lint/correctness/useYield: it dies before it could.
@@ -29,7 +31,7 @@ export const die: Job<null, void> = {
   },
 };
 
-/** Fills the heap. */
+/** A job that allocates memory until the heap is exhausted. */
 export const eat: Job<null, void> = {
   name: 'eat',
   *run() {

@@ -1,4 +1,4 @@
-/** Runs one job and does not close the executor, to test that the process still exits. */
+/** A script that runs one job without closing the executor, to test that the process still exits. */
 import { WorkerExecutor } from '../../../src/common/platform/workers/worker-executor.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { double, errors } from './executor-jobs.ts';

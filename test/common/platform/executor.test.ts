@@ -151,7 +151,7 @@ describe('a worker thread executor', () => {
     expect(executor.threadCount).toBe(1);
   });
 
-  it('cancels a queued job and discards the result of a running job on abort', async () => {
+  it('on abort, cancels a queued job and discards the result of a running job', async () => {
     const executor = workers({ threads: 1 });
     const { words, open, holding } = latch();
     const controller = new AbortController();

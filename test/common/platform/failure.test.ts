@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { codeOf } from '../../../src/common/platform/failure.ts';
 import { isFileSystemError } from '../../../src/common/platform/files/file-system.ts';
 
-/** An error from another realm, as Node errors appear inside jest's sandbox. */
+/** An error from another JavaScript realm, which is how Node's errors appear inside Jest's sandbox. */
 const foreign: unknown = runInNewContext("Object.assign(new Error('no such file'), { code: 'ENOENT' })");
 
 describe('codeOf', () => {

@@ -33,7 +33,7 @@ async function otherProcess(path: string): Promise<{ child: ChildProcess; says: 
 }
 
 describe('a file lock', () => {
-  test('excludes another broker in the same process until it is released', async () => {
+  test('cannot be acquired by another broker in the same process until it is released', async () => {
     const path = await lockPath();
     const lock = await lockFile(path);
     expect(lock.weakness).toBeUndefined();
@@ -43,7 +43,7 @@ describe('a file lock', () => {
     await (await lockFile(path)).release();
   });
 
-  test('excludes another process', async () => {
+  test('cannot be acquired by another process while it is held', async () => {
     const path = await lockPath();
     const lock = await lockFile(path);
     await expect(lockFile(path)).rejects.toMatchObject({ code: 'LOCK_HELD' });

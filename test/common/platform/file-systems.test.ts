@@ -90,7 +90,7 @@ describe.each<[string, FileSystem]>([
       await file.read(tail, 0, tail.length, 0);
       count = file.readNow(whole, 0);
     }
-    // 0 on platforms where the page cache cannot be queried.
+    // The count is 0 on platforms where the page cache cannot be queried.
     expect([0, bytes.length]).toContain(count);
     expect(whole.subarray(0, count).equals(bytes.subarray(0, count))).toBe(true);
     expect(file.readNow(tail, bytes.length - 10)).toBe(count === 0 ? 0 : 10);
@@ -125,7 +125,7 @@ describe.each<[string, FileSystem]>([
 });
 
 describe('the in-memory file system', () => {
-  it('keeps flushed data and a seed-determined part of the unflushed data after a crash', async () => {
+  it('keeps all flushed data after a crash, along with a random part of the unflushed data that depends on the seed', async () => {
     const outcomes = new Set<string>();
     for (let seed = 0; seed < 40; seed++) {
       const run = async (): Promise<string> => {
@@ -189,7 +189,7 @@ describe('the in-memory file system', () => {
   });
 });
 
-it('creating a directory on a read-only file system reports the real cause, although Node hides it', async () => {
+it('creating a directory on a read-only file system reports the real cause, even though Node reports a different error', async () => {
   // Mimics Node 20 to 24 on a tmpfs that is mounted read-only.
   const mkdir = vi.spyOn(promises, 'mkdir').mockImplementation(async (path, options) => {
     const code = typeof options === 'object' && options?.recursive ? 'ENOENT' : 'EROFS';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { javaAddress, networkOf } from '../../../src/common/platform/network/ip-address.ts';
 
-// The second column is the output of java.net.InetAddress.getByName(first).getHostAddress().
+// In each row, the second value is what java.net.InetAddress.getByName(address).getHostAddress() returns for the first.
 test.each([
   ['127.0.0.1', '127.0.0.1'],
   ['::ffff:192.0.2.1', '192.0.2.1'],
@@ -13,7 +13,8 @@ test.each([
   ['64:ff9b::192.0.2.33', '64:ff9b:0:0:0:0:c000:221'],
 ])('%s is formatted as %s', (address, shown) => expect(javaAddress(address)).toBe(shown));
 
-// RFC 6177: a site has at least a /64, and each of its machines may use any number of addresses in it.
+// According to RFC 6177, a site is assigned at least a /64 network, and each of its machines may use any number of
+// addresses in that network.
 test.each([
   ['192.0.2.1', '192.0.2.1'],
   ['2001:db8:0:1:2:3:4:5', '2001:db8:0:1'],

@@ -18,7 +18,7 @@ interface Pair {
   readonly server: Socket;
 }
 
-/** Both ends of a connection. The server end is paused until `resume`. */
+/** Opens a connection and returns both of its ends. The server end stays paused until `resume` is called. */
 async function connected(network: Network): Promise<Pair> {
   let accept: (socket: Socket) => void;
   const accepted = new Promise<Socket>((resolve) => {

@@ -35,7 +35,7 @@ test('follows the inner clock while the event loop runs', async () => {
   expect([paced.now(), paced.monotonic()]).toEqual([inner.now(), 200]);
 });
 
-test('stops while the event loop is blocked, then catches up in steps that skip no timer', async () => {
+test('stands still while the event loop is blocked, then catches up in steps so that no timer is skipped', async () => {
   const { inner, paced, firedMs } = clocks(750, 500, 60_000);
   const startMs = paced.now();
   inner.block(3000);
@@ -47,7 +47,7 @@ test('stops while the event loop is blocked, then catches up in steps that skip 
   expect([paced.now(), paced.monotonic()]).toEqual([inner.now(), 6000]);
 });
 
-test('does not lag when no timer is pending', () => {
+test('does not fall behind the inner clock when no timer is pending', () => {
   const { inner, paced, timers } = clocks(750);
   timers[0]!.cancel();
   inner.block(3000);

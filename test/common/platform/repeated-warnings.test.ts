@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { RepeatedWarnings } from '../../../src/common/platform/logging/repeated-warnings.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-it('logs a repeated warning once per minute per subject, with the number of suppressed warnings', () => {
+it('logs a repeated warning at most once per minute for each subject, and reports how many warnings were suppressed', () => {
   const clock = new SimulatedClock();
   const warnings = new RepeatedWarnings(clock);
   const written: [subject: string, leftOut: number][] = [];

@@ -34,11 +34,11 @@ export const spin: Task<null, never> = {
 export const allocate: Task<null, never> = {
   name: 'test/allocate',
   run() {
-    // Each resize is one large allocation.
+    // Each time the array grows, V8 makes a single large allocation.
     for (const list = []; ; ) list.push(0.5);
   },
 };
-/** Retains 8 MB in the cache but reports only one byte. Returns the thread ID. */
+/** A task that keeps 8 MB in the cache but reports its size as one byte. Returns the thread ID. */
 export const retain: Task<string, number> = {
   name: 'test/retain',
   run(key, cache) {

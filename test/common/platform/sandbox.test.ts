@@ -98,7 +98,7 @@ test('a client with non-terminating tasks occupies only one thread and fills onl
   expect(await endless).toMatchObject(Array(3).fill({ reason: { code: 'EXECUTOR_CLOSED' } }));
 });
 
-test('owners are served round-robin', async () => {
+test('queued tasks from different owners run in round-robin order', async () => {
   const sandbox = workers({ threads: 1 });
   const order: unknown[] = [];
   const run = async (owner: string) => order.push(await sandbox.run(echo, owner, { owner }));
@@ -114,7 +114,7 @@ test('a thread starts with the first task and exits when idle', async () => {
   await expect.poll(() => sandbox.threadCount).toBe(0);
 });
 
-test('the cache evicts the least recently used entries by size', () => {
+test('the cache evicts the least recently used entries when it exceeds its size limit', () => {
   const cache = new TaskCache(25_000);
   const created: string[] = [];
   for (const key of 'abacab')

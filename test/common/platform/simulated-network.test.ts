@@ -43,7 +43,7 @@ test('TCP segments are delayed in both directions', async () => {
   expect(echoedMs! - connectedMs!).toBeLessThanOrEqual(10);
 });
 
-test('data sent over a cut link arrives when the link is healed', async () => {
+test('data sent while a link is down arrives once the link is restored', async () => {
   const { time, network, dial } = await world();
   const { socket, log } = dial();
   await time.advance(100);
@@ -62,7 +62,7 @@ test('data sent over a cut link arrives when the link is healed', async () => {
   ).toBe('one two');
 });
 
-test('a one-way cut still delivers data in the other direction', async () => {
+test('a link that is down in one direction still delivers data in the other', async () => {
   const { time, network, servers, dial } = await world();
   const { socket, log } = dial();
   await time.advance(100);
@@ -74,7 +74,7 @@ test('a one-way cut still delivers data in the other direction', async () => {
   expect(log).toHaveLength(2);
 });
 
-test('connecting over a cut link succeeds once it heals, or fails with ETIMEDOUT after two minutes, as on Linux', async () => {
+test('connecting over a link that is down succeeds once the link is restored, or fails with ETIMEDOUT after two minutes, as on Linux', async () => {
   const { time, network, dial } = await world();
   network.cut('a', 'b');
   const patient = dial();

@@ -10,7 +10,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const { cert, key } = authority().issue({ CN: 'broker' });
 const tls: ListenerTls = { cert, key, minVersion: 'TLSv1.2', maxVersion: 'TLSv1.3', clientAuth: 'none' };
 
-/** An accepted connection with the given endpoints that never receives data. */
+/** Creates an accepted connection that has the given endpoints and never receives any data. */
 function accepted(ends: { remotePort: number }): Socket {
   const silent = new Duplex({ read() {}, write: (_chunk, _encoding, done) => done() });
   return Object.assign(silent, { remoteAddress: '10.0.0.1', localAddress: '10.0.0.2', ...ends }) as unknown as Socket;

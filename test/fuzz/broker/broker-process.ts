@@ -41,7 +41,7 @@ const SETTINGS = {
   'offsets.topic.num.partitions': 2,
   'transaction.state.log.num.partitions': 2,
   'share.coordinator.state.topic.num.partitions': 2,
-  // State left over from a round expires quickly, so background tasks process it during the run.
+  // Make the state left over from a fuzzing round expire quickly, so that background tasks process it during the run.
   'group.min.session.timeout.ms': 1,
   'group.max.session.timeout.ms': 1000,
   'offsets.retention.minutes': 1,
@@ -62,7 +62,7 @@ export class BrokerProcess {
   readonly certificate = this.#authority.issue({ CN: 'localhost' });
   /** Ports by listener name, plus `http`. */
   readonly ports: Record<string, number> = {};
-  /** Counts of fuzzer actions, for the report. */
+  /** How many times the fuzzer performed each action, for the final report. */
   readonly counts = new Map<string, number>();
   readonly #build: string;
   readonly #problems: string[] = [];
@@ -145,7 +145,10 @@ export class BrokerProcess {
     return Math.round(Number(/VmHWM:\s*(\d+)/.exec(readFileSync(status, 'utf8'))?.[1] ?? 0) / 1024);
   }
 
-  /** Problems since the last call: logged errors, excessive memory use, or no response to a new client. */
+  /**
+   * Returns the problems found since the last call: logged errors, excessive memory use, or a failure to respond to a
+   * new client.
+   */
   async problems(): Promise<string[]> {
     try {
       const client = await this.connect();

@@ -1,7 +1,7 @@
 /**
- * `npm run fuzz -- campaign`: sends structure-aware frames and then unstructured bytes to one broker process, alongside
- * a healthy client. It continues after a finding, prints each kind of finding once, and reports the result at the end
- * or on SIGTERM.
+ * Implements `npm run fuzz -- campaign`, which sends structure-aware frames and then unstructured bytes to one broker
+ * process while a well-behaved client uses the same broker. The campaign continues after it finds a problem, prints
+ * each kind of problem once, and reports the result at the end or on SIGTERM.
  */
 import { once } from 'node:events';
 import { parseArgs } from 'node:util';
@@ -20,12 +20,12 @@ async function campaign(): Promise<boolean> {
       build: { type: 'string', default: '.' },
       frames: { type: 'string', default: '2000000' },
       minutes: { type: 'string', default: '30' },
-      /** Comma-separated targets to run for `minutes`. */
+      /** A comma-separated list of fuzz targets to run for the duration given by `minutes`. */
       targets: { type: 'string', default: 'blind' },
       seed: { type: 'string', default: '1' },
       /** Number of concurrent rounds. */
       clients: { type: 'string', default: '8' },
-      /** Prints error counts per API, which show how deep the inputs reach. */
+      /** Prints error counts per API, which show how far the inputs get through request validation. */
       counts: { type: 'boolean', default: false },
     },
   });
@@ -52,7 +52,7 @@ async function campaign(): Promise<boolean> {
   const frames = () => broker.counts.get('frames') ?? 0;
   let nextSeed = Number(values.seed);
 
-  /** Resolves with whether the healthy client was served in time. */
+  /** Runs one phase of the campaign, and resolves with whether the well-behaved client was served in time. */
   async function phase(title: string, names: readonly string[], goesOn: () => boolean): Promise<boolean> {
     if (isInterrupted || !goesOn()) return true;
     const healthy = new Worker(new URL(import.meta.url), { workerData: broker.ports.PLAINTEXT });

@@ -1,7 +1,7 @@
 /**
- * Preloaded into the broker. Reports on stderr any Map or Set that receives many keys that V8 hashes by length alone.
- * It counts keys instead of measuring time, so a few names are enough to expose a problem. Object properties are not
- * covered.
+ * This script is preloaded into the broker process. It reports on stderr any Map or Set that receives many keys so long
+ * that V8 hashes them by length alone. Because it counts keys instead of measuring time, a few long names are enough to
+ * expose a problem. It does not check object properties.
  */
 const MAX_HASHED_LENGTH = 16_383;
 const MAX_COLLISIONS = 8;

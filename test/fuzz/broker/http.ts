@@ -33,8 +33,8 @@ function requestOf(line: string, headers: Record<string, string>, body: Buffer =
 }
 
 /**
- * Sends `request` and resolves with the first bytes of the response. `then` is sent once they arrive, and the rest is
- * read until the broker closes the connection.
+ * Sends `request`, and resolves with the first bytes of the response. Once those bytes arrive, it sends the `then`
+ * buffer and reads the rest of the response until the broker closes the connection.
  */
 async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Promise<Buffer> {
   const socket = connect(broker.ports.http!, '127.0.0.1').on('error', () => {});
@@ -93,8 +93,8 @@ export const http = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =
   });
 
 /**
- * Replays the corpus, sending a hostile variant before each request body. Then sends a hostile schema and a value for
- * it.
+ * Replays the requests in the corpus, and precedes each one with a malicious variant of its body. Then sends a
+ * malicious schema and a value that uses it.
  */
 export const hostileBodies = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async ({ name }) => {
@@ -143,7 +143,7 @@ export const websocket = (broker: BrokerProcess, random: FuzzRandom): Promise<vo
         const opcode = isBinary ? 2 : 1;
         if (random.oneIn(10)) return frameOf(random.below(256), payload);
         if (!random.oneIn(5)) return frameOf(0x80 | opcode, payload);
-        // Two fragments with a ping between them.
+        // Split the message into two fragments, with a ping frame between them.
         return Buffer.concat([
           frameOf(opcode, payload.subarray(0, 3)),
           frameOf(0x89, bytes),

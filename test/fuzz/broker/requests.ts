@@ -28,7 +28,10 @@ const LEARNT = new Set([
   ...['memberId', 'memberEpoch', 'generationId', 'producerId', 'producerEpoch', 'sessionId', 'baseOffset'],
   ...['firstOffset', 'lastOffset', 'hmac', 'clientInstanceId', 'subscriptionId'],
 ]);
-/** APIs whose responses describe the groups and producers of other rounds. */
+/**
+ * The fuzzer does not reuse values from the responses of these APIs, because they describe the groups and producers of
+ * other rounds.
+ */
 const NOT_LEARNT_FROM = [15, 41, 61, 65, 66, 69, 77, 89];
 /**
  * Matches intentional UNKNOWN_SERVER_ERROR responses: there is no dedicated error code for a share partition without
@@ -195,7 +198,7 @@ function roundOf(keysOf: (random: FuzzRandom) => () => number, damage: Damage) {
       const apart: Promise<unknown>[] = [];
       const failures: unknown[] = [];
       const failed = (failure: unknown) => failures.push(failure);
-      // Sequential requests can use state from earlier responses; a larger window tests pipelining.
+      // With a window of 1, each request can use values from earlier responses. A larger window tests pipelining.
       const window = random.one([1, 1, 4, 16]);
       const sent: Promise<unknown>[] = [];
       const alone = async (use: (other: RawClient) => unknown) => {
@@ -229,7 +232,7 @@ function ofTheme(random: FuzzRandom): () => number {
   return () => random.one(random.oneIn(5) ? KEYS : theme);
 }
 
-/** Produce, and the APIs that read or convert the accepted records. */
+/** Picks Produce, or one of the APIs that read or convert the produced records. */
 const ofLogs = (random: FuzzRandom) => () => random.one([0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 22, 44]);
 
 export const requests = roundOf(ofTheme, (random, batch) => (random.oneIn(10) ? damagedBatch(random, batch) : batch));

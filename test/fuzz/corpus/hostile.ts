@@ -1,6 +1,6 @@
 /**
- * Input that is small or valid but expensive to process: long, repeated and expanding values. Also used by the
- * `hostile-input` suite.
+ * Inputs that are expensive to process even though they are small or valid: long values, repeated values, and values
+ * that expand when processed. The `hostile-input` suite also uses them.
  */
 
 /** V8 hashes strings longer than this by length alone, so such strings collide in a Map if their lengths are equal. */
@@ -41,7 +41,10 @@ const avro = (schema: unknown, value: unknown = {}) => ({ ...json(schema, value)
 const protobuf = (text: string) => ({ schemaType: 'PROTOBUF', schema: `syntax = "proto3"; ${text}`, value: {} });
 const record = (name: string, fields: unknown[]) => ({ type: 'record', name, fields });
 
-/** Each level nests the previous one twice, so the size of the default value doubles per level. */
+/**
+ * Builds a schema in which each level contains the previous level twice, so the default value doubles in size with each
+ * level.
+ */
 function doubling(level: number): unknown {
   if (level === 0) return record('R0', [{ name: 's', type: 'string', default: 'x'.repeat(100) }]);
   return record(`R${level}`, [

@@ -1,6 +1,7 @@
 /**
- * Valid HTTP requests, ordered so that each one succeeds. `NAME` is the round's topic, group and subject, and `CLUSTER`
- * is the cluster ID. Requests that would affect the whole broker are dry runs.
+ * Valid HTTP requests, ordered so that each one succeeds. The placeholder `NAME` stands for the topic, group and
+ * subject of the current round, and `CLUSTER` stands for the cluster ID. Requests that would affect the whole broker
+ * are sent as dry runs.
  */
 
 export type Call = readonly [line: string, body?: unknown];

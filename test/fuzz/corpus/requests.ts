@@ -10,7 +10,9 @@ import { Writer } from '../../../protocol/wire/writer.ts';
 import { bodyOf, type Known, type Values } from '../bodies.ts';
 import type { FuzzRandom } from '../support.ts';
 
-/** Groups of API keys that operate on the same state. Each round mostly uses one theme. */
+/**
+ * Groups of API keys ("themes") that operate on the same state. Each round draws most of its requests from one theme.
+ */
 export const THEMES = {
   log: [0, 0, 0, 1, 1, 1, 2, 2, 21, 23, 44, 61, 75],
   classic: [11, 11, 14, 14, 12, 13, 8, 8, 9, 15, 16, 42, 47],
@@ -171,7 +173,10 @@ export const WAITS: Values = {
   rebalanceTimeoutMs: [300, 300, 300, 300, 300, 1, 0, -1],
 };
 
-/** Admin requests can legitimately stop the broker or exhaust its capacity. These values prevent that. */
+/**
+ * A valid admin request could stop the broker or exhaust its capacity. These fields are restricted to values that
+ * cannot do so.
+ */
 export const HARMLESS_BY_API: Readonly<Record<number, Values>> = {
   19: { numPartitions: [1, 2, 0, -1, -2, 0x7fffffff] },
   37: { count: [3, 4, 0, -1, 0x7fffffff] },

@@ -99,8 +99,8 @@ describe.each(CODECS)('a batch with compression %s', (compression) => {
   it('fails validation if any byte changes, except in the base offset and leader epoch', () => {
     const whole = buildBatch(simple(2), { compression });
     for (let at = 0; at < whole.length; at++) {
-      if (at >= 8 && at < 12) continue; // the length
-      if (at === 16) continue; // the magic
+      if (at >= 8 && at < 12) continue; // Skip the batch length field.
+      if (at === 16) continue; // Skip the magic byte.
       const changed = Buffer.from(whole);
       changed[at] = changed[at]! ^ 0x10;
       expect(new BatchView(changed).isValid(), `byte ${at}`).toBe(at < 16);
@@ -149,7 +149,7 @@ describe('batch header setters', () => {
     expect(batch.isValid()).toBe(true);
   });
 
-  it('apply LogAppendTime to every record until it is reverted', () => {
+  it('apply LogAppendTime to every record until the timestamp type is changed back', () => {
     const batch = one(buildBatch(simple(3), { compression: 'lz4' }));
     batch.setMaxTimestamp('LogAppendTime', 5_000_000_000_000);
     expect(batch).toMatchObject({
@@ -195,7 +195,7 @@ describe('a compacted batch', () => {
     ]);
   });
 
-  it('may have no records left', () => {
+  it('is valid even if all its records have been removed', () => {
     const empty = buildBatch([], { baseOffset: 10, lastOffsetDelta: 4, producerId: 3, compression: 'gzip' });
     const batch = one(empty);
     expect(empty).toHaveLength(BATCH_HEADER_BYTES);

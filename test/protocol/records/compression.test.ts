@@ -29,7 +29,10 @@ const ALL: readonly CompressionType[] = ['none', ...CODECS];
 const invalid = expect.objectContaining({ error: 'INVALID_RECORD' });
 const tooLarge = expect.objectContaining({ error: 'MESSAGE_TOO_LARGE' });
 
-/** Repetitive and random data, from empty up to several blocks of any codec. */
+/**
+ * Generates a mix of repetitive and random data. Sizes range from zero to several compression blocks, whichever codec
+ * is used.
+ */
 const data = fc
   .tuple(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 1, max: 1500 }), fc.uint8Array({ maxLength: 300 }))
   .map(([part, times, tail]) => Buffer.concat([...Array<Uint8Array>(times).fill(part), tail]));
@@ -77,7 +80,7 @@ describe.each(CODECS)('%s decompression', (type) => {
         expect(failure, `${length} bytes`).toEqual(invalid);
         continue;
       }
-      // Snappy's framing has no end mark; its header alone is an empty stream.
+      // Snappy's framing format has no end marker, so a header on its own is a valid empty stream.
       expect(type === 'snappy' && length === 16, `${length} bytes`).toBe(true);
       expect(read).toHaveLength(0);
     }
@@ -153,7 +156,7 @@ describe('lz4 at a non-default level', () => {
   const native: { decompressFrameSync(frame: Buffer): Buffer } = require('lz4-napi');
   const levels = fc.constantFrom(1, 2, 4, 8, 12, 17);
 
-  it('round-trips through both our decoder and the native library', () => {
+  it('produces output that both our decoder and the native library can decompress', () => {
     fc.assert(
       fc.property(data, levels, (bytes, level) => {
         const frame = compress('lz4', bytes, { level });
@@ -164,7 +167,7 @@ describe('lz4 at a non-default level', () => {
     );
   });
 
-  it('writes the same header as Kafka, including the incorrect magic 0 checksum', () => {
+  it('writes the same header as Kafka, including the incorrect checksum that Kafka uses for magic 0 messages', () => {
     const header = (magic: number) =>
       compress('lz4', Buffer.from('a'), { level: 3, magic }).subarray(0, 7).toString('hex');
     expect([header(2), header(0)]).toEqual(['04224d18604082', '04224d1860401a']);
@@ -253,11 +256,14 @@ describe('zstd', () => {
     expect(node !== undefined).toBe('zstdCompressSync' in zlib);
   });
 
-  it.each(implementations)('reads concatenated and unsized frames (implementation %#)', (zstd) => {
-    expectSame(zstd.decompress(zstdStream, text.length), text);
-    expectSame(zstd.decompress(zstdSeveral, 1 << 20), text);
-    expect(() => zstd.decompress(zstdStream, text.length - 1)).toThrowError(tooLarge);
-  });
+  it.each(implementations)(
+    'reads concatenated frames and frames without a content size (implementation %#)',
+    (zstd) => {
+      expectSame(zstd.decompress(zstdStream, text.length), text);
+      expectSame(zstd.decompress(zstdSeveral, 1 << 20), text);
+      expect(() => zstd.decompress(zstdStream, text.length - 1)).toThrowError(tooLarge);
+    },
+  );
 
   it.each(implementations)('reads any implementation’s output at any level (implementation %#)', (zstd) => {
     for (const writer of implementations) {
@@ -272,7 +278,7 @@ describe('zstd', () => {
     expectSame(zstd.decompress(zstdStream, 1 << 20), text);
   });
 
-  it('bounds a frame’s size by its blocks, not its declared content size', () => {
+  it('computes the maximum decompressed size of a frame from its blocks instead of trusting the declared content size', () => {
     const [frame] = zstdFrames(zstdStream);
     expect(frame).toMatchObject({ start: 0, end: zstdStream.length });
     expect(frame!.bound).toBeGreaterThanOrEqual(text.length);

@@ -11,14 +11,20 @@ import {
 } from '../../../protocol/records/control.ts';
 import { Reader } from '../../../protocol/wire/reader.ts';
 
-/** The first batch of an Apache Kafka `__cluster_metadata-0` log: leader change, kraft.version, voters. */
+/**
+ * The first batch of a `__cluster_metadata-0` log written by Apache Kafka. It contains a leader change record, a
+ * kraft.version record and a voters record.
+ */
 const EPOCH_START =
   '0000000000000000000000a20000000102167a30c9002000000002000001a209c26278000001a209c26278ffffffffffffffffffffffffffff' +
   '000000033a00000008000000022600000000000102000000010002000000010000001e00000208000000050a00000001000082010000040800' +
   '0000066e00000200000001435508a59b1c46beb67620a1da109867020b434f4e54524f4c4c45520a3132372e302e302e31b025000000000100' +
   '000000';
 
-/** The first batch of an Apache Kafka metadata snapshot: snapshot header, kraft.version, voters. */
+/**
+ * The first batch of a metadata snapshot written by Apache Kafka. It contains a snapshot header record, a kraft.version
+ * record and a voters record.
+ */
 const SNAPSHOT_START =
   '00000000000000000000009a0000000002713b2d6c002000000002000001a209c25734000001a209c25734ffffffffffffffffffffffffffff' +
   '000000032a0000000800000003160000000001a209c2572b00001e00000208000000050a000000010000820100000408000000066e00000200' +

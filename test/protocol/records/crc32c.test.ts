@@ -14,7 +14,7 @@ describe('crc32c', () => {
   });
 
   it('returns the same result from both libraries for any buffer range', () => {
-    crc32c(Buffer.alloc(128 * 1024)); // triggers loading of the native library
+    crc32c(Buffer.alloc(128 * 1024)); // Checksumming a large buffer causes the native library to be loaded.
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat({ max: 40 }), (bytes, from) => {
         const data = Buffer.concat([Buffer.alloc(from, 1), bytes, Buffer.from([2, 3])]);

@@ -1,9 +1,9 @@
 /**
- * Frames of the same text written by the `lz4` 1.9 and `zstd` 1.5.4 command-line tools, using features that neither our
- * encoders nor Kafka's golden record sets cover.
+ * Compressed frames of the same text, written by the `lz4` 1.9 and `zstd` 1.5.4 command-line tools. They use format
+ * features that neither our encoders nor Kafka's golden record sets cover.
  */
 
-/** The text: 50,000 numbers, 144,840 bytes, so that frames have several blocks. */
+/** The uncompressed text: 50,000 numbers in 144,840 bytes, which is enough for each frame to have several blocks. */
 export const text = Buffer.from(Array.from({ length: 50_000 }, (_, i) => `${i % 97},`).join(''));
 
 /** `lz4 -B4 -BD`: linked 64 KiB blocks, with a content checksum. */
@@ -18,13 +18,16 @@ export const lz4BlockChecksums = Buffer.from(
   'base64',
 );
 
-/** `zstd -3 <text`: no content size, with a checksum. */
+/** Written by `zstd -3 <text`. The frame has a checksum but does not declare its content size. */
 export const zstdStream = Buffer.from(
   'KLUv/QRYZAQAlhEgCbDrJEmICFaSeRoAHQAdAFOfLj16Ozv048aLEx8uPHg5OfDbrulZjjuHMJ9scskkjyxyyJUpg3yxxRVTPLHEETdmDPF169V11K1ZQ3200UUTPbTQQZcmDfTNNtdM88wyx9yZc9M9t9xx9+YN99lml0322GKHXZs22FdbXTXVU0sBABnk/hz5mgJFAAAINQEAxJUHQqgcN0k=',
   'base64',
 );
 
-/** A frame with the first 1,000 bytes, a skippable frame, and a frame with the rest and no checksum. */
+/**
+ * Three concatenated frames: one with the first 1,000 bytes of the text, a skippable frame, and one with the rest of
+ * the text and no checksum.
+ */
 export const zstdSeveral = Buffer.from(
   'KLUv/QRYXQQAlhEgCbDrJEmICFaSeRoAHQAdAFOfLj16Ozv048aLEx8uPHg5OfDbrulZjjuHMJ9scskkjyxyyJUpg3yxxRVTPLHEETdmDPF169V11K1ZQ3200UUTPbTQQZcmDfTNNtdM88wyx9yZc9M9t9xx9+YN99lml0322GKHXZs22FdbXTXVU0sBABnMOKo1Bd0L/LZQKk0YAwAAAGFiYyi1L/0AWHwEAJbRIAmw6yRJiAhWknkeAB0AGwC11VVTPbXUUbdmDfXRRhdN9NBCB12aNNA321wzzQHbNT3Lcecw3XPLHXdv3nCfbXbZZI8tdti1aYN9ATdmDPF169WpT5cevZ0d+nHjxYkPFx68nBz4BTPLHHNnzjCfbHLJJI8scsiVKYN8scUVUzyxxBEBAQAZ5P4c+ZoCRQAACDEBANyRB0I=',
   'base64',

@@ -29,7 +29,10 @@ const newRecords = fc.array(newRecord, { minLength: 1, maxLength: 10 });
 
 type Row = readonly [offset: number, timestamp: number | bigint, hasKey: boolean];
 
-/** The rows as read by `RecordCursor`, or the error name if it rejects the bytes. */
+/**
+ * Reads the batch with `RecordCursor`. Returns one row of fields per record, or the error name if the batch is
+ * rejected.
+ */
 function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   const rows: Row[] = [];
   try {
@@ -42,7 +45,7 @@ function byCursor(batch: BatchView, body?: Buffer): Row[] | string {
   }
 }
 
-/** The rows as read by `records`, for comparison. */
+/** Reads the batch with `records`, to provide the expected result for `RecordCursor`. */
 function byRecords(batch: BatchView): Row[] | string {
   try {
     return [...records(batch)].map((each) => [each.offset, each.exactTimestamp ?? each.timestamp, each.key !== null]);

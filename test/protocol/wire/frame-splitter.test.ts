@@ -24,8 +24,8 @@ function allFrames(splitter: FrameSplitter): Buffer[] {
 }
 
 /**
- * Simulates one socket read from `waiting`, either directly into the splitter's buffer or by pushing up to
- * `landingBytes`. Returns the bytes read.
+ * Simulates one socket read of the bytes in `waiting`. It either writes directly into the splitter's buffer, or pushes
+ * a chunk of up to `landingBytes`. Returns the number of bytes read.
  */
 function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number, maxBytes: number): number {
   const writableBuffer = splitter.writableBuffer(maxBytes);
@@ -40,7 +40,7 @@ function readOnce(splitter: FrameSplitter, waiting: Buffer, landingBytes: number
 }
 
 describe('frame splitter', () => {
-  test('returns the same frames for any chunking', () => {
+  test('returns the same frames however the input is split into chunks', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 12 });
     const cuts = fc.array(fc.nat(4000));
     fc.assert(
@@ -110,7 +110,7 @@ describe('frame splitter', () => {
           at += readOnce(splitter, stream.subarray(at, at + sizes[i % sizes.length]!), 10_000, 200_000);
           found.push(...allFrames(splitter));
           const counted = splitter.bufferedBytes + found.reduce((sum, frame) => sum + 4 + frame.length, 0);
-          // Skip `expect` when the counts match, because it costs more than each of the many reads.
+          // Call `expect` only on a mismatch, because it is slower than the read itself and there are many reads.
           if (counted !== at) expect(counted).toBe(at);
         }
         expect(found.map((frame) => frame.equals(Buffer.alloc(frame.length, frame.length)))).toEqual(
@@ -121,7 +121,7 @@ describe('frame splitter', () => {
     );
   });
 
-  test('allocates at most four times the received bytes for a partial frame, and releases outgrown buffers', {
+  test('allocates at most four times the bytes received so far for a partial frame, and releases buffers that have become too small', {
     tags: 'long',
   }, () => {
     const memory = new NotedMemory();

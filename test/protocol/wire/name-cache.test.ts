@@ -36,7 +36,7 @@ describe('NameCache', () => {
     expect(names.utf8(Buffer.from('orders'), 0, 6)).toBe('orders');
   });
 
-  test('skips strings that exceed the name length limit', () => {
+  test('does not cache strings that exceed the name length limit', () => {
     const names = new NameCache();
     expect(names.utf8(Buffer.alloc(65, 'a'), 0, 65)).toBeUndefined();
     expect(names.utf8(Buffer.alloc(65, 'a'), 0, 64)).toBe('a'.repeat(64));

@@ -132,7 +132,7 @@ test('partitions can be added to a topic', async () => {
   expect((await call('GET', '/topics/t')).body.partitions).toHaveLength(5);
 });
 
-test('offsets keep increasing after a partition or topic is emptied', async () => {
+test('offsets keep increasing after all records are deleted from a partition or topic', async () => {
   const { call } = await withTopic();
   const empty = async (query: string) => (await call('DELETE', `/topics/t/messages${query}`)).body.partitions;
   const left = async () => (await call('GET', '/consume?topic=t')).body.messages.length;
@@ -181,7 +181,7 @@ describe('with authentication and ACLs', () => {
     expect(await read()).toBe(401);
   });
 
-  test('a user with DESCRIBE on the cluster can preview operations but not start them', async () => {
+  test('a user with the DESCRIBE permission on the cluster can preview operations but not start them', async () => {
     const http = await startSasl(WITH_ACLS);
     await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
     const alice = as(ALICE, http);

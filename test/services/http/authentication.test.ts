@@ -132,7 +132,7 @@ describe('HTTP authentication', () => {
     expect([open.body.security, open.body.components?.securitySchemes]).toEqual([undefined, undefined]);
   });
 
-  test('returns 503 above 64 concurrent login attempts, without using up request slots', {
+  test('returns 503 when more than 64 login attempts are in progress, without using up request slots', {
     tags: 'long',
   }, async () => {
     const clock = new StoppedClock();
@@ -227,7 +227,7 @@ describe('the request principal', () => {
     ]);
   });
 
-  test('has a separate namespace for idempotency keys', async () => {
+  test('determines the namespace of idempotency keys', async () => {
     const http = await startSasl();
     const produce = (who: string, value: string) =>
       ask(http, '/produce', who, { topic: 't', value }, { 'idempotency-key': 'k' });
@@ -237,7 +237,7 @@ describe('the request principal', () => {
     expect([again.headers.get('idempotency-replayed'), again.body.offsets[0].offset]).toEqual(['true', 0]);
   });
 
-  test('has a separate namespace for REST Proxy consumer instances', async () => {
+  test('determines the namespace of REST Proxy consumer instances', async () => {
     const http = await startSasl();
     const make = (who: string) => ask(http, '/consumers/readers', who, { name: 'c' });
     expect((await make(ALICE)).status).toBe(200);

@@ -41,7 +41,7 @@ describe('history', () => {
     const history = new History({ traffic, produceTimes, fetchTimes }, clock);
     expect(history.columns()).toMatchObject({ intervalMs: 10_000, seconds: [], messagesIn: [] });
     Object.assign(traffic, { messagesIn: 50, bytesIn: 1000, bytesOut: 20 });
-    // 98 of 100 requests take up to 1 ms, and the other two up to 100 ms.
+    // Of 100 requests, 98 take less than 1 ms and the other two take 90 ms.
     for (let at = 0; at < 98; at++) produceTimes.took(0.9);
     for (let at = 0; at < 2; at++) produceTimes.took(90);
     await clock.advance(10_000);
@@ -49,7 +49,7 @@ describe('history', () => {
     await clock.advance(10_000);
     expect(history.columns()).toMatchObject({
       ...{ seconds: [10, 20], messagesIn: [5, 1], bytesIn: [100, 0], bytesOut: [2, 0] },
-      // The second-slowest request is interpolated to the middle of the 50–100 ms bucket.
+      // The latency of the second-slowest request is estimated by interpolation, as the middle of the 50–100 ms bucket.
       ...{ produceMs: [75, null], fetchMs: [null, null] },
     });
     await clock.advance(3_600_000);
@@ -61,7 +61,7 @@ describe('history', () => {
     expect(history.columns().seconds.at(-1)).toBe(3_620);
   });
 
-  test('keeps sampling when the process has no file descriptors left to measure its memory', async () => {
+  test('keeps sampling even if memory usage cannot be measured because the process has run out of file descriptors', async () => {
     const clock = new SimulatedClock(0);
     const activity = { traffic: new Traffic(), produceTimes: new TimeHistogram(), fetchTimes: new TimeHistogram() };
     const history = new History(activity, clock);

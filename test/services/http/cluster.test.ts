@@ -1,4 +1,4 @@
-/** `/cluster`, replicas and leaders in a three-node cluster. */
+/** Tests the `/cluster` routes and the management of replicas and leaders in a three-node cluster. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startCluster } from '../../../src/embedded/start-cluster.ts';
 
@@ -64,7 +64,7 @@ test('a cluster can be monitored and administered through one broker', { tags: '
   await expect.poll(async () => (await first('thin')).inSyncReplicas).toHaveLength(2);
   await cluster.kill(3);
   await expect.poll(() => first('thin')).toMatchObject({ inSyncReplicas: [2] });
-  // Without a quorum, no broker is fenced.
+  // Once the controller quorum is lost, no broker can be fenced.
   await cluster.kill(2);
   await expect.poll(health).toMatchObject({
     texts: expect.arrayContaining([

@@ -9,7 +9,7 @@ import { sharedHttp } from './support.ts';
 const directory = join(import.meta.dirname, '../../../dist/console');
 const startHttp = sharedHttp();
 
-test('the content security policy restricts the page to its own files and origin', async () => {
+test('the content security policy lets the console page load only its own files and connect only to its own origin', async () => {
   const { url } = await startHttp();
   const response = await fetch(url);
   expect(response.status).toBe(200);
@@ -26,7 +26,7 @@ test('the content security policy restricts the page to its own files and origin
   for (const file of files) expect((await fetch(`${url}/${file}`)).status).toBe(200);
 });
 
-test('the page is revalidated and resent only if it has changed', async () => {
+test('the browser must revalidate the console page, which is resent only if it has changed', async () => {
   const { url } = await startHttp();
   const { headers } = await fetch(url);
   expect(headers.get('cache-control')).toBe('no-cache');
@@ -61,7 +61,7 @@ test('other files in the package are not served', async () => {
   }
 });
 
-test('http.console=read-only is passed to the page, and off disables the console', async () => {
+test('http.console=read-only is passed on to the console page, and http.console=off disables the console', async () => {
   const readOnly = await startHttp({ 'http.console': 'read-only' });
   expect(await (await fetch(readOnly.url)).text()).toContain('data-mode="read-only"');
   const off = await startHttp({ 'http.console': 'off' });
@@ -69,7 +69,7 @@ test('http.console=read-only is passed to the page, and off disables the console
   expect((await fetch(`${off.url}/console/licenses.txt`)).status).toBe(404);
 });
 
-/** Returns the raw response, which `fetch` would decompress. */
+/** Returns the response without decompressing it. `fetch` cannot be used, because it decompresses automatically. */
 function getRaw(url: string, accepted: string) {
   return new Promise<{ headers: NodeJS.Dict<string | string[]>; body: Buffer }>((resolve, reject) => {
     request(url, { headers: { 'accept-encoding': accepted } }, async (response) => {

@@ -4,7 +4,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { HTTP_NEVER_MS } from '../../support/timeouts.ts';
 import { LONG_WAITS, sharedHttp, type TestHttp } from './support.ts';
 
-// Searches time out after half a second (`search.test.ts`), so freeze the clock here.
+// Freeze the clock, because searches would otherwise time out after half a second (see `search.test.ts`).
 const startHttp = sharedHttp({ clock: Object.assign(new SystemClock(), { monotonic: () => 0 }) });
 
 interface Shown {
@@ -79,7 +79,7 @@ describe('order=newest', () => {
       const records = [{ topic: 't', value }];
       expect((await http.call('POST', '/transaction', { records })).status).toBe(200);
     }
-    // Offsets: first, a, marker, b, marker.
+    // In offset order, the log contains `first`, `a`, a transaction marker, `b`, and another marker.
     expect(await pages(http, 'order=newest&max=1')).toEqual([['b'], ['a'], ['first']]);
     expect(await pages(http, 'max=1')).toEqual([['first'], ['a'], ['b']]);
   });

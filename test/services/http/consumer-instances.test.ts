@@ -4,8 +4,8 @@ import { ALICE, BOB, startSasl } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
 
 /**
- * One client may use at most half of the 1,000 instances, since it can add one only while it holds fewer than the
- * number of free slots.
+ * One client may use at most half of the 1,000 instance slots, because it can add an instance only while it has fewer
+ * instances than there are free slots.
  */
 const HALF = 500;
 
@@ -40,7 +40,7 @@ test('one user can create at most half of the consumer instances', { tags: 'long
   expect(await make(http, { authorization: BOB })).toEqual([200, undefined]);
 });
 
-// Other operating systems have only one loopback address, 127.0.0.1.
+// This test runs only on Linux, because other operating systems have only one loopback address, 127.0.0.1.
 test.runIf(process.platform === 'linux')(
   'without authentication, one address can create at most half of the consumer instances',
   { tags: 'long' },

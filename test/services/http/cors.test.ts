@@ -59,7 +59,7 @@ test('an allowed origin can read a 401 response', async () => {
   expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([401, PAGE]);
 });
 
-test('an allowed origin can open WebSockets, others cannot', async () => {
+test('an allowed origin can open WebSockets, but other origins cannot', async () => {
   const { url } = await startHttp(ALLOWED);
   const address = `${url.replace('http:', 'ws:')}/topics/t/produce/ws`;
   const own = new WebSocket(address, { origin: PAGE });

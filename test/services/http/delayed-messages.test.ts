@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 
-test('HTTP and the CLI schedule and cancel messages', async () => {
+test('delayed messages can be scheduled and cancelled over HTTP and with the CLI', async () => {
   const broker = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => broker.close());
   const post = async (path: string, body: object) => {

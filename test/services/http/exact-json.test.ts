@@ -1,4 +1,4 @@
-/** JSON in keys, values and headers is stored and returned verbatim through every interface (ADR 0074). */
+/** Checks that every interface stores and returns JSON in keys, values and headers verbatim (ADR 0074). */
 import { Readable } from 'node:stream';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
@@ -145,7 +145,7 @@ test('parseTime rejects 30 February', () => {
   expect([parseTime('2024-02-29', 0), parseTime('2024-02-30', 0)]).toEqual([1_709_164_800_000, undefined]);
 });
 
-test('keepText finds the text of each value, using the last occurrence of a duplicate property', () => {
+test('keepText finds the source text of each JSON value, using the last occurrence of a duplicate property', () => {
   const values = fc.jsonValue({ stringUnit: fc.constantFrom(...'"\\[]{},: a') });
   const property = fc.property(values, values, fc.nat(2), (earlier, value, indent) => {
     const [first, last] = [earlier, value].map((each) => JSON.stringify(each, null, indent));

@@ -1,4 +1,7 @@
-/** The metrics that the Strimzi and Confluent dashboards query, with the labels that they filter by. */
+/**
+ * Tests the metrics that the Strimzi and Confluent dashboards query, including the labels that those dashboards filter
+ * by.
+ */
 import { expect, test } from 'vitest';
 import { parsePrometheus } from '../../support/prometheus.ts';
 import { startHttp } from './support.ts';
@@ -43,7 +46,7 @@ const CONFLUENT = [
   'jvm_memory_bytes_max{area="heap"}',
 ];
 
-test('metrics are also exported under the names from common JMX exporter rules', async () => {
+test('metrics are also exported under the names that common JMX exporter rules produce', async () => {
   const { call, url } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 2 });
   for (let count = 0; count < 3; count++) await call('POST', '/produce', { topic: 't', value: 'x', partition: 0 });
@@ -51,7 +54,7 @@ test('metrics are also exported under the names from common JMX exporter rules',
   const samples = new Map([...families.values()].flatMap((family) => [...family.samples]));
   expect([...STRIMZI, ...CONFLUENT].filter((series) => !samples.has(series))).toEqual([]);
   expect(samples.get('kafka_server_brokertopicmetrics_messagesinpersec{topic="t"}')).toBe(3);
-  // A single replica puts the partition exactly at min.insync.replicas=1.
+  // With a single replica, the partition's ISR size is exactly min.insync.replicas (1).
   expect(samples.get('kafka_cluster_partition_atminisr{topic="t",partition="1"}')).toBe(1);
   expect(samples.get('kafka_cluster_partition_underminisr')).toBe(0);
   expect(samples.get('kafka_cluster_partition_replicascount{topic="t"}')).toBe(2);

@@ -17,7 +17,7 @@ async function withMessages(http: TestHttp): Promise<TestHttp> {
   return http;
 }
 
-/** Commits offsets of `t` by partition. */
+/** Commits the given offsets for topic `t`, one per partition, in partition order. */
 async function commit({ broker }: TestHttp, group: string, ...offsets: number[]): Promise<void> {
   const client = broker.localClient();
   await commitOffsets(
@@ -176,7 +176,7 @@ test('DELETE /groups/{group} deletes a group and its offsets', async () => {
   expect((await http.call('GET', '/groups')).body.groups).toEqual([]);
 });
 
-test('unauthorized groups and topics are omitted or rejected', async () => {
+test('groups and topics that the user may not access are omitted from lists, and requests for them are rejected', async () => {
   const http = await startSasl(WITH_ACLS);
   await ask(http, '/topics', BOB, { name: 't', partitions: 1 });
   await commit(http, 'hers', 0);

@@ -1,6 +1,6 @@
 /**
- * Tests the read limits of ADR 0064 by checking the amount of work done. The `fairness` suite measures how long other
- * clients wait.
+ * Tests the read limits of ADR 0064 by checking how much work a read does. How long other clients have to wait is
+ * measured separately, by the `fairness` suite.
  */
 import { expect, test, vi } from 'vitest';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -65,7 +65,7 @@ test('the newest of many records with headers is found without reading all earli
   run.mockRestore();
 });
 
-test('all partitions in a read share one byte budget, and no partition starves', async () => {
+test('all partitions in a read share one byte limit, and no partition is starved', async () => {
   const { broker } = await holding([record(Buffer.alloc(600_000))], 6);
   const client = broker.localClient({});
   const partitions = [0, 1, 2, 3, 4, 5].map((partition) => ({ topic: 't', partition, offset: 0 }));
@@ -81,7 +81,7 @@ test('all partitions in a read share one byte budget, and no partition starves',
   ]);
 });
 
-test('a queue defers records that exceed its budget without using up a delivery attempt', async () => {
+test('a queue defers records that exceed the byte limit of a read, without counting a delivery attempt', async () => {
   const http = await holding(new Array(60).fill(record('', 10_000)));
   const consumer = new ShareConsumer(http.broker.localClient({}).cluster, { groupId: 'q', topics: ['t'] });
   const attempts = new Map<string, number>();
@@ -96,7 +96,7 @@ test('a queue defers records that exceed its budget without using up a delivery 
   expect([...attempts.values()]).toEqual(new Array(60).fill(1));
 });
 
-test('unreadable records in a queue do not cost the next record a delivery attempt', async () => {
+test('unreadable records in a queue do not use up a delivery attempt of the next record', async () => {
   const http = await holding([...new Array(5).fill(record('', 10_001)), record('innocent')]);
   const { body } = await http.call('POST', '/queues/t/receive?max=6&wait=20000');
   expect(body.messages).toMatchObject([{ value: 'innocent', deliveryCount: 1 }]);
@@ -139,7 +139,7 @@ test('a worker thread receives only the bytes of its message, not the whole fetc
 
 test('a read decodes only one chunk of records per event loop turn', async () => {
   let [nowMs, turns] = [0, 0];
-  /** A clock on which every time slice expires after one step. */
+  /** A clock that advances so fast that every time slice expires after one step. */
   const clock = new (class extends SystemClock {
     override monotonic = () => nowMs++;
     override nextTurn(run: () => void): void {

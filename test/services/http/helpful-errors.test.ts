@@ -48,13 +48,16 @@ test.each([
     416,
     'Fetch for there-0: the partition has no such offset; start from earliest or latest',
   ],
-])('the error for %s is explained even without a broker message', async (path, status, detail) => {
-  const { call } = await startHttp();
-  await call('POST', '/produce', { topic: 'there', value: 'v' });
-  expect((await call('GET', path)).body).toMatchObject({ status, detail });
-});
+])(
+  'the error for %s includes an explanation even if the broker returns no error message',
+  async (path, status, detail) => {
+    const { call } = await startHttp();
+    await call('POST', '/produce', { topic: 'there', value: 'v' });
+    expect((await call('GET', path)).body).toMatchObject({ status, detail });
+  },
+);
 
-test('a misspelled topic config gets a suggestion', async () => {
+test('the error for a misspelled topic config suggests the correct name', async () => {
   const { call } = await startHttp();
   const { body } = await call('POST', '/topics', { name: 't', configs: { 'retention.mss': 1 } });
   const detail = 'Unknown topic config name: retention.mss. Did you mean retention.ms?';
@@ -125,7 +128,7 @@ test.each([
 });
 
 test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-site': 'cross-site' }])(
-  'a cross-origin form cannot produce: %j',
+  'a form on another origin cannot produce records: %j',
   async (headers) => {
     const http = await startHttp();
     const response = await post(http, '/produce', FORM, '{"topic":"t","value":"v"}', headers);

@@ -1,4 +1,7 @@
-/** DNS rebinding: a page can point its own host name at this machine and thereby share the broker's origin. */
+/**
+ * Tests the protection against DNS rebinding, in which a web page points its own host name at this machine so that it
+ * has the same origin as the broker.
+ */
 import { readdirSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
@@ -23,7 +26,7 @@ function statusFor(
   });
 }
 
-test('publicly registrable host names are rejected', async () => {
+test('host names that anyone could register in public DNS are rejected', async () => {
   const http = await startHttp();
   for (const host of ['evil.example.com', 'evil.example.com:8082', '127.0.0.1.evil.com', 'localhost.evil.com.']) {
     expect([host, await statusFor(host, http)]).toEqual([host, 403]);

@@ -1,4 +1,4 @@
-/** One client must not be able to lock out others by exhausting connections, request memory or logins. */
+/** Checks that one client cannot deny service to others by exhausting connections, request memory or login attempts. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
@@ -32,7 +32,10 @@ function head(line: string, headers: Record<string, string | number> = {}): stri
   return `${line} HTTP/1.1\r\n${lines.join('')}\r\n`;
 }
 
-/** The status and the first chunk of the next response. The status is 0 if the connection closes instead. */
+/**
+ * Sends a request, and returns the status and first chunk of the response. The status is 0 if the connection closes
+ * without a response.
+ */
 function send(socket: Socket, request: string): Promise<{ status: number; text: string }> {
   return new Promise((resolve) => {
     const closed = (): void => resolve({ status: 0, text: '' });
@@ -56,7 +59,7 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 describe('connections', () => {
-  test('a client that fills all connections with health checks cannot lock out others, even from the same address', async () => {
+  test('a client that occupies every connection with health checks cannot block other clients, even those at the same address', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     const bystander = await open(http, OTHER_ADDRESS);
     expect(await get(bystander, '/health')).toBe(200);
@@ -117,7 +120,8 @@ describe('connections', () => {
     const sentMs = clock.monotonic();
     let servedMs: number | undefined;
     const status = get(await open(http), '/health').finally(() => (servedMs = clock.monotonic()));
-    // A round trip on the Kafka port gives an unthrottled connection enough time to be served.
+    // Make a round trip on the Kafka port, which takes long enough for the HTTP connection to be served if it were not
+    // throttled.
     await (await http.connect()).request(api.metadata, 12, { topics: [] });
     expect(servedMs).toBeUndefined();
     await eventually(async () => {
@@ -177,7 +181,9 @@ describe('requests that declare a body but never send it', () => {
     return post(authorization, body.length) + body;
   }
 
-  /** Resolves once at least one request has been rejected, which means that alice has used up her share. */
+  /**
+   * Resolves once at least one request has been rejected, which shows that alice has used up her share of the limit.
+   */
   async function stall(http: TestHttp, count: number, length: number): Promise<void> {
     const sockets = await Promise.all(Array.from({ length: count }, () => open(http)));
     expect((await Promise.race(sockets.map((socket) => send(socket, post(ALICE, length))))).status).toBe(503);
@@ -190,7 +196,7 @@ describe('requests that declare a body but never send it', () => {
     expect((await send(await open(http), produce(ALICE, 100))).status).toBe(200);
   });
 
-  test('leave part of http.max.in.flight.requests for other users', async () => {
+  test('leave some of the http.max.in.flight.requests slots for other users', async () => {
     const http = await startSasl({ 'http.max.in.flight.requests': '10' }, { clock: new StoppedClock() });
     await stall(http, 11, 100);
     expect(await get(await open(http), '/topics', BOB)).toBe(200);
@@ -207,7 +213,7 @@ describe('while an address has 64 failed logins pending', () => {
     const sockets = await Promise.all(Array.from({ length: 65 }, () => open(http)));
     const guesses = sockets.map((socket) => get(socket, '/topics', basic('alice', 'wrong')));
     expect(await Promise.race(guesses)).toBe(503);
-    // Disconnecting does not shorten the delay.
+    // Disconnecting does not shorten the delay that follows a failed login.
     for (const socket of sockets) socket.destroy();
     return { http, clock, lines, established };
   }

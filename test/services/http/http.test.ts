@@ -119,7 +119,7 @@ describe('produce and consume', () => {
     expect((await waiting).body.messages).toHaveLength(1);
   });
 
-  test('a partially written request returns 207 with a result per record', async () => {
+  test('a request whose records are only partly written returns 207, with a result for each record', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'half', partitions: 1 });
     const records = [{ value: 'a' }, { value: 'b', partition: 7 }];
@@ -152,7 +152,7 @@ describe('topics', () => {
   });
 });
 
-describe('errors are problem details with the Kafka error name', () => {
+describe('errors are returned as problem details that include the Kafka error name', () => {
   test.each([
     ['GET', '/topics/none', undefined, 404, 'UNKNOWN_TOPIC_OR_PARTITION'],
     ['DELETE', '/topics/none', undefined, 404, 'UNKNOWN_TOPIC_OR_PARTITION'],
@@ -254,7 +254,7 @@ describe('limits', () => {
     expect((await call('GET', '/health')).status).toBe(200);
     hold.abort();
     await expect(waiting).rejects.toThrow();
-    // A disconnected client's share is released.
+    // The request slot is released when its client disconnects.
     let response = await call('GET', '/topics');
     while (response.status === 503) response = await call('GET', '/topics');
     expect(response.status).toBe(200);
@@ -274,7 +274,7 @@ describe('limits', () => {
     await Promise.all([http.stop(), once(unused, 'close')]);
   });
 
-  test('shutdown responds to waiting requests and then closes the port', async () => {
+  test('on shutdown, the server responds to waiting requests and then closes the port', async () => {
     const { call, http } = await startOwnHttp(LONG_WAITS);
     await call('POST', '/topics', { name: 'quiet' });
     const waiting = call('GET', `/consume?topic=quiet&wait=${HTTP_NEVER_MS}`);

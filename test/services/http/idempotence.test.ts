@@ -16,7 +16,9 @@ interface Offsets {
 const isProduce = (api: Parameters<LocalClient['request']>[0]) =>
   Object.values(api).some(({ name }) => name === produceRequest.name);
 
-/** Appends records to these partitions, but responds as if no follower had replicated them. */
+/**
+ * Lets appends to these partitions succeed, but makes the response look as if no follower had replicated the records.
+ */
 function leaveUnacknowledged(client: LocalClient, errors: ReadonlyMap<string, keyof typeof ErrorCode>): void {
   const request = client.request.bind(client);
   client.request = async (api, ...rest) => {
@@ -55,7 +57,7 @@ describe('idempotency keys', () => {
     expect((await kept.once('k0', {}, response('again'))).isRepeat).toBe(false);
   });
 
-  test('are not evicted by the keys of another client', async () => {
+  test('of one client are not evicted to make room for those of another client', async () => {
     const kept = new Idempotence({ maxBytes: 100_000, keepMs: 1000 }, new SimulatedClock());
     await kept.once('mine', {}, response('first'), 'User:alice');
     for (let i = 0; i < 1000; i++) await kept.once(`k${i}`, {}, response('x'.repeat(1000)), 'User:mallory');

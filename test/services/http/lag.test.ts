@@ -1,4 +1,4 @@
-/** Every interface reports the total lag as unknown if any partition's lag is unknown. */
+/** Checks that every interface reports the total lag as unknown if the lag of any partition is unknown. */
 import { expect, onTestFinished, test } from 'vitest';
 import { clientConfig, parseAddress } from '../../../src/client/client-config.ts';
 import { Cluster } from '../../../src/client/cluster.ts';
@@ -42,7 +42,7 @@ function fill(broker: Pick<EmbeddedBroker, 'produce'>) {
   );
 }
 
-test('lag counts from the log start for a partition without a committed offset', async () => {
+test('lag is measured from the log start offset if a partition has no committed offset', async () => {
   const broker = await startBroker({ configs, topics: { t: 3 } });
   onTestFinished(() => broker.close());
   const { get, v3, headline, commit } = interfacesOf(broker.bootstrapServers, broker.httpUrl);

@@ -57,7 +57,7 @@ test.each([
   '',
 ])('skeletonOf rejects %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
 
-test('a skeleton omits raw-text values, and only the remaining values count towards the limits', () => {
+test('a JSON skeleton omits the values that are kept as raw text, and only the remaining values count towards the limits', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
     skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
@@ -95,7 +95,7 @@ test.each([
     turns++;
     setImmediate(run);
   };
-  // This clock makes every step use up a time slice.
+  // With this clock, every parsing step uses up a whole time slice.
   const scheduler = new Scheduler({ monotonic: () => nowMs++, nextTurn } as Clock);
   expect(stringify(await parseInSlices(text, isJsonValue, scheduler.slices())) === text).toBe(true);
   expect(turns).toBeGreaterThanOrEqual(min);

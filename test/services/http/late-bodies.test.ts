@@ -15,7 +15,7 @@ async function begin(path: string): Promise<{ socket: Socket; clock: AdjustableC
   onTestFinished(() => void socket.destroy());
   const head = ['host: x', 'content-type: application/json', 'transfer-encoding: chunked', 'expect: 100-continue'];
   socket.write(`POST ${path.replace(':cluster', cluster)} HTTP/1.1\r\n${head.join('\r\n')}\r\n\r\n`);
-  // The 100 Continue shows that the headers were read.
+  // The 100 Continue response shows that the server has read the headers.
   expect(String((await once(socket, 'data'))[0])).toMatch(/^HTTP\/1.1 100 /);
   return { socket, clock };
 }

@@ -38,7 +38,7 @@ const PROGRAM = `
   await broker.close();
 `;
 
-it('the HTTP server loads over several event loop turns and defers rarely used modules', async () => {
+it('the HTTP server’s modules are loaded over several event loop turns, and rarely used modules are loaded only on demand', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', PROGRAM], {
     cwd: root,
   });

@@ -111,7 +111,7 @@ test.each([
   const get = request({ host: '127.0.0.1', port: http.httpPort, path, headers: { authorization: ALICE, ...headers } });
   const [response] = (await once(get.end(), 'response')) as [IncomingMessage];
   response.resume();
-  // 409 means that the instance has not subscribed.
+  // A 409 response means that the request was allowed but the instance has no subscription.
   expect(response.statusCode).toBe(status);
 });
 

@@ -156,7 +156,7 @@ async function commit(
   committedOffset: number,
 ): Promise<void> {
   const client = broker.localClient();
-  // Creates __consumer_offsets.
+  // This request causes __consumer_offsets to be created.
   await client.request([findCoordinatorRequest, findCoordinatorResponse], 4, {
     keyType: 0,
     coordinatorKeys: [groupId],

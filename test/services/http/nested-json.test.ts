@@ -80,7 +80,7 @@ describe('a value in JSON format', () => {
   });
 });
 
-test('a request with an idempotency key is rejected if it is nested too deeply', async () => {
+test('a request with an idempotency key is rejected if its JSON body is nested too deeply', async () => {
   const { url } = await startHttp();
   const response = await fetch(`${url}/produce`, {
     method: 'POST',

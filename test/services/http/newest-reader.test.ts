@@ -7,7 +7,7 @@ import { NewestReader } from '../../../src/services/http/newest-reader.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 interface Batch {
-  /** The number of compacted offsets before this batch. */
+  /** The number of offsets that compaction has removed just before this batch. */
   readonly gap: number;
   /** The timestamps of the batch's records. */
   readonly times: readonly number[];
@@ -41,7 +41,10 @@ class Partition {
   }
 }
 
-/** Responds to fetches as a broker does: with whole batches up to the limit, and at least one batch overall. */
+/**
+ * A fake broker that responds to fetches like a real one: it returns whole batches up to the size limit, and always at
+ * least one batch per response.
+ */
 class Broker {
   readonly partitions: readonly Partition[];
   fetches = 0;
@@ -124,7 +127,7 @@ const somePartitions = fc
   .map((all) => all.map(([batches, gapAtEnd], partition) => new Partition(partition, batches, gapAtEnd)));
 
 describe('the newest messages', () => {
-  test('are merged by timestamp without duplicates, for any gaps and batches', () =>
+  test('are merged by timestamp without duplicates, whatever the offset gaps and batch boundaries', () =>
     fc.assert(
       fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const pages = await new Broker(partitions).pages(max, Number.MAX_SAFE_INTEGER);
@@ -161,7 +164,7 @@ describe('the newest messages', () => {
     expect(found[0]?.offset).toBe(19);
   });
 
-  test('are found in a few fetches, regardless of partition and gap size', async () => {
+  test('are found in a few fetches, regardless of the size of the partitions and of the offset gaps', async () => {
     const dense = { gap: 0, times: Array(500).fill(0), bytes: 1000 };
     const batches = [...Array(40).fill(dense), { ...dense, gap: 1_000_000, times: [1] }];
     const broker = new Broker([new Partition(0, batches, 1_000_000)]);

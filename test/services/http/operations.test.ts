@@ -23,7 +23,7 @@ async function started(brokers: number) {
   return { cluster, through, call, shows, ends };
 }
 
-test('operations can be previewed, and outlive their request', async () => {
+test('operations can be previewed, and keep running after the request that started them has ended', async () => {
   const { call, shows, ends } = await started(3);
   expect(await call('GET', '/cluster/operation')).toEqual({ status: 200, operation: null });
   const wish = { topics: ['ord*'], replicationFactor: 3, configs: { 'retention.ms': '1 hour' } };

@@ -49,7 +49,7 @@ describe('requests that were pipelined when their connection closed', () => {
   });
 });
 
-test('one connection cannot use up the request limit: only a few requests may wait behind an endless stream', async () => {
+test('one connection cannot use up the request limit, because only a few pipelined requests may wait behind a stream that never ends', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});

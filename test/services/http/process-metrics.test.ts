@@ -8,7 +8,7 @@ import { eventually } from '../../support/eventually.ts';
 import { parsePrometheus } from '../../support/prometheus.ts';
 import { startHttp } from './support.ts';
 
-/** Metrics that rely on deprecated Node APIs. */
+/** These metrics are not exported, because they rely on deprecated Node APIs. */
 const LEFT_OUT = /^nodejs_active_(handles|requests)/;
 
 test('process metrics have the same names and types as in prom-client', async () => {
@@ -40,7 +40,7 @@ test('garbage collections are counted by kind, in cumulative buckets', { tags: '
   });
 });
 
-test('a closed broker stops observing the process', async () => {
+test('a closed broker stops collecting process metrics', async () => {
   const begun = vi.spyOn(PerformanceObserver.prototype, 'observe');
   const ended = vi.spyOn(PerformanceObserver.prototype, 'disconnect');
   onTestFinished(() => void vi.restoreAllMocks());

@@ -32,7 +32,10 @@ const add = (...values: string[]) =>
     values.map((value) => ({ value })),
   );
 const receive = async (query = '') => (await post(`receive${query}`)).body.messages;
-/** Long-polls for messages. Without `wait`, a slow broker may respond before it has loaded the partition. */
+/**
+ * Long-polls for messages. Without `wait`, a slow broker may return an empty response before it has loaded the
+ * partition.
+ */
 const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
@@ -152,7 +155,8 @@ describe('queue state', () => {
     await post('settings', { attempts: 4, retryDelayMs: 60_000 });
     await add('done', 'failing', 'running', 'waiting', 'waiting too');
     const [done, failing, running] = await awaitMessages(3);
-    // Without a retry topic the broker delays the message itself, as it does for other share consumers.
+    // Prevent the retry topic from being created. The broker then delays the message itself, as it does for other share
+    // consumers.
     broker.faults.inject({ api: 'CreateTopics', error: 'TOPIC_AUTHORIZATION_FAILED' });
     await Promise.all([settle(done), settle(failing, 'release')]);
     expect((await get('/queues/jobs')).body).toMatchObject({
@@ -176,7 +180,7 @@ describe('queue state', () => {
       });
   });
 
-  test('reports a message that waits for its retry as delayed', async () => {
+  test('reports a message as delayed while it is waiting to be retried', async () => {
     await post('settings', { retryDelayMs: 60_000 });
     await add('failing');
     await settle((await awaitMessages())[0], 'release');
@@ -190,7 +194,7 @@ describe('queue state', () => {
     expect((await get('/queues/jobs')).body).toMatchObject({ waiting: 0, inFlight: 1, delayed: 1 });
   });
 
-  test('a dead letter is republished with its headers, but a forged one is not', async () => {
+  test('a dead letter is republished with its headers, but a forged dead letter is not republished', async () => {
     await post('settings', { deadLetterTopic: 'dlq.jobs' });
     await broker.produce('jobs', { key: 'k', value: 'v', headers: { h: 'original' } });
     await broker.produce('secrets', { value: 'other' });

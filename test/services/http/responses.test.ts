@@ -1,4 +1,7 @@
-/** The console derives its types from the schemas, so responses must have exactly the fields of their schemas. */
+/**
+ * The console derives its TypeScript types from the response schemas, so each response must have exactly the fields
+ * that its schema declares.
+ */
 import { Ajv } from 'ajv';
 import { expect, test } from 'vitest';
 import { broker, history } from '../../../src/services/http/open-api/broker.ts';
@@ -13,7 +16,7 @@ import { Client } from './websocket-client.ts';
 
 const ajv = new Ajv({ strict: false });
 
-/** Returns the schema with additional properties forbidden. */
+/** Returns a copy of the schema that forbids additional properties. */
 function closed(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed);
   if (typeof schema !== 'object' || schema === null) return schema;

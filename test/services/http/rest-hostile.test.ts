@@ -68,7 +68,7 @@ describe('REST Proxy: hostile requests', () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const cluster = (await http.call('GET', '/v3/clusters')).body.data[0].cluster_id;
-    // A buffer is sent without a content type, like a `Blob` from a page.
+    // Send the body as a buffer, because a buffer gets no default content type, just like a `Blob` sent by a web page.
     const body = Buffer.from('{"value":{"type":"STRING","data":"x"}}');
     const headers: Record<string, string> = type === '' ? {} : { 'content-type': type };
     const url = `${http.url}/v3/clusters/${cluster}/topics/t/records`;
@@ -76,21 +76,24 @@ describe('REST Proxy: hostile requests', () => {
     expect((await http.call('GET', '/topics/t')).body.partitions[0].latest).toBe(0);
   });
 
-  test.each(['/brokers', '/v3/clusters'])('%s returns 503 at capacity, without logging', async (path) => {
-    const lines: string[] = [];
-    const add = (_fields: object, line: string): void => void lines.push(line);
-    const logger: Logger = { debug: () => {}, info: add, warn: add, error: add, child: () => logger };
-    const http = await startHttp({ 'http.max.in.flight.requests': '1' }, { logger });
-    const options = { method: 'POST', headers: { 'content-type': JSON_V2, 'content-length': 100 }, agent: false };
-    const held = httpRequest(`${http.url}/topics/t`, options).on('error', () => {});
-    held.flushHeaders();
-    await eventually(async () => {
-      const { status, body } = await send(http.url, 'GET', path, JSON_V2, undefined);
-      expect([status, body.error_code]).toEqual([503, 503]);
-    });
-    held.destroy();
-    expect(lines).toEqual([]);
-  });
+  test.each(['/brokers', '/v3/clusters'])(
+    '%s returns 503 when the server is at capacity, and logs nothing',
+    async (path) => {
+      const lines: string[] = [];
+      const add = (_fields: object, line: string): void => void lines.push(line);
+      const logger: Logger = { debug: () => {}, info: add, warn: add, error: add, child: () => logger };
+      const http = await startHttp({ 'http.max.in.flight.requests': '1' }, { logger });
+      const options = { method: 'POST', headers: { 'content-type': JSON_V2, 'content-length': 100 }, agent: false };
+      const held = httpRequest(`${http.url}/topics/t`, options).on('error', () => {});
+      held.flushHeaders();
+      await eventually(async () => {
+        const { status, body } = await send(http.url, 'GET', path, JSON_V2, undefined);
+        expect([status, body.error_code]).toEqual([503, 503]);
+      });
+      held.destroy();
+      expect(lines).toEqual([]);
+    },
+  );
 });
 
 async function send(url: string, method: string, path: string, type: string, body: string | undefined) {

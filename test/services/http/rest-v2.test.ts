@@ -115,7 +115,7 @@ describe('REST Proxy v2: topics and producing', () => {
       404,
       { error_code: 40_403, message: 'Consumer instance not found.' },
     ],
-  ])('%s %s %j is rejected with the matching error code', async (method, path, options, status, body) => {
+  ])('%s %s %j is rejected with the expected REST Proxy error code', async (method, path, options, status, body) => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     expect(await rest(http, method, path, options)).toMatchObject({ status, body });
@@ -372,13 +372,13 @@ describe('REST Proxy v2: message delivery', () => {
   });
 
   test('shutdown does not wait for an instance that is blocked on its group', { tags: 'long' }, async () => {
-    // Neither the rebalance nor a request can time out.
+    // Use clocks on which neither the rebalance nor any request can time out.
     const http = await startOwnHttp({}, { clock: new ShortTimersClock(15_000), brokerClock: new StoppedClock() });
     await http.call('POST', '/topics', { name: 't' });
     const path = await subscribed(http);
     // This returns once the group has a coordinator.
     await rest(http, 'GET', `${path}/offsets`, { body: { partitions: [{ topic: 't', partition: 0 }] } });
-    // A member that joins once and never rejoins blocks all later members.
+    // A member that joins once and never rejoins stalls the next rebalance, which blocks every member that joins later.
     const raw = await http.connect();
     const join = {
       ...{ groupId: 'g', sessionTimeoutMs: 300_000, rebalanceTimeoutMs: 300_000, protocolType: 'consumer' },

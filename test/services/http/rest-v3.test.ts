@@ -145,7 +145,7 @@ describe('REST Proxy v3', () => {
     expect(await follow(assignment.partition.related)).toMatchObject({ kind: 'KafkaPartition', partition_id: 0 });
     const lag = await follow(assignment.lag.related);
     expect(lag).toMatchObject({ kind: 'KafkaConsumerLag', ...at, log_end_offset: 1 });
-    // Matches Confluent's API reference.
+    // The expected metadata is from Confluent's API reference.
     expect(lag.metadata).toEqual({
       self: assignment.lag.related,
       resource_name: `crn:///kafka=${at.cluster_id}/consumer-group=g/lag=t/partition=0`,
@@ -154,7 +154,7 @@ describe('REST Proxy v3', () => {
     expect((await http.call('GET', `${cluster}/consumer-groups/g/lags/t/partitions/7`)).status).toBe(404);
   });
 
-  test('manages ACLs', async () => {
+  test('ACLs can be managed through the API', async () => {
     const http = await startHttp({
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:ANONYMOUS',
@@ -290,7 +290,7 @@ describe('REST Proxy v3: producing', () => {
     expect(body).toMatchObject({ successes: [{ id: 'a', offset: 0 }], failures: [{ id: 'b', error_code: 400 }] });
   });
 
-  test('objects are extracted from a stream regardless of chunk boundaries', () => {
+  test('JSON objects are extracted from a record stream regardless of chunk boundaries', () => {
     const objects = ['{"a":"}{\\"\\\\"}', '{"b":[{"c":"ä"}]}', '{}'];
     const bytes = Buffer.from(` ${objects.join('\n')} `);
     for (let size = 1; size <= bytes.length; size++) {
@@ -303,7 +303,7 @@ describe('REST Proxy v3: producing', () => {
     expect(() => new JsonStream(10).push(Buffer.from('{"a":"0123456789'))).toThrow('too large');
   });
 
-  test('many small chunks cost no more than a few large ones', { tags: 'long' }, () => {
+  test('a stream that arrives in many small chunks is parsed in linear time', { tags: 'long' }, () => {
     const stream = new JsonStream(2 ** 22);
     // A quadratic algorithm would take half an hour.
     const object = `{"a":"${'x'.repeat(2_000_000)}"}`;

@@ -71,7 +71,7 @@ test('an invalid search is rejected with the reason', () => {
   expect(() => filterOf('/a/ '.repeat(5))).toThrow('4 regular expressions');
 });
 
-test('JSON nested deeper than the call stack can be searched', () => {
+test('JSON that is nested deeply enough to overflow the call stack can be searched', () => {
   expect(filterOf('a:7')([null, `{"a":${'['.repeat(50_000)}7${']'.repeat(50_000)}}`])).toBe(true);
 });
 

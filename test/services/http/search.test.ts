@@ -37,7 +37,10 @@ class EndlessReader implements MessageReader {
   }
 }
 
-/** Runs tasks inline, with `maxMs` as their time budget. Each takes `taskMs` on the reader's clock. */
+/**
+ * Starts a search whose tasks run inline, with a time limit of `maxMs`. Each task advances the reader's clock by
+ * `taskMs`.
+ */
 function find(
   reader: EndlessReader,
   text: string,
@@ -73,7 +76,7 @@ test('a search with an expensive pattern can stop partway through the fetched me
   expect(reader.offsets.get(0)).toBe(searched);
 });
 
-test('matching messages do not retain their batch buffers, and unexamined messages are read again', async () => {
+test('matching messages do not keep their batch buffers alive, and messages that were not examined are read again', async () => {
   const reader = new EndlessReader(1);
   const { messages, searched } = await find(reader, 'NEEDLE');
   expect([messages.length, searched, reader.offsets.get(0)]).toEqual([15, 15, 15]);
@@ -81,7 +84,7 @@ test('matching messages do not retain their batch buffers, and unexamined messag
   expect(messages.every(({ value }) => value!.buffer !== reader.memory.buffer)).toBe(true);
 });
 
-test('a search is rejected if one message takes too long', async () => {
+test('a search is rejected if matching a single message takes too long', async () => {
   const reader = new EndlessReader(1);
   const message = { topic: 't', partition: 0, offset: 7, timestamp: 0, key: null, headers: [] };
   reader.read = async () => [{ ...message, value: Buffer.from('a') }];

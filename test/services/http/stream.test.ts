@@ -78,7 +78,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toEqual({ '': 'nothing new', id: '0:0,1:1' });
   });
 
-  test('pick up new partitions, and end with an error if there are more than 512', {
+  test('include newly added partitions, and end with an error if the topic has more than 512 partitions', {
     tags: 'long',
   }, async () => {
     const clock = new AdjustableClock();
@@ -90,7 +90,7 @@ describe('server-sent events', () => {
       await addPartitions(http, 't', partitions);
       await http.call('POST', '/produce', { topic: 't', value: 'added', partition: partitions - 1 });
       await clock.advance(31_000);
-      // The current read blocks until a message arrives.
+      // The stream's current read blocks until a message arrives, so produce one to unblock it.
       await http.call('POST', '/produce', { topic: 't', value: 'old', partition: 0 });
       if (partitions === 512) expect((await reader.messages(2)).values.sort()).toEqual(['added', 'old']);
     }
@@ -120,7 +120,7 @@ describe('server-sent events', () => {
     expect(third.response.statusCode).toBe(416);
   });
 
-  test('at the request limit, browsers get a retry delay and other clients get a 503', async () => {
+  test('when the request limit is reached, browsers are told when to retry and other clients get a 503', async () => {
     const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 't' });
     const waiting = await EventReader.open(`${url}/topics/t/stream`);
@@ -170,7 +170,8 @@ describe('server-sent events', () => {
     }
     const reader = await EventReader.open(`${url}/topics/t/stream?offset=earliest`);
     reader.response.pause();
-    // Reads continue until the socket buffers are full (on Linux, at most 6 MB to receive and 4 MB to send), then stop.
+    // The server keeps reading from the topic until the socket buffers are full, and then stops. On Linux, the receive
+    // buffer holds at most 6 MB and the send buffer at most 4 MB.
     for (let before = -1; before !== readBytes; ) {
       before = readBytes;
       for (let i = 0; i < 50; i++) await call('GET', '/health');

@@ -86,8 +86,8 @@ export async function startHttp(
 }
 
 /**
- * Like `startHttp`, but reuses brokers across tests, which must not stop them. A test that passes options gets its own
- * broker.
+ * Like `startHttp`, but reuses brokers across tests, so a test must not stop its broker. A test that passes options
+ * gets a broker of its own.
  */
 export function sharedHttp(common: TestHttpOptions = {}): typeof startHttp {
   const get = shared(

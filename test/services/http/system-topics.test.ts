@@ -1,4 +1,4 @@
-/** All of Samsa's own interfaces protect the same system topics. */
+/** Checks that all of Samsa's own interfaces protect the same set of system topics. */
 import { expect, onTestFinished, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
 // Preload the HTTP server, so that loading it does not count against a test's timeout.
@@ -78,7 +78,7 @@ test('a system topic can be repaired and tuned, and --force deletes it', async (
   expect(await samsa('topic delete _schemas --force --yes')).toMatchObject({ code: 0, stdout: '_schemas deleted\n' });
 });
 
-test('retention cannot be limited on a non-compacted system topic', async () => {
+test('a retention limit cannot be set on a system topic that is not compacted', async () => {
   const { broker, samsa } = await started();
   await broker.createTopic('__remote_log_metadata');
   expect(await samsa('config set topic __remote_log_metadata retention.ms=1000')).toMatchObject({ code: 1 });

@@ -12,7 +12,7 @@ const startSasl = sharedSasl();
 const BATCH_BYTES = 61 + 8;
 
 describe('GET /topics?sizes=true', () => {
-  test('returns the message count, the sum of the latest offsets and the size of each topic', async () => {
+  test('returns each topic’s message count, sum of latest offsets, and size', async () => {
     const { call, connect } = await startHttp();
     await call('POST', '/topics', { name: 'empty', partitions: 3 });
     await call('POST', '/topics', { name: 'full', partitions: 2 });

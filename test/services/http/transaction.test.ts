@@ -91,7 +91,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills')).toEqual(['in time']);
   });
 
-  test('is executed only once with an Idempotency-Key', async () => {
+  test('is executed only once if it is retried with the same Idempotency-Key', async () => {
     const http = await startHttp(settings);
     await http.call('POST', '/topics', { name: 'bills', partitions: 1 });
     const post = () =>

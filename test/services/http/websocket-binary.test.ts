@@ -38,7 +38,7 @@ describe('samsa.binary.v1', () => {
     const [first, second, third] = await client.next(3);
     expect(first).toEqual(hex('02 00000007 0000 00000001 0000000000000000 0000018bcfe56800'));
     expect(second.subarray(0, 7)).toEqual(hex('02 00000008 0000'));
-    // UNKNOWN_TOPIC_OR_PARTITION is 3
+    // Error code 3 is UNKNOWN_TOPIC_OR_PARTITION.
     expect(third.subarray(0, 7)).toEqual(hex('02 00000009 0003'));
     const { messages } = (await call('GET', '/consume?topic=t&partition=1&format=base64')).body;
     expect(messages[0]).toEqual({
@@ -98,7 +98,7 @@ describe('samsa.binary.v1', () => {
     const client = await Client.consume(`${url}/topics/t/consume/ws?ack=true`, BINARY);
     client.socket.send(frame);
     const [problem] = await client.next();
-    // Status 400, INVALID_REQUEST is 42.
+    // The frame contains HTTP status 400 and error code 42 (INVALID_REQUEST).
     expect(problem.subarray(0, 5)).toEqual(hex('7f 0190 002a'));
     expect((await once(client.socket, 'close'))[0]).toBe(1008);
   });

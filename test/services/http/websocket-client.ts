@@ -25,7 +25,7 @@ export class Client {
     return client;
   }
 
-  /** Opens a standalone consumer and waits for its start position. */
+  /** Opens a consumer that is not part of a group, and waits until the server has sent its start position. */
   static async consume(url: string, protocol?: string): Promise<Client> {
     const client = await Client.open(url, protocol);
     await client.next();

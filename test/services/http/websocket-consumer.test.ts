@@ -45,7 +45,10 @@ class OpenSocket extends EventEmitter {
   }
 }
 
-/** Creates a consumer whose reader returns `reads` in order, with enough permits for all messages. */
+/**
+ * Creates a consumer whose reader returns the entries of `reads` in order. The consumer has enough permits to receive
+ * all the messages.
+ */
 function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonWire()): WebSocketConsumer {
   const offsets = new Map(reads.flat().map(({ partition }) => [partition, 0]));
   const reader = {
@@ -73,7 +76,8 @@ function consumerOf(socket: OpenSocket, reads: ConsumedMessage[][], wire = jsonW
 }
 
 /**
- * Delivers the reads to a client that replies to each message with `response`. Stops when a message fails to encode.
+ * Delivers the messages in `reads` to a client that replies to each one with `response`. Stops when a message cannot be
+ * encoded.
  */
 async function serveUntilUnspeakable(
   reads: ConsumedMessage[][],
@@ -162,8 +166,8 @@ describe('an encoding failure does not skip the failed message', () => {
   });
 });
 
-describe('the server abort signal does not retain disconnected clients', () => {
-  /** Counts the `AbortSignal.any` dependants that Node tracks on a signal. */
+describe('the server’s abort signal holds no references to disconnected clients', () => {
+  /** Counts the signals that were derived from a signal with `AbortSignal.any` and that Node still tracks. */
   const dependants = (signal: AbortSignal): number => {
     const symbol = Object.getOwnPropertySymbols(signal).find((each) => each.description === 'kDependantSignals');
     return symbol === undefined ? 0 : (Reflect.get(signal, symbol)?.size ?? 0);
@@ -205,7 +209,7 @@ describe('the server abort signal does not retain disconnected clients', () => {
     );
     await call('POST', '/topics', { name: 't', partitions: 1 });
     await call('GET', '/consume?topic=t');
-    // Loads the REST Proxy, which adds its own abort listener.
+    // This request loads the REST Proxy, which adds an abort listener of its own.
     await call('GET', '/brokers');
     const before = getEventListeners(stopping!, 'abort').length;
     for (let i = 0; i < 5; i++) {

@@ -43,7 +43,7 @@ async function withMessages(
   { protocol = 'consumer', ...options }: TestHttpOptions & { readonly protocol?: keyof typeof BRISK } = {},
   start = startHttp,
 ): Promise<TestHttp> {
-  // A process stall must not expire the short sessions.
+  // Use a paced clock, so that the short sessions do not expire if the test process stalls.
   const clock = new PacedClock(new SystemClock());
   const paced = protocol === 'classic' ? { clock, brokerClock: clock } : {};
   const started = await start(BRISK[protocol], { ...paced, ...options });
@@ -64,7 +64,7 @@ function member({ url }: TestHttp): Promise<Client> {
   return Client.open(`${url}/topics/t/consume/ws?group=readers&offset=earliest`);
 }
 
-/** Intercepts requests to this API with `serve`, which may forward them. */
+/** Intercepts requests to this API and passes them to `serve`, which may forward them to the broker. */
 function atRequest(
   { apiKey }: { readonly apiKey?: number },
   serve: (send: () => Promise<unknown>, body: unknown) => Promise<unknown>,
@@ -186,7 +186,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     ]);
   });
 
-  test('using the classic protocol shares partitions with another member; both are notified of rebalances, and acknowledged messages are not redelivered', async () => {
+  test('using the classic protocol shares partitions with another member, is notified of rebalances, and does not have acknowledged messages redelivered', async () => {
     const http = await withMessages(4, 40, { protocol: 'classic' });
     const first = await member(http);
     first.send({ type: 'permit', count: 1000 });
@@ -196,7 +196,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     second.send({ type: 'permit', count: 1000 });
     const told = await first.until(({ type }) => type === 'assigned');
     expect(told.find(({ type }) => type === 'revoked')).toEqual({ type: 'revoked', offset: '0:10,1:10,2:10,3:10' });
-    // The member IDs determine which member gets which half.
+    // Which member gets which half of the partitions depends on the member IDs.
     const halves = [told.at(-1).offset, (await second.next())[0].offset];
     expect([...halves].sort()).toEqual(['0:10,1:10', '2:10,3:10']);
     await write(http, 4, 40, 40);
@@ -259,7 +259,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     expect(await committed(http)).toEqual(new Map([[0, 1]]));
   });
 
-  test('as group leader, assigns nothing to a member with an invalid subscription', async () => {
+  test('that is the group leader assigns no partitions to a member with an invalid subscription', async () => {
     const http = await withMessages(2, 0, { protocol: 'classic' });
     const client = await member(http);
     expect((await client.next())[0]).toEqual({ type: 'assigned', offset: '0:0,1:0', member: expect.any(String) });
@@ -284,7 +284,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     expect((await client.next(2))[1]).toMatchObject({ type: 'message', id: '0:0' });
   });
 
-  test('leaves when the HTTP server stops, so that the group does not wait for it', async () => {
+  test('leaves the group when the HTTP server stops, so that the other members do not have to wait for it', async () => {
     const http = await withMessages(1, 1, {}, startOwnHttp);
     const client = await member(http);
     await client.next();
@@ -293,7 +293,8 @@ describe('a group consumer', { tags: 'long' }, () => {
   });
 
   test('leaves immediately if its topic was deleted', async () => {
-    // Make sure that shutdown cannot complete merely because the grace period or the retries run out.
+    // With this clock, the shutdown cannot complete merely because the grace period expires or the retries are
+    // exhausted.
     const http = await withMessages(1, 1, { clock: new ShortTimersClock(100) }, startOwnHttp);
     const client = await member(http);
     await client.next();

@@ -21,8 +21,8 @@ import { Client } from './websocket-client.ts';
 const startHttp = sharedHttp();
 
 /**
- * Starts a server with short heartbeats and a paced clock. The clients run in this process, so they cannot respond to
- * pings while it is stalled.
+ * Starts a server with short heartbeat intervals and a paced clock. The paced clock is needed because the clients run
+ * in this process and cannot respond to pings while the process is stalled.
  */
 function startBeating(): Promise<TestHttp> {
   const clock = new PacedClock(new SystemClock());
@@ -106,7 +106,7 @@ test('a slow client that does not respond to pings stays connected while it read
   socket.write(frame(0x81, Buffer.from('{"type":"permit","count":40}')));
   const serverEnd = accepted.find(({ remotePort }) => remotePort === socket.localPort)!;
   const sentBytes = () => serverEnd.bytesWritten - serverEnd.writableLength;
-  // Between two heartbeats the client reads just enough for the server to send more.
+  // Between consecutive heartbeats, the client reads just enough data for the server to be able to send more.
   for (let beats = 0; beats < 4; beats++) {
     while (serverEnd.writableLength === 0) await nextTurn();
     const before = sentBytes();
@@ -165,7 +165,8 @@ describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () =
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${http.url}/topics/t/produce/ws`);
     const value = 'x'.repeat(60_000);
-    // One frame is being written and the others queue up; reading stops once they total `http.request.max.bytes`.
+    // One frame is being written while the others are queued. The server stops reading once their total size reaches
+    // `http.request.max.bytes`.
     client.send(...Array.from({ length: 4 }, (_, id) => ({ id, value })));
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBeGreaterThan(180_000));
     go();
@@ -181,7 +182,7 @@ describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () =
   });
 });
 
-test('the memory of a ping is released after its pong, even during a flood of pings', {
+test('the memory used by a ping is released once the pong is sent, even during a flood of pings', {
   tags: 'long',
 }, async () => {
   const http = await startHttp();

@@ -93,7 +93,7 @@ describe('a consumer', () => {
     expect(positions).toEqual([...positions].sort());
   });
 
-  test('that rejects a message receives it again at the cost of another permit, even if there are no new messages', async () => {
+  test('that rejects a message receives it again, using up another permit, even if there are no new messages', async () => {
     const { url } = await withMessages(2);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 10 });
@@ -118,7 +118,7 @@ describe('a consumer', () => {
     expect((await once(client.socket, 'close'))[0]).toBe(1008);
   });
 
-  test('waits twice as long for each redelivery of a repeatedly rejected message', async () => {
+  test('that keeps rejecting a message waits twice as long for each redelivery as for the previous one', async () => {
     const { url } = await withMessages(1);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 10 });
@@ -147,7 +147,7 @@ describe('a consumer', () => {
     expect(next.id).toBe('0:1000');
   });
 
-  test('can have up to 1 MiB unacknowledged, or a single larger message', { tags: 'long' }, async () => {
+  test('can have up to 1 MiB of unacknowledged messages, or a single larger message', { tags: 'long' }, async () => {
     const { call, url } = await startHttp({ 'message.max.bytes': '4000000', 'http.stream.buffer.bytes': '65536' });
     await call('POST', '/topics', { name: 't', partitions: 1 });
     for (const bytes of [600_000, 600_000, 2_000_000, 1]) {
@@ -187,7 +187,7 @@ describe('a consumer', () => {
     await addPartitions(http, 't', 2);
     await http.call('POST', '/produce', { topic: 't', value: 'added', partition: 1 });
     await clock.advance(31_000);
-    // The current read blocks until a message arrives.
+    // The consumer's current read blocks until a message arrives, so produce one to unblock it.
     await http.call('POST', '/produce', { topic: 't', value: 'old', partition: 0 });
     expect((await client.next(2)).map(({ value }) => value).sort()).toEqual(['added', 'old']);
   });
@@ -229,7 +229,8 @@ describe('a consumer', () => {
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest`);
     client.socket.pause();
     client.send({ type: 'permit', count: total });
-    // Wait until the socket buffers are full (on Linux, at most 6 MB to receive and 4 MB to send).
+    // Wait until the socket buffers are full. On Linux, the receive buffer holds at most 6 MB and the send buffer at
+    // most 4 MB.
     for (let before = -1; before !== readBytes || readBytes === 0; ) {
       before = readBytes;
       for (let i = 0; i < 50; i++) await call('GET', '/health');

@@ -17,7 +17,8 @@ import {
 } from '../../../src/index.ts';
 import { Init } from '../../../src/services/init/init.ts';
 import * as api from '../../support/apis.ts';
-// These are imported lazily, which is slow when each module must be compiled first.
+// Preload these modules. They are normally imported lazily, which is slow in tests because each module must be compiled
+// first.
 import '../../../src/embedded/cluster/launch-cluster.ts';
 import '../../../src/services/schema-registry/load.ts';
 
@@ -55,7 +56,7 @@ async function configOf({ client }: EmbeddedBroker, resourceType: number, resour
 }
 
 describe('a broker', () => {
-  test('has the state of the documented example at startup and after a reset', async () => {
+  test('has the state declared in the documented example, both at startup and after a reset', async () => {
     const [, example] = /```yaml\n(.*?)```/s.exec(
       readFileSync(new URL('../../../docs/init.md', import.meta.url), 'utf8'),
     )!;
@@ -81,7 +82,7 @@ describe('a broker', () => {
     expect(broker.warnings).toEqual([]);
   });
 
-  test('a restart changes nothing that exists, even if the file has changed', async () => {
+  test('does not modify existing resources on restart, even if the init file has changed', async () => {
     const storage = { directory: directory() };
     const first = await start({
       storage,
@@ -105,7 +106,7 @@ describe('a broker', () => {
     ['the seed records of one partition', [{ value: 'b', partition: 1 }], SEEDED],
     ['as many records as are declared for a partition', [{ value: 'x', partition: 1 }], ['1:0 x']],
     ["a client's records", [1, 1].map((partition) => ({ value: 'x', partition })), ['1:0 x', '1:1 x']],
-  ])('seeds only what is safe to add after an earlier run has left %s', async (_, left, expected) => {
+  ])('adds seed records only where it is safe, after an earlier run has left behind %s', async (_, left, expected) => {
     const storage = { directory: directory() };
     const first = await start({ storage, topics: { orders: 3 } });
     await first.produce('orders', left);
@@ -113,7 +114,7 @@ describe('a broker', () => {
     expect(await contentOf(await start({ storage, init: { topics: [ORDERS] } }))).toEqual(expected);
   });
 
-  test('seed records do not return after they are deleted, or when partitions are added', async () => {
+  test('does not write the seed records again after they are deleted, or when partitions are added', async () => {
     const storage = { directory: directory() };
     const init = { topics: [{ name: 'orders', records: [...'abcdefgh'].map((key) => ({ key })) }] };
     const first = await start({ storage, init });
@@ -226,7 +227,7 @@ test('a cluster with an authorizer has the seed records at startup and after a r
   expect(await contentOf(cluster)).toEqual(SEEDED);
 });
 
-test('records and schemas are written once if all brokers apply the state concurrently', async () => {
+test('records and schemas are written only once if all brokers apply the declared state concurrently', async () => {
   await using cluster = await startCluster();
   const init = await Init.load({ topics: [ORDERS], schemas: [{ subject: 'prices-value', schema: PRICE }] });
   // Hold the writes until all three brokers have seen all three partitions empty.
@@ -244,7 +245,7 @@ test('records and schemas are written once if all brokers apply the state concur
   expect((await cluster.getTopicMetadata('_schemas')).partitions[0]!.replicaNodes).toHaveLength(3);
 });
 
-describe('errors give the location in the declared state', () => {
+describe('errors report their location in the declared state', () => {
   test.each([
     ['topics:\n  - name: a\n    partitons: 3', ':3:5: topics[0] has no property "partitons"; did you mean partitions?'],
     ['{"topics": [\n{"name": "a", "partitions": 0}]}', ':2:15: topics[0].partitions must be >= 1, not 0'],
@@ -282,7 +283,7 @@ describe('errors give the location in the declared state', () => {
     expect(failure.message).toMatch(message);
   });
 
-  test('declared ACLs require a super user, because they could lock out the next startup', async () => {
+  test('declaring ACLs requires a super user, because the ACLs could otherwise deny access during the next startup', async () => {
     const acls = [{ principal: 'User:a', operations: ['ALL'], resourceType: 'CLUSTER' }];
     const configs = { ...AUTHORIZER, 'allow.everyone.if.no.acl.found': true };
     await expect(startBroker({ configs, init: { acls } })).rejects.toThrow(/^init: acls\[0\]: .*set super.users/);

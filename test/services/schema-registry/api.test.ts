@@ -40,7 +40,7 @@ describe('subjects', () => {
   });
 
   test('the GUID is the MD5 digest of the schema text', async () => {
-    // printf '"string"' | md5sum
+    // The expected GUID is the output of `printf '"string"' | md5sum`.
     const guid = '095d71cf-1255-6b9d-5e33-0ad575b3df5d';
     expect(await register('a', { schema: '{"type": "string"}' })).toMatchObject({ guid });
     expect(await response(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: '"string"' });
@@ -138,7 +138,7 @@ describe('references', () => {
     expect(await code('DELETE /subjects/item?permanent=true')).toBe(42_206);
   });
 
-  test('an Avro schema is also found with its references inlined', async () => {
+  test('a lookup also finds an Avro schema if the request has its references inlined', async () => {
     const item = avro(['sku'], 'Item');
     const whole = avro([{ name: 'item', type: JSON.parse(item.schema) }]);
     await register('item', item);
@@ -152,7 +152,8 @@ describe('references', () => {
 });
 
 describe('compatibility levels', () => {
-  // The third schema can read the second but not the first. The second can read the third, but the first cannot.
+  // The third schema can read data written with the second schema, but not data written with the first. Data written
+  // with the third schema can be read by the second schema, but not by the first.
   const versions = [
     avro(['a']),
     avro([
@@ -286,7 +287,7 @@ describe('access', () => {
     expect((await alice('POST /produce', body)).status).toBe(400);
   });
 
-  test('quotas apply', async () => {
+  test('client quotas apply to schema registry requests', async () => {
     const values = { producer_byte_rate: 1 };
     await registryAt(broker.httpUrl, { 'content-type': 'application/json' })('PATCH /quotas', {
       clientId: 'http',

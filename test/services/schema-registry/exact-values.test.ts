@@ -1,6 +1,6 @@
 /**
- * A value is encoded exactly or rejected, and decoded JSON re-encodes to the same bytes (ADR 0074).
- * `compat-tests/schemas/values.py` compares with the reference libraries.
+ * Checks that a value is either encoded without loss or rejected, and that decoded JSON re-encodes to the same bytes
+ * (ADR 0074). `compat-tests/schemas/values.py` compares the results with those of the reference libraries.
  */
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
@@ -24,7 +24,10 @@ const shown = (schema: ParsedSchema, hex: string) => schema.decode(Buffer.from(h
 const encoded = (schema: ParsedSchema, json: string) => schema.encode(json).toString('hex');
 
 const RUNS = { numRuns: 300, seed: 57 };
-/** Biased towards strings that look like another type or a union branch name. */
+/**
+ * Generates strings, with a bias towards those that look like a value of another type or like the name of a union
+ * branch.
+ */
 const texts = fc.oneof(
   fc.string({ unit: 'binary', maxLength: 4 }),
   fc.constantFrom('A', 'NaN', 'abcd', '2', '1', 'long', 'map', 'null', '1.50', '1970-01-02', '9007199254740993'),
@@ -247,7 +250,8 @@ describe('Protobuf', () => {
     expect([shown(proto(fields), `00${hex}`), encoded(proto(fields), json)]).toEqual([json, `00${hex}`]);
   });
 
-  // https://protobuf.dev/programming-guides/encoding/#last-one-wins and #packed
+  // The expected results follow https://protobuf.dev/programming-guides/encoding/#last-one-wins and the #packed section
+  // of the same page.
   test.each([
     ['int32 a = 1;', '08010802', '{"a":2}'],
     ['M a = 1; int32 b = 2; int32 c = 3;', '0a0210010a021802', '{"a":{"b":1,"c":2}}'],
@@ -305,7 +309,7 @@ describe('Protobuf', () => {
         ),
       ],
     ]);
-    // The schema under test lacks the last fields, as if the writer had a newer schema.
+    // The schema under test omits the last few fields, as if the data had been written with a newer schema.
     const declare = (all: typeof fields) =>
       `M next = 1; ${all.map(([type], at) => `${type} f${at} = ${at + 2};`).join('')}`;
     const schema = proto(declare(fields.slice(0, -4)));

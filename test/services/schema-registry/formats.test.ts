@@ -152,7 +152,7 @@ describe('Avro values', () => {
     expect(JSON.parse(avro(schema).decode(Buffer.from(hex, 'hex'), 1000))).toEqual(value);
   });
 
-  test('defaults keep full precision and fill in missing fields', () => {
+  test('default values keep their full precision and are used for missing fields', () => {
     const text = '{"type":"record","name":"R","fields":[{"name":"a","type":"long","default":9223372036854775807}]}';
     const schema = parser(parseAvro, String)(text);
     expect([schema.text, schema.encode('{}').toString('hex')]).toEqual([text, 'feffffffffffffffff01']);
@@ -179,7 +179,7 @@ describe('Protobuf', () => {
     }
     service Shop { rpc Buy (Order) returns (stream First); }`;
 
-  test('a serialized descriptor and its .proto text have the same identity', () => {
+  test('a serialized descriptor and its .proto text count as the same schema', () => {
     const schema = proto(text);
     expect(parser(parseProtobuf, String)(schema.serialized?.()).identity).toBe(schema.identity);
     expect(proto(text.replace('com.shop', 'org.shop')).identity).not.toBe(schema.identity);
@@ -200,7 +200,7 @@ describe('Protobuf', () => {
     'syntax = "proto2"; message M { optional group G = 1 { required int32 a = 2 [default = 5]; } extensions 10 to 20; }',
     'syntax = "proto3"; import "google/protobuf/api.proto"; message M { google.protobuf.Api api = 1; }',
     'edition = "2023"; option features.field_presence = IMPLICIT; message M { int32 a = 1; }',
-  ])('the descriptor and text of %s have the same identity', (file) => {
+  ])('the descriptor and the text of %s count as the same schema', (file) => {
     const parse = parser(parseProtobuf, String);
     expect(parse(parse(file).serialized?.()).identity).toBe(parse(file).identity);
     expect(parse(file).encode('{}')).toEqual(Buffer.alloc(1));
@@ -233,7 +233,7 @@ test.each([
 
 describe('hostile input', () => {
   const times = <T>(count: number, make: (at: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
-  /** Each definition uses the next one twice. */
+  /** Each definition references the next one twice, so the expanded schema grows exponentially. */
   const doubling = (keyword: string) => ({
     $ref: '#/$defs/0',
     $defs: { ...times(50, (at) => ({ [keyword]: times(2, () => ({ $ref: `#/$defs/${at + 1}` })) })), 50: NUMBER },
@@ -257,7 +257,7 @@ describe('hostile input', () => {
     );
   });
 
-  test('encoding stops at its size limit, not counting union branches that did not match', () => {
+  test('encoding stops at its size limit, and union branches that did not match do not count towards that limit', () => {
     const text = { name: 'text', type: 'string', default: 'x'.repeat(100) };
     const branch = (name: string, type: string) => ({ type: 'record', name, fields: [text, { name: 'n', type }] });
     const schema = avro([branch('A', 'boolean'), branch('B', 'string'), branch('C', 'int')]);

@@ -1,4 +1,4 @@
-/** Malicious requests, schemas and values, and values that are easily corrupted in conversion. */
+/** Tests malicious requests, schemas and values, as well as values that are easily corrupted during conversion. */
 import { expect, test } from 'vitest';
 import { avro, jsonSchema, proto, registryAt, sharedRegistry } from './support.ts';
 
@@ -38,16 +38,16 @@ test('the unset fields of a Protobuf message are not expanded', async () => {
   ]);
 });
 
-test('defaults cannot expand a request beyond http.request.max.bytes', async () => {
+test('default values cannot expand a request beyond http.request.max.bytes', async () => {
   await register('a', avro([{ name: 'text', type: 'string', default: 'x'.repeat(100_000) }]));
   const records = times(1000, () => ({ value: '{}' }));
   const { status, body } = await ask('POST /produce', { topic: 't', records, valueSchema: { id: 1 } });
-  // 41 records fit in 4 MiB.
+  // Only 41 records fit in the 4 MiB limit, so the error names the 42nd.
   expect([status, body.detail]).toEqual([413, expect.stringContaining('records[41].value')]);
   expect((await produce('{}')).status).toBe(200);
 });
 
-test('errors do not echo long input', async () => {
+test('error messages do not repeat long input in full', async () => {
   const { body } = await register('b', avro([{ name: 'f', type: 'x'.repeat(500_000) }]));
   expect(body.message.length).toBeLessThan(5000);
 });

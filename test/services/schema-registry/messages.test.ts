@@ -88,7 +88,7 @@ describe('HTTP', () => {
   });
 });
 
-test('samsa produce encodes, and samsa consume decodes except when copying', async () => {
+test('samsa produce encodes values with their schema, and samsa consume decodes them unless it is used to copy messages', async () => {
   const line = '{"city":"Graz","count":3}\n';
   const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
   await samsa('produce orders --schema orders-value@1', line);

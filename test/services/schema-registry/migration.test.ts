@@ -1,6 +1,6 @@
 /**
- * Behavior that users migrating from Confluent's registry rely on. Expected GUIDs and texts were computed by its Java
- * client.
+ * Tests behavior that users rely on when they migrate from Confluent Schema Registry. The expected GUIDs and schema
+ * texts were computed by Confluent's Java client.
  */
 import { describe, expect, test } from 'vitest';
 import { avro, jsonSchema, optional, sharedRegistry } from './support.ts';
@@ -46,14 +46,14 @@ describe('GUIDs', () => {
     expect(await register('b', { ...STRING, id: 7 })).toMatchObject({ guid: GUID });
   });
 
-  test('IMPORT does not normalize', async () => {
+  test('IMPORT mode does not normalize schemas', async () => {
     const schema = jsonSchema({ type: 'string', title: 'A' });
     await send('PUT /config', { normalize: true });
     await send('PUT /mode', { mode: 'IMPORT' });
     expect(await register('a', { ...schema, id: 7 }, '?normalize=true')).toMatchObject(schema);
   });
 
-  test('a normalized Avro schema has the same text as in Confluent, since its GUID depends on it', async () => {
+  test('a normalized Avro schema has the same text as in Confluent, because the GUID is derived from that text', async () => {
     const z = { b: 1, a: [{ d: 1, c: 2 }] };
     const schema = JSON.stringify({
       type: 'bytes',
@@ -143,7 +143,7 @@ describe('routes', () => {
     expect(await send('GET /schemas/ids/1?subject=b')).toMatchObject({ subject: 'b', version: 2, ts, deleted: false });
   });
 
-  test('/schemas lists aliases, filters by rule, and covers one context', async () => {
+  test('/schemas lists aliases, filters by rule, and returns the schemas of only one context', async () => {
     await register('a', { ...V1, ruleSet: { domainRules: [rule('check')] } });
     for (const subject of ['b', ':.other:c']) await register(subject, V2);
     await send('PUT /config/x', { alias: 'b' });

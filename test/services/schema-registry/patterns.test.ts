@@ -18,7 +18,7 @@ test('patterns with lookarounds match the same strings as RegExp', () => {
   const texts = fc.array(fc.string({ unit: fc.constantFrom(...'aab1 ]'), maxLength: 6 }), { minLength: 10 });
   fc.assert(
     fc.property(sequence, texts, (given, all) => {
-      // The empty lookahead forces the non-RE2 matcher.
+      // The empty lookahead forces the use of the fallback matcher, because RE2 does not support lookaheads.
       const source = `(?=)${given}`;
       const [pattern, reference] = [patternOf(source), new RegExp(source, 'u')];
       expect(all.map((text) => pattern?.(text))).toEqual(all.map((text) => reference.test(text)));
@@ -47,7 +47,7 @@ test('a pattern that would crash the RegExp compiler is unsupported', () => {
   expect(patternOf(`${'(?='.repeat(100_000)}a${')'.repeat(100_000)}`)).toBeUndefined();
 });
 
-test('a pattern on which the RegExp compiler takes exponential time can still be matched', () => {
+test('a pattern can be matched even if compiling it as a RegExp would take exponential time', () => {
   const pattern = patternOf(`(?=a)${'(?:\\b|\\B|)'.repeat(99)}abcd`);
   expect(['a', 'abcd'].map((text) => pattern?.(text))).toEqual([false, true]);
 });

@@ -1,4 +1,4 @@
-/** Schema processing that exceeds a sandbox limit. */
+/** Tests what happens when processing a schema exceeds a sandbox limit. */
 import { expect, onTestFinished, test } from 'vitest';
 import { packageFile } from '../../../src/common/platform/files/package-file.ts';
 import {
@@ -26,7 +26,7 @@ const DOUBLING = {
   $ref: '#/$defs/0',
   $defs: { ...times(50, (at) => ({ allOf: times(2, () => ({ $ref: `#/$defs/${at + 1}` })) })), 50: { type: 'number' } },
 };
-/** Defaults that expand to 2^50 empty records but encode to zero bytes. */
+/** A schema whose default values expand to 2^50 empty records, but encode to zero bytes. */
 const EMPTY_DEFAULTS = times(50, (at) => at).reduce<object>(
   (inner, at) => ({
     type: 'record',
@@ -71,7 +71,7 @@ function failingOnce(code: SandboxErrorCode): () => Promise<string | undefined> 
   return () => parser.identityOf(new RegistryState(), stored, 'plain');
 }
 
-test('a timeout is not cached', async () => {
+test('a task that timed out does not have its failure cached', async () => {
   const identity = failingOnce('TIMEOUT');
   expect([await identity(), await identity()]).toEqual([undefined, expect.any(String)]);
 });
@@ -80,6 +80,6 @@ test("a task is retried after running out of memory, since other clients' schema
   expect(await failingOnce('OUT_OF_MEMORY')()).toEqual(expect.any(String));
 });
 
-test('a full queue is a retriable error, not an invalid schema', async () => {
+test('a full task queue causes a retriable error instead of an invalid schema error', async () => {
   await expect(failingOnce('QUEUE_FULL')()).rejects.toMatchObject({ error: 'BROKER_NOT_AVAILABLE' });
 });

@@ -31,7 +31,9 @@ async function load(records: readonly Pair[]): Promise<void> {
   );
 }
 
-/** The result of full compaction: the last record per key, without tombstones. */
+/**
+ * Returns the records that would remain after full compaction: the last record for each key, unless it is a tombstone.
+ */
 function compacted(records: readonly Pair[]): Pair[] {
   return records.filter(
     ([key, value], at) => value !== null && records.findLastIndex(([other]) => other === key) === at,
@@ -93,7 +95,7 @@ describe('the _schemas topic', () => {
     await load(compacted(await recordsOf()));
     expect((await ask('GET /subjects?deleted=true')).body).toEqual([]);
     expect((await ask('GET /config')).body).toEqual({ compatibilityLevel: 'BACKWARD' });
-    // No record contains the IDs 41 and 42 any more.
+    // IDs 41 and 42 are not reused, even though no record contains them any more.
     expect((await ask('POST /subjects/b/versions', V1)).body.id).toBe(43);
   });
 
@@ -181,7 +183,10 @@ describe('several brokers', () => {
     },
   );
 
-  /** Registers a schema, retrying on failure, and expects the next broker to return it immediately. */
+  /**
+   * Registers a schema through one broker, retrying on failure, and expects the next broker to return the schema
+   * immediately.
+   */
   async function registerVia(asks: () => Ask[], turn: number, subject: string, body: object) {
     const via = async (offset: number, route: string, sent?: object) => {
       for (let tries = 0; tries < 50; tries++) {
@@ -226,7 +231,8 @@ describe('several brokers', () => {
       const all = Array.from({ length: COUNT * (seed + 1) }, (_, at) => at + 1);
       const sorted = (key: 'id' | 'version') => given.map((each) => each[key]).sort((a, b) => a - b);
       expect([sorted('id'), sorted('version')]).toEqual([all, all]);
-      // A writer that lost the race must leave no records, since other registries would apply them.
+      // A broker that lost a race to register a schema must leave no records in the topic, because other registries
+      // would apply them.
       expect(await cluster.records('_schemas')).toHaveLength(all.length);
       for (const each of asks()) expect((await each('GET /subjects/a/versions')).body).toEqual(all);
     },

@@ -77,7 +77,7 @@ export class Administrator {
     if (response.responses[0]!.errorCode === ErrorCode.NONE) this.topics.set(name, false);
   }
 
-  /** Picks two or three replicas in random order; the first is the preferred leader. */
+  /** Reassigns a partition to two or three randomly chosen brokers. The first of them becomes the preferred leader. */
   async #reassign(): Promise<void> {
     const world = this.#world;
     const { topic: name, partition: partitionIndex } = world.pick(this.#partitions)!;

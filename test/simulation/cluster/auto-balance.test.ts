@@ -1,6 +1,6 @@
 /**
- * Tests `samsa.auto.balance` and reassignments under failures. `npm run test:simulation -- balancing --seeds 100`
- * checks more histories.
+ * Tests `samsa.auto.balance` and reassignments while failures occur. To run more random scenarios, use `npm run
+ * test:simulation -- balancing --seeds 100`.
  */
 
 import { expect, test } from 'vitest';
@@ -29,7 +29,7 @@ const SLOW = { 'samsa.auto.balance.bytes.per.second': '1' };
 const assignment = (world: GrowingCluster): string[] => world.partitions.map(({ replicas }) => replicas.join());
 const sorted = (ids: string): string => ids.split(',').sort().join();
 
-/** Command options that also collect the findings that the command reports. */
+/** Creates the options for a command, and collects the findings that the command reports. */
 function command(bytesPerSecond: number) {
   const told: string[] = [];
   const onEvent = (event: RunEvent): void => void (event.type === 'finding' && told.push(event.finding.text));

@@ -22,7 +22,7 @@ function command(onEvent: (event: RunEvent) => void = () => {}, signal = new Abo
   return { bytesPerSecond: 1e6, signal, onEvent };
 }
 
-/** Creates topics with one replica and min.insync.replicas=2. */
+/** Creates topics that have min.insync.replicas=2 but only one replica. */
 async function createThin(world: GrowingCluster, names: readonly string[], broker = 1): Promise<void> {
   const assignments = [{ partitionIndex: 0, brokerIds: [broker] }];
   const configs = [{ name: MIN_ISR, value: '2' }];

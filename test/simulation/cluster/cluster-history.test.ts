@@ -1,6 +1,7 @@
 /**
- * Simulated histories of whole clusters. `npm run test:simulation -- --seeds 10000` checks that many seeds, `-- --seed
- * 7` replays one and prints its events, and `-- planted` verifies that planted bugs are detected.
+ * Runs randomized simulations of whole clusters. Use `npm run test:simulation -- --seeds 10000` to check that many
+ * seeds, `-- --seed 7` to replay one seed and print its events, and `-- planted` to verify that deliberately injected
+ * bugs are detected.
  */
 import { describe, expect, it } from 'vitest';
 import { isLong, seeds } from '../../support/long.ts';
@@ -12,7 +13,7 @@ import { runCluster, runDurableCluster } from './run-cluster.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
 const SEEDS = seeds(1, 20);
-/** Shorter histories for `npm test`. */
+/** In `npm test`, faults are injected for a shorter time, so that each simulation finishes sooner. */
 const TROUBLE_MS = isLong ? undefined : 1000;
 /** A planted bug must be detected within this many seeds. */
 const PLANTED_SEEDS = 40;
@@ -23,7 +24,10 @@ describe('a cluster on simulated machines', () => {
     for (const { outcomes } of runs) expect(outcomes.committed).toBeGreaterThan(0);
   });
 
-  it('loses no committed record in power failures if it is durable', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  it('loses no committed record in power failures if its brokers are configured to be durable', {
+    ...forSeeds(SEEDS),
+    tags: 'both',
+  }, async () => {
     await overSeeds(SEEDS, (seed) => runDurableCluster(seed, TROUBLE_MS));
   });
 

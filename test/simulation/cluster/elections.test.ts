@@ -1,4 +1,4 @@
-/** Which replica leads after all brokers have crashed (ADR 0089). */
+/** Tests which replica is elected leader after all brokers have crashed (ADR 0089). */
 import { describe, expect, it } from 'vitest';
 import { clusterHealth } from '../../../src/admin/health/cluster-health.ts';
 import { electLeaders } from '../../../src/admin/partitions.ts';
@@ -16,7 +16,7 @@ const SEGMENT = `${LOG_DIR}/${PARTITION}/${'0'.repeat(20)}.log`;
 const RECORDS = 20;
 
 class Payments extends BrokerCluster {
-  /** Three replicas, each with all acknowledged records, one per batch. */
+  /** Starts a cluster in which each of three replicas has all acknowledged records, with one record per batch. */
   static async start(minIsr: number): Promise<Payments> {
     const world = new Payments(1);
     await world.boot([1, 2, 3]);
@@ -50,13 +50,13 @@ class Payments extends BrokerCluster {
     this.machine(id).disk.copyFrom(copy);
   }
 
-  /** Shortens a log at a batch boundary, which recovery cannot notice. */
+  /** Truncates a log at a batch boundary, so that log recovery cannot detect the loss. */
   keepRecords(id: number, count: number): Promise<void> {
     const kept = intactBatches(this.machine(id).disk, PARTITION).slice(0, count);
     return this.edit(id, (disk) => disk.writeFile(SEGMENT, Buffer.concat(kept.map((batch) => batch.bytes()))));
   }
 
-  /** A power failure after which the log has only this many records. */
+  /** Simulates a power failure that leaves only `count` records in the log. */
   async losePageCache(id: number, count: number): Promise<void> {
     await this.keepRecords(id, count);
     this.machine(id).losePower();

@@ -37,7 +37,7 @@ const SETTINGS = {
   'log.dirs': '/data',
   'broker.session.timeout.ms': '3000',
   'broker.heartbeat.interval.ms': '1000',
-  // Keep fetches small, because a throttle has no effect on the first fetch.
+  // Keep fetches small, because a throttle cannot limit the size of the first fetch.
   'replica.fetch.max.bytes': '1000',
   'samsa.auto.balance': 'true',
   'samsa.auto.balance.interval.ms': `${INTERVAL_MS}`,
@@ -142,7 +142,9 @@ export class GrowingCluster extends World {
     return this.partitions.some(isReassigning);
   }
 
-  /** The throttles and stored reassignments left in the metadata, as `resource key=value`. */
+  /**
+   * Lists the throttles and stored reassignments that remain in the metadata, each formatted as `resource key=value`.
+   */
   get leftovers(): string[] {
     return [...this.image!.configsByResource].flatMap(([resource, configs]) =>
       [...configs].flatMap(([key, value]) =>

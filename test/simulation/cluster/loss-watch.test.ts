@@ -1,4 +1,7 @@
-/** Tests which data losses are excused after an election, and which are not. */
+/**
+ * Tests which data losses after a leader election the simulation accepts as unavoidable, and which it reports as
+ * violations.
+ */
 import { expect, it } from 'vitest';
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { listOffsets } from '../../../src/client/offsets.ts';
@@ -27,7 +30,7 @@ function recovered(world: TroubledCluster): Promise<void> {
   return world.until('all replicas are in sync', () => world.allKnow(IDS) && incomplete(world).length === 0, SOON_MS);
 }
 
-/** One batch per record, each acknowledged with acks=all. The value is the offset. */
+/** Produces one batch per record with acks=all. Each record's value is its offset. */
 async function produce(world: TroubledCluster): Promise<void> {
   const producer = new Producer(world.newClient(), { acks: -1 });
   for (let offset = 0; offset < RECORDS; offset++) {
@@ -36,7 +39,7 @@ async function produce(world: TroubledCluster): Promise<void> {
   }
 }
 
-it('excuses exactly the unflushed records that all replicas lost in a power failure', async () => {
+it('tolerates the loss of exactly those unflushed records that all replicas lost in a power failure', async () => {
   // The seed determines how much unflushed data survives on a disk, which may be all of it.
   let end = RECORDS;
   for (let seed = 1; end === RECORDS && seed <= 10; seed++) {
@@ -58,7 +61,7 @@ it('excuses exactly the unflushed records that all replicas lost in a power fail
 it.each([
   ['were only killed', false],
   ['lost power, but had flushed them', true],
-])('does not excuse records that are missing from replicas that %s', async (_, losesPower) => {
+])('reports a violation if records are missing from replicas that %s', async (_, losesPower) => {
   const world = await clusterWith(1, 3, { 'flush.messages': '1' });
   await produce(world);
   await world.run(100);
@@ -77,7 +80,7 @@ it.each([
   await expect(recovered(world)).rejects.toThrow('without offsets 29 to 29, and they were not lost in a power failure');
 });
 
-it('does not excuse a loss while the disk of another replica has the records', async () => {
+it('reports a violation if lost records still exist on the disk of another replica', async () => {
   const world = await clusterWith(1, 2, {
     'min.insync.replicas': '1',
     'flush.messages': '1',

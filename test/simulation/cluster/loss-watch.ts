@@ -1,6 +1,6 @@
 /**
- * Every leader must have all records that earlier leaders committed. There is one exception (ADR 0067): power failures
- * have removed the records from the disk of every replica.
+ * Checks that every leader has all the records that earlier leaders committed. The only loss that is excused (ADR 0067)
+ * is that of records that power failures have removed from the disk of every replica.
  */
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';
@@ -34,7 +34,10 @@ export class LossWatch {
    * The high watermark reached in each leader epoch, by partition name. Topic names are never reused in a simulation.
    */
   readonly #committed = new Map<string, Map<number, number>>();
-  /** The log of the latest leader, by partition. It knows the epoch of each committed offset, even after a crash. */
+  /**
+   * The log of each partition's most recent leader. It is used to look up the leader epoch of a committed offset, even
+   * after that leader has crashed.
+   */
   readonly #leaderLogs = new Map<string, { readonly leaderEpoch: number; readonly log: Partition['log'] }>();
   /** Batches that any machine lost in a power failure, by partition. */
   readonly #unflushed = new Map<string, BatchView[]>();

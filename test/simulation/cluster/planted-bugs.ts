@@ -1,4 +1,7 @@
-/** Bugs to plant in a cluster. Each replaces a broker method, and the simulation must detect it. */
+/**
+ * Bugs that can be deliberately injected into a cluster. Each one replaces a broker method, and the simulation must
+ * detect it.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { ProducerState } from '../../../src/broker/log/appends/producer-state.ts';
 import { Journal } from '../../../src/broker/log/journal/journal.ts';
@@ -13,7 +16,7 @@ import { runFencedCoordinator } from './fenced-coordinator.ts';
 import { runCluster, runDurableCluster } from './run-cluster.ts';
 import { runStraddlingAppend } from './straddling-append.ts';
 
-/** The journal is written as usual, but appends do not wait for it. */
+/** Makes appends complete without waiting for the journal, which is still written as usual. */
 function acknowledgeBeforeJournalFlush(): () => void {
   return replace(
     Journal.prototype,

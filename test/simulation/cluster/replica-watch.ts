@@ -1,4 +1,4 @@
-/** Checks invariants on running brokers, and on their files at the end of a run. */
+/** Checks the replication invariants on running brokers, and checks the brokers' files at the end of a run. */
 import { basename } from 'node:path';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type BatchView, batches } from '../../../protocol/records/batch.ts';
@@ -60,7 +60,8 @@ export function bytesOf({ startup }: MemoryFileSystem, partition: string): Buffe
 }
 
 /**
- * The batches before the first corrupt one. A log that was not recovered after a power failure may have a torn tail.
+ * Returns the batches that precede the first corrupt one. If a log has not been recovered since a power failure, it may
+ * end with a partially written batch.
  */
 export function intactBatches(disk: MemoryFileSystem, partition: string): BatchView[] {
   const found: BatchView[] = [];
@@ -76,8 +77,8 @@ export function intactBatches(disk: MemoryFileSystem, partition: string): BatchV
 }
 
 /**
- * Checks that each follower's log is a prefix of the leader's, even if it is out of sync. Call after followers have had
- * time to truncate.
+ * Checks that each follower's log is a prefix of the leader's log, even if the follower is out of sync. Call this only
+ * after the followers have had time to truncate.
  */
 export function checkFollowers(nodes: readonly Node[]): void {
   for (const leader of nodes) {
@@ -138,7 +139,7 @@ export function checkDisks(
 
 type Replica = readonly [brokerId: number, bytes: Buffer | undefined];
 
-/** Describes the first batches that differ. */
+/** Describes the first batch at which two replicas differ. */
 function difference(...replicas: readonly [Replica, Replica]): string {
   const [one, other] = replicas.map(([, bytes = Buffer.alloc(0)]) =>
     [...batches(bytes)].map(({ baseOffset, lastOffset, partitionLeaderEpoch, checksum }) =>

@@ -36,7 +36,7 @@ export async function runBalancing(seed: number): Promise<void> {
     const short = world.partitions.find(({ isr }) => isr.length < 2);
     if (short !== undefined) throw new Violation(`partition ${short.partition} has only ${short.isr} in sync`);
   });
-  /** Half of the time, picks the active controller, which runs the balancer. */
+  /** Picks the node to fail. Half of the time it picks the active controller, because that node runs the balancer. */
   const victim = (ids: readonly number[]): number => {
     const { controllerId } = world.image!;
     return ids.includes(controllerId) && world.chance(0.5) ? controllerId : world.pick(ids)!;

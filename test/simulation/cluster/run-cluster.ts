@@ -1,6 +1,6 @@
 /**
- * Simulates a cluster used by all kinds of clients while machines, disks and links fail. Then all faults are cleared,
- * and the cluster must fully recover with its guarantees intact.
+ * Simulates a cluster that serves all kinds of clients while machines, disks and network links fail. All faults are
+ * then cleared, and the cluster must fully recover without having violated any guarantee.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { AlterConfigOp, ConfigResourceType, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
@@ -25,7 +25,7 @@ import { checkDisks, checkFollowers } from './replica-watch.ts';
 import { MIN_ISR, TroubledCluster } from './troubled-cluster.ts';
 
 const REPLICAS = 3;
-/** Timeouts are shorter than the defaults, so that a short history has many elections. */
+/** The timeouts are shorter than the defaults, so that even a short simulation includes many elections. */
 export const SETTINGS = {
   'broker.heartbeat.interval.ms': '300',
   'broker.session.timeout.ms': '1500',
@@ -59,16 +59,19 @@ export interface ClusterRun {
   /** The total number of leader epochs across all partitions. */
   readonly elections: number;
   readonly excusedLosses: readonly Loss[];
-  /** Writes that were lost because an excused loss made the coordinator reuse a producer epoch. */
+  /**
+   * Writes that were dropped as duplicates because an unavoidable data loss caused the coordinator to reuse a producer
+   * epoch.
+   */
   readonly deduplicated: readonly LostRecord[];
 }
 
-/** Hooks for running the same history on a different kind of cluster. */
+/** Hooks for running the same simulation on a different kind of cluster. */
 export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
   /** Whether every append is durable, in which case any loss is a failure. */
   readonly isDurable?: boolean;
-  /** Runs once, before the disks are cached for all histories. */
+  /** Runs once, before the disks are cached as the starting point for all simulation runs. */
   prepare?(world: BrokerCluster): Promise<void>;
   /** Makes the remote store fail temporarily. */
   trouble?(world: BrokerCluster): void;
@@ -85,13 +88,13 @@ const PLAIN: Variant = { settings: SETTINGS };
 const DURABLE: Variant = {
   settings: { ...SETTINGS, 'log.flush.interval.messages': '1' },
   isDurable: true,
-  // Replication hides a missing flush unless all replicas lose power together.
+  // Cut the power to all machines at once, because replication would otherwise mask a missing flush.
   trouble(world) {
     if (world.chance(0.2)) for (const machine of world.machines) world.crash(machine, true);
   },
 };
 
-/** A history of brokers that were started with `--durable`. */
+/** Runs the simulation with brokers that are configured as if started with `--durable`. */
 export function runDurableCluster(seed: number, troubleMs = TROUBLE_MS): Promise<ClusterRun> {
   return runCluster(seed, troubleMs, DURABLE);
 }
@@ -105,7 +108,10 @@ class WatchedCluster extends TroubledCluster {
   }
 }
 
-/** A seed that no simulation run uses. A run with the same seed could generate the same broker incarnation IDs. */
+/**
+ * The seed used to prepare the cached disks. No simulation run uses it, because a run with the same seed could generate
+ * the same broker incarnation IDs.
+ */
 export const PREPARING_SEED = 2 ** 30;
 /** Cached disks of clusters whose topics already exist, by cluster size and settings. */
 const prepared = new Map<string, ReadonlyMap<number, MemoryFileSystem>>();
@@ -135,7 +141,7 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   await world.finish(client.retrying(() => client.coordinator('copiers')));
   await world.finish(client.retrying(() => client.coordinator('writer', 'transaction')));
   await variant.prepare?.(world);
-  // The last brokers to stop can no longer reach a controller.
+  // Ignore shutdown errors, because the last brokers to stop can no longer reach a controller.
   await world.finish(Promise.all(world.nodes.map(({ broker }) => broker.stop().catch(() => {}))));
   const disks = new Map(world.nodes.map(({ id, machine }) => [id, machine.disk]));
   prepared.set(key, disks);
@@ -176,7 +182,10 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
     ordinary.write('plain', 1, () => isCalm),
     admin.work(() => isCalm),
   ]);
-  /** Readers restart when their offset is out of range. Each such error must be explained by an excused loss. */
+  /**
+   * Readers restart when their offset is out of range. Each such error must be explained by a data loss that
+   * `LossWatch` has excused as unavoidable.
+   */
   const outOfRange: KafkaError[] = [];
   const restarting = (read: () => Promise<void>): Promise<void> =>
     read().catch((failure) => {
@@ -209,7 +218,8 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
   await world.run(LATEST_MS);
   const { losses } = world;
   const { transactions } = recorder;
-  // Check this before waiting for transactions: they hang after a loss, and the timeout would hide the cause.
+  // Run this check before waiting for transactions to finish. Transactions hang after a data loss, and the resulting
+  // timeout would hide the real cause.
   const written = await readAll(world, recorder, 'read_uncommitted', orders);
   const ofOrders = within(orders.map(partitionName), { transactions, reads: [], finalReads: [], copiedPartitions: [] });
   const deduplicatedIn = (reads: readonly Read[]): LostRecord[] =>
@@ -272,9 +282,9 @@ export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant =
 }
 
 /**
- * The partitions in which transactional guarantees must still hold. A lost marker or coordinator record leaves a
- * transaction open, or lets the next one decide its outcome. A copier that has lost its input, output or offsets skips
- * or repeats messages.
+ * Returns the partitions in which the transactional guarantees must still hold despite the losses. If a marker or a
+ * coordinator record is lost, the transaction stays open or takes on the outcome of the next transaction. A client that
+ * copies between topics skips or repeats messages if its input, output or offsets were lost.
  */
 function unaffectedBy(losses: LossWatch): { intact: TopicPartition[]; copied: TopicPartition[] } {
   const isIntact = (each: TopicPartition): boolean =>

@@ -1,6 +1,7 @@
 /**
- * A leader flushes one append while another waits in the log's queue, and then loses leadership. It must reject the
- * queued append: if written in the new epoch, that record would remain in place of the new leader's record.
+ * In this scenario, a leader is flushing one append while another waits in the log's queue, and then loses leadership.
+ * It must reject the queued append. If that record were written in the new epoch, it would remain in the log in place
+ * of the new leader's record.
  */
 import { Producer } from '../../../src/client/producer.ts';
 import * as api from '../../support/apis.ts';
@@ -51,7 +52,8 @@ export async function runStraddlingAppend(seed: number): Promise<void> {
   const isElected = () => world.nodes.every((node) => partitionsOn(node)[partition]!.leader === replicas[0]);
   await world.until('another broker leads', isElected, SOON_MS);
   client.forgetLeader(TOPIC, partition);
-  // Write more records than the old leader has, so that its log end offset does not reveal the divergence.
+  // Write more records to the new leader than the old leader has, so that the old leader's log end offset does not
+  // reveal the divergence.
   for (const delivery of later) await world.finish(producer.deliver(delivery, { acks: 1 }));
 
   await world.finish(Promise.all([flushed, queued]));

@@ -1,4 +1,7 @@
-/** Mirror topics without a running mirror, filled from outside the brokers as `samsa restore` does. */
+/**
+ * Tests mirror topics that have no running mirror. The tests write to them from outside the brokers, as `samsa restore`
+ * does.
+ */
 
 import { describe, expect, it } from 'vitest';
 import { AclOperation, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
@@ -84,7 +87,7 @@ describe('a mirror topic', () => {
     expect(await read()).toEqual(['0:a', '1:b']);
   });
 
-  it('rejects writes, markers of local transactions, and changes through the legacy AlterConfigs API', async () => {
+  it('rejects ordinary writes, markers from local transactions, and changes made through the legacy AlterConfigs API', async () => {
     const { world, client, logs } = await start();
     const resources = [{ resourceType: RESOURCE.type, resourceName: 'orders', configs: [] }];
     const link = await world.finish(client.any());
@@ -122,7 +125,7 @@ describe('a mirror topic', () => {
     await expect(world.finish(writer.append(batch(['late'])))).rejects.toThrow('has been promoted');
   });
 
-  it("aborts open transactions on promotion, and accepts local producers that reuse the source's IDs", async () => {
+  it('aborts open transactions on promotion, and accepts local producers whose producer IDs were also used in the source cluster', async () => {
     const { world, client, writer, read } = await start({ 'retention.ms': '-1', 'min.insync.replicas': '7' });
     // Each broker takes producer IDs from its own block of 1,000.
     const idempotent = [0, 1000, 2000].map((producerId, baseOffset) =>

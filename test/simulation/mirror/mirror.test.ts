@@ -40,14 +40,14 @@ async function start(bytesPerSecond: number | null = null) {
 }
 
 describe('a mirror', () => {
-  it('has the records of its source after faults on both sides', forSeeds(1), () => overSeeds(1, runMirror));
+  it('has the same records as its source after faults in both clusters', forSeeds(1), () => overSeeds(1, runMirror));
 
   it.each(Object.entries(plantedMirrorBugs))(
     'fails the simulation with the planted bug: %s',
     async (_, bug) => void (await catchBug(bug, 1)),
   );
 
-  it('follows new partitions and configs, reports its lag, and hides its credentials', async () => {
+  it('picks up new partitions and config changes from its source, reports its lag, and hides its credentials', async () => {
     const { world, source, destination, definition, status, log } = await start();
     await world.finish(addPartitions(source, 'orders', 2));
     const change = { name: 'retention.ms', value: '123456789', configOperation: AlterConfigOp.SET };
@@ -94,7 +94,7 @@ describe('a mirror', () => {
     expect([[...log().config.cleanupPolicy], log().config.maxMessageBytes]).toEqual([['delete'], 1048588]);
   });
 
-  it('keeps a topic that the source has deleted, and promotes it without force', async () => {
+  it('keeps a topic that was deleted from the source, and can promote it without being forced', async () => {
     const { world, source, destination, status, log } = await start();
     const link = await world.finish(source.any());
     await world.finish(link.send(DELETE_TOPICS, { timeoutMs: 1000, topics: [{ name: 'orders' }] }));
@@ -112,7 +112,7 @@ describe('a mirror', () => {
     expect([log().logEndOffset, log().config.mirror]).toEqual([2, null]);
   });
 
-  it('warns of delayed messages until the source has delivered them', async () => {
+  it('warns about pending delayed messages until the source has delivered them', async () => {
     const { world, source, destination, resume, status, log } = await start();
     await world.finish(stopMirror(destination, 'old'));
     await world.finish(new Producer(source).send('orders', [{ partition: 0, value: 'c', delayMs: 15_000 }]));

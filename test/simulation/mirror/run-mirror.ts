@@ -1,4 +1,7 @@
-/** A mirror between two clusters that both suffer faults, under transactions and DeleteRecords, and then promoted. */
+/**
+ * Simulates a mirror between two clusters that both suffer faults while clients use transactions and DeleteRecords. The
+ * mirror is then promoted.
+ */
 // Preload this lazily imported module, because virtual time does not wait for imports.
 import '../../../src/broker/node/mirroring/mirrors.ts';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
@@ -56,7 +59,7 @@ export async function runMirror(seed: number): Promise<void> {
   const { world, source, destination, definition } = await TwoClusters.start(seed, 3);
   const finish = <T>(work: Promise<T>) => world.time.finish(work, LONG_MS);
   const partitions = [0, 1].map((partition) => ({ topic: 'orders', partition }));
-  // Without flushes, a power failure could truncate the source, which rightly stops the mirror.
+  // Flush every message. Otherwise a power failure could truncate the source log, and the mirror would correctly stop.
   await finish(world.createTopic(world.nodes[0]!, 'orders', 3, { 'flush.messages': '1' }, 2));
   await finish(startMirror(destination, 'old', definition, { source }));
   let isRunning = true;

@@ -1,7 +1,7 @@
 /**
- * Simulates delayed messages: clients schedule, cancel and retry them while machines, disks and links fail. No message
- * may arrive early. Unless the faults destroyed committed data, each acknowledged message arrives exactly once, a
- * cancelled one never, and each job completes.
+ * Simulates delayed messages: clients schedule, cancel and retry them while machines, disks and network links fail. No
+ * message may arrive early. Unless the faults destroyed committed data, each acknowledged message must arrive exactly
+ * once, a cancelled message must never arrive, and each job must complete.
  */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { schedulerRecordSerde } from '../../../src/broker/scheduler/records.ts';
@@ -34,7 +34,7 @@ const CALM_MS = 120_000;
 
 interface Scheduled {
   readonly dueMs: number;
-  /** Undefined if the outcome of the last request is unknown. */
+  /** How many times the message must arrive. Undefined if the outcome of the last request for it is unknown. */
   expected: 0 | 1 | undefined;
 }
 

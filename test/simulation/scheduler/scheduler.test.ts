@@ -1,4 +1,7 @@
-/** Simulated histories of delayed messages. `npm run test:simulation -- scheduler --seeds 500` checks that many seeds. */
+/**
+ * Runs randomized simulations of delayed messages. Use `npm run test:simulation -- scheduler --seeds 500` to check that
+ * many seeds.
+ */
 import { expect, it } from 'vitest';
 import { seeds } from '../../support/long.ts';
 import { catchBug } from '../planted-bug.ts';

@@ -1,4 +1,7 @@
-/** Delayed messages on two brokers: producers that do not wait, clock jumps, quotas and lateness. */
+/**
+ * Tests delayed messages on two brokers: producers that do not wait for a response, clock jumps, quotas and delivery
+ * latency.
+ */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { allBatches, records } from '../../../protocol/records/batch.ts';
@@ -26,32 +29,35 @@ it.each([0, 1, -1])('a record that is scheduled with acks=%i and a timeout of 0 
 
 it.each([
   { skewMs: DAY_MS, deliveredWithinMs: 2000 },
-  // The correction is a forward jump, so it starts the grace period.
+  // Correcting the clock makes it jump forward, which starts the grace period.
   { skewMs: -DAY_MS, deliveredWithinMs: GRACE_MS + 2000 },
-])("nothing is early or lost if the scheduler's clock jumps by $skewMs ms", async ({ skewMs, deliveredWithinMs }) => {
-  const world = await ObservedCluster.start([1, 2], { ...SETTINGS, 'samsa.clock.jump.grace.ms': String(GRACE_MS) });
-  const producer = new Producer(world.client);
-  const { clock } = world.client.ports;
-  await world.finish(
-    producer.send('orders', [
-      { value: 'delay', delayMs: 10_000 },
-      { value: 'time', at: clock.now() + 10_000 },
-    ]),
-  );
-  const { machine } = world.nodes.find(({ broker }) =>
-    [...broker.replicas.all()].some(
-      ({ name, isLeader, log }) => name.startsWith('__scheduled_messages') && isLeader && log.logEndOffset > 0,
-    ),
-  )!;
-  machine.clockSkewMs = skewMs;
-  await world.run(9000);
-  expect(world.log(1).logEndOffset).toBe(0);
-  machine.clockSkewMs = 0;
-  await world.run(500);
-  expect(world.log(1).logEndOffset).toBe(0);
-  await world.run(deliveredWithinMs);
-  expect(world.log(1).logEndOffset).toBe(2);
-});
+])(
+  "no message is delivered early or lost if the scheduler's clock jumps by $skewMs ms",
+  async ({ skewMs, deliveredWithinMs }) => {
+    const world = await ObservedCluster.start([1, 2], { ...SETTINGS, 'samsa.clock.jump.grace.ms': String(GRACE_MS) });
+    const producer = new Producer(world.client);
+    const { clock } = world.client.ports;
+    await world.finish(
+      producer.send('orders', [
+        { value: 'delay', delayMs: 10_000 },
+        { value: 'time', at: clock.now() + 10_000 },
+      ]),
+    );
+    const { machine } = world.nodes.find(({ broker }) =>
+      [...broker.replicas.all()].some(
+        ({ name, isLeader, log }) => name.startsWith('__scheduled_messages') && isLeader && log.logEndOffset > 0,
+      ),
+    )!;
+    machine.clockSkewMs = skewMs;
+    await world.run(9000);
+    expect(world.log(1).logEndOffset).toBe(0);
+    machine.clockSkewMs = 0;
+    await world.run(500);
+    expect(world.log(1).logEndOffset).toBe(0);
+    await world.run(deliveredWithinMs);
+    expect(world.log(1).logEndOffset).toBe(2);
+  },
+);
 
 it('brokers are exempt from client quotas when they store and deliver messages', async () => {
   const world = await ObservedCluster.start([1, 2], SETTINGS);
@@ -71,7 +77,7 @@ it('brokers are exempt from client quotas when they store and deliver messages',
   expect(await world.metric('samsa_scheduler_delivered_total')).toBe(12);
 });
 
-it('a steady stream of due messages is delivered in few batches, and on time', async () => {
+it('a steady stream of due messages is delivered on time, in a small number of batches', async () => {
   const world = await ObservedCluster.start([1, 2], SETTINGS);
   const firstMs = world.client.ports.clock.now() + 3000;
   const messages = Array.from({ length: 1000 }, (_, n) => ({ value: 'v', at: firstMs + n }));

@@ -1,4 +1,7 @@
-/** Maps excused partition losses to the share group anomalies that they can cause. */
+/**
+ * Works out which share group anomalies can be explained by the partition data losses that the simulation accepts as
+ * unavoidable.
+ */
 import { records } from '../../../protocol/records/batch.ts';
 import { shareRecordSerde } from '../../../src/broker/coordinator/share/share-records.ts';
 import type { TroubledCluster } from '../cluster/troubled-cluster.ts';

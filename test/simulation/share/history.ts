@@ -1,4 +1,6 @@
-/** What the workers of a share group observed, and the guarantees that the group must uphold. */
+/**
+ * Records what the workers of a share group observed, and checks it against the guarantees that the group must uphold.
+ */
 import { Violation } from '../../broker/raft/simulation/safety.ts';
 
 /** A record acquired by a worker. Times are measured at the worker. */
@@ -13,7 +15,10 @@ export interface Hold {
   readonly leaderEpoch: number;
   /** The earliest time at which the lock can expire. */
   lockedUntilMs: number;
-  /** The worker provably held the lock until this time: a later request found its session in the same leader epoch. */
+  /**
+   * The worker is known to have held the lock until this time, because a later request found the worker's session still
+   * open in the same leader epoch.
+   */
   provenUntilMs: number;
   /** An accept or reject acknowledgement for which the broker returned no error. */
   ending?: 'accept' | 'reject' | undefined;
@@ -26,9 +31,11 @@ export interface DeadLetter {
   readonly deliveryCount: number;
 }
 
-/** What power failures have removed from all replicas. Records are given as `partition:offset`. */
+/**
+ * Describes the data that power failures have removed from all replicas. Records are identified as `partition:offset`.
+ */
 export interface Excuses {
-  /** Whether the record was lost, so that another record may have its offset. */
+  /** Whether the record was lost, in which case another record may now have the same offset. */
   isLost(record: string): boolean;
   /** Whether the persisted state that marked the record as finished was lost. */
   hasLostState(record: string, confirmedMs: number): boolean;

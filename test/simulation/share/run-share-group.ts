@@ -1,6 +1,6 @@
 /**
- * Simulates a share group: a producer and workers use a cluster while machines, disks and links fail. Then all faults
- * are cleared, except for one worker that freezes, and the group must finish every record.
+ * Simulates a share group: a producer and several workers use a cluster while machines, disks and network links fail.
+ * All faults are then cleared, except that one worker freezes, and the group must still finish processing every record.
  */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { type RecordHeader, records } from '../../../protocol/records/batch.ts';
@@ -222,7 +222,7 @@ async function prepare(): Promise<NonNullable<typeof prepared>> {
       await world.finish(client.retrying(initialize));
     }
   }
-  // The last brokers to stop can no longer reach a controller.
+  // Ignore shutdown errors, because the last brokers to stop can no longer reach a controller.
   await world.finish(Promise.all(world.nodes.map(({ broker }) => broker.stop().catch(() => {}))));
   return { topicId, disks: new Map(world.nodes.map(({ id, machine }) => [id, machine.disk])) };
 }

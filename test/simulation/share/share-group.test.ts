@@ -1,4 +1,7 @@
-/** Simulated histories of share groups. `npm run test:simulation -- queues --seeds 5000` checks that many seeds. */
+/**
+ * Runs randomized simulations of share groups. Use `npm run test:simulation -- queues --seeds 5000` to check that many
+ * seeds.
+ */
 import { describe, expect, it } from 'vitest';
 import { seeds } from '../../support/long.ts';
 import { catchBug } from '../planted-bug.ts';

@@ -75,15 +75,15 @@ export class Worker {
   }
 
   /**
-   * Acquires records, then neither acknowledges them nor closes its connection. Resolves with them, as
-   * `partition:offset`.
+   * Acquires records, and then neither acknowledges them nor closes the connection. Resolves with the acquired records,
+   * as `partition:offset`.
    */
   async freeze(partition: number): Promise<string[]> {
     const fetched = await (await this.#open(this.#client, partition))?.member.fetch({ maxWaitMs: 500 });
     return fetched === undefined ? [] : deliveredBy(fetched).map((each) => `${each.partition}:${each.offset}`);
   }
 
-  /** Connects to any broker that believes it is the leader, even a stale one. */
+  /** Connects to any broker that believes it is the leader, even if it has already been replaced. */
   async #open(connections: Cluster, partition: number): Promise<Session | undefined> {
     const { world, groupId, topicId } = this.#options;
     const leads = ({ broker }: Node, each: number) => broker.replicas.find(TOPIC, each)?.isLeader === true;

@@ -1,4 +1,7 @@
-/** Bit rot is found before an upload, by reads and by the scrub, and repaired from another copy (ADR 0087). */
+/**
+ * Checks that bit rot is detected before an upload, by reads and by the background scrub, and is repaired from another
+ * copy (ADR 0087).
+ */
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -8,7 +11,7 @@ import { reassign } from '../../support/reassign.ts';
 import type { Node } from '../broker-cluster.ts';
 import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
-/** Holds four batches of equal size. */
+/** The first segment, which holds four batches of equal size. */
 const SEGMENT = '/data/orders-0/00000000000000000000.log';
 const KEEP_LOCAL = { 'local.retention.bytes': '-1' };
 const NOT_TIERED = { 'remote.storage.enable': 'false', 'local.retention.bytes': '-2' };
@@ -24,14 +27,17 @@ const inValue =
 
 const bytesOn = ({ machine }: Node): Buffer => Buffer.from(machine.disk.startup.readFile(SEGMENT)!);
 
-/** Changes the first segment while the broker runs. */
+/** Corrupts the first segment on disk while the broker is running. */
 async function rot(world: TieredCluster, node: Node, change: Rot): Promise<void> {
   const bytes = bytesOn(node);
   change(bytes, bytes.length / 4);
   await world.within(node.machine.disk.writeFile(SEGMENT, bytes, { sync: true }));
 }
 
-/** Otherwise, a broker serves its recent records from memory, where they are intact. */
+/**
+ * Restarts the brokers to empty their caches. Otherwise a broker would serve recent records from memory, where they are
+ * still intact.
+ */
 async function emptyCaches(world: TieredCluster): Promise<void> {
   for (const node of [...world.nodes]) {
     world.restart(node);
@@ -39,7 +45,7 @@ async function emptyCaches(world: TieredCluster): Promise<void> {
   }
 }
 
-/** Writes one batch for each letter, which is its key. */
+/** Writes one batch for each letter in `keys`, with that letter as the record key. */
 async function writeKeys(world: TieredCluster, keys: string): Promise<void> {
   for (const key of keys) {
     const record = { key: Buffer.from(key), value: Buffer.alloc(200), timestamp: Math.floor(world.time.now()) };
@@ -236,7 +242,7 @@ describe('the scrub', () => {
     expect(await world.metric('samsa_log_corrupt_segments')).toBe(2);
   });
 
-  it('rejects a valid batch from another leader epoch', async () => {
+  it('does not repair a batch with a valid batch from a different leader epoch', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
     await world.write(6);
     await emptyCaches(world);
@@ -281,7 +287,7 @@ describe('the scrub', () => {
       return (await world.metric('samsa_log_scrubbed_bytes_total')) / length;
     };
     expect(await scrubbedAfter(9 * MINUTE_MS)).toBe(0);
-    // A segment takes 54 seconds.
+    // At this rate limit, scrubbing one segment takes 54 seconds.
     expect(await scrubbedAfter(1.5 * MINUTE_MS)).toBe(1);
     expect(await scrubbedAfter(20 * MINUTE_MS)).toBe(4);
   });

@@ -9,10 +9,10 @@ import { TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 /** The size of a batch from `write`. */
 const BATCH_BYTES = 270;
-/** Segments of 16 batches, with an index entry for every second one. */
+/** Topic configs for segments of 16 batches, with an index entry for every second batch. */
 const INDEXED = { 'internal.segment.bytes': String(16 * BATCH_BYTES), 'index.interval.bytes': '300' };
 
-/** Makes uploads record no index checksums, like those of Apache Kafka. */
+/** Makes uploads omit the index checksums, as uploads by Apache Kafka do. */
 function withoutChecksums(): void {
   const { record } = MetadataTopic.prototype;
   const spy = vi.spyOn(MetadataTopic.prototype, 'record');

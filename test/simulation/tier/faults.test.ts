@@ -115,7 +115,7 @@ describe('the objects of a deleted topic are deleted', () => {
     expect(world.store.objects.size).toBe(0);
   });
 
-  it.each([9, 7, 1])('even if the broker crashes with %i of them left', async (left) => {
+  it.each([9, 7, 1])('even if the broker crashes while %i of them remain', async (left) => {
     const world = await TieredCluster.start({ settings: { [GRACE]: '0' } });
     await world.write(13);
     await world.tiered();
@@ -173,7 +173,7 @@ it('a broker with no store configured reports the problem, and keeps serving its
   expect(await (await restarted(without, 3, TIER_SETTINGS)).readAll()).toEqual(first.written[0]);
 });
 
-it('a foreign record in the remote log metadata topic does not stop tiering', async () => {
+it('an unrelated record in the remote log metadata topic does not stop tiering', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();

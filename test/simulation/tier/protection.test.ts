@@ -31,7 +31,7 @@ it('a tiered topic keeps its records when compaction becomes the broker default'
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('partitions cannot be added to the remote log metadata topic, since its records would no longer be found', async () => {
+it('partitions cannot be added to the remote log metadata topic, because its existing records could then no longer be found', async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();
@@ -105,7 +105,8 @@ it('a corrupt segment is not uploaded while the replica with the intact records 
   await damage(world, damaged.machine, `${FIRST_SEGMENT}.log`, (bytes) => bytes.fill(0, 400, 410));
   world.crash(damaged.machine, false);
   await world.run(MINUTE_MS);
-  // The controller waits for the intact replica (ADR 0089), so only an operator can make the damaged one the leader.
+  // The controller waits for the intact replica (ADR 0089), so the damaged replica can become leader only through an
+  // election forced by an operator.
   expect(world.registration().leader).toBe(-1);
   await world.within(electLeaders(world.client, 'unclean', [{ topic: TOPIC, partition: 0 }]));
   await world.run(1000);

@@ -1,4 +1,4 @@
-/** Remote records are read the same way as local records. */
+/** Checks that records in remote storage can be read in the same way as local records. */
 
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { EARLIEST_TIMESTAMP } from '../../../protocol/constants.ts';
@@ -78,7 +78,7 @@ it('a fetch returns local records without waiting for the store, even if another
   expect((await world.fetch([0, 0])).map(({ values }) => values.length)).toEqual([0, 1]);
 });
 
-it('a fetch that has remote records does not discard them to wait for more bytes', async () => {
+it('a fetch that has already read remote records does not discard them in order to wait for more bytes', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();
@@ -166,7 +166,8 @@ it('remote reads use at most half of the fetch memory, and release it', async ()
   for (const partition of partitions) await world.tiered(partition);
   world.store.faults.latencyMs = 1000;
   await world.fetch(partitions.map(() => 0));
-  // Three reads of 1,000 bytes each. The memory for a fourth is left for other clients.
+  // Three reads of 1,000 bytes each are in progress. A fourth does not start, so that the remaining memory is left for
+  // other clients.
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(3000);
   await world.run(20_000);
   expect(await world.metric('samsa_network_fetched_bytes')).toBe(0);

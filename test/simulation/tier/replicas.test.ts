@@ -36,7 +36,7 @@ it.each([
   { isLastTiered: false, begins: 8 },
   { isLastTiered: true, begins: 16 },
 ])(
-  'a new replica starts after the tiered records, and restores their producer state: %o',
+  'a new replica starts its local log after the tiered records, and restores the producer state from them: %o',
   async ({ isLastTiered, begins }) => {
     const world = await TieredCluster.start({
       brokers: 2,
@@ -84,7 +84,7 @@ it('a new replica recovers from a leader election in the remote log metadata top
   await world.until('the new replica is in sync', () => world.registration().isr.length === 2, 10_000);
 });
 
-it('a reassignment to a broker that cannot read the store is cancelled with a reason', async () => {
+it('a reassignment to a broker that cannot read remote storage is cancelled, and the reason is reported', async () => {
   const world = await TieredCluster.start({ brokers: 2 });
   await moveTo(world, [1]);
   await world.write(5);
@@ -126,7 +126,8 @@ it('segments with an open transaction stay local, and remote reads report the tr
     buildEndTxnMarker({ type: 'abort', producerId: 7, producerEpoch: 0, coordinatorEpoch: 0, timestamp }),
     'coordinator',
   );
-  // Check with the marker in the active segment, and again once it is in the store.
+  // Run the check twice: with the transaction marker in the active segment, and again once the marker is in remote
+  // storage.
   for (const more of [0, 8]) {
     await world.write(more);
     await world.tiered();

@@ -1,6 +1,6 @@
 /**
- * Simulates a cluster with tiered topics. Segments are tiny and are deleted locally right after upload, and the store
- * fails too.
+ * Simulates a cluster with tiered topics. Segments are tiny and are deleted from the local disk right after they are
+ * uploaded. Faults are also injected into the remote store.
  */
 import { batches, records } from '../../../protocol/records/batch.ts';
 import { decodeRemoteRecord, type SegmentState } from '../../../src/broker/tier/metadata/records.ts';
@@ -115,7 +115,10 @@ function storedBefore(
   return { bytes, nextOffset };
 }
 
-/** Sealed segments still on leaders' disks, copies that are neither finished nor abandoned, and orphaned objects. */
+/**
+ * Lists the unfinished tiering work: sealed segments that are still on leaders' disks, copies that are neither finished
+ * nor abandoned, and orphaned objects.
+ */
 function unfinished(world: BrokerCluster): string[] {
   const found: string[] = [];
   const states = new Map<string, SegmentState>();

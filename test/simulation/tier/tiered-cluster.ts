@@ -31,7 +31,10 @@ const QUIET = {
   'replica.fetch.wait.max.ms': '20000',
   'log.retention.check.interval.ms': '30000',
 };
-/** A segment holds four records from `write`. Only the active segment stays local. */
+/**
+ * Topic configs under which a segment holds four records from `write`, and only the active segment stays on the local
+ * disk.
+ */
 const SMALL_SEGMENTS = { 'internal.segment.bytes': '1100', 'local.retention.bytes': '1' };
 
 type Settings = Readonly<Record<string, string>>;
@@ -156,7 +159,7 @@ export class TieredCluster extends BrokerCluster {
     return found;
   }
 
-  /** ListOffsets for partition 0. */
+  /** Looks up an offset in partition 0 with a ListOffsets request. */
   async offset(timestamp: number): Promise<number> {
     const { client } = this;
     const place = { topic: TOPIC, partition: 0 };

@@ -1,4 +1,7 @@
-/** `npm run test:simulation -- tiered --seeds 10000` checks more histories. */
+/**
+ * Runs randomized simulations of a cluster with tiered topics. Use `npm run test:simulation -- tiered --seeds 10000` to
+ * check more seeds.
+ */
 import { describe, it } from 'vitest';
 import { catchBug } from '../planted-bug.ts';
 import { forSeeds, overSeeds } from '../seeds.ts';

@@ -28,7 +28,7 @@ const A = transaction('A', [write('a1', 0, 1), write('a2', 1, 3)]);
 const B = transaction('B', [write('b1', 3, 5)], { outcome: 'aborted', commitAt: NEVER });
 const C = transaction('C', [write('c1', 5, 7), write('c2', 0, 9, { partition: 'p-1' })], { outcome: 'unknown' });
 const TRANSACTIONS = [A, B, C];
-/** The final reads if transaction C was committed. */
+/** The reads expected at the end of the run if transaction C was committed. */
 const IN_THE_END = [read({ 0: 'a1', 1: 'a2', 5: 'c1' }), read({ 0: 'c2' }, { partition: 'p-1' })];
 
 it('accepts a history in which readers see exactly the committed writes', () => {
@@ -138,7 +138,7 @@ it('detects messages that were copied twice, not at all, or out of order', () =>
   ]);
 });
 
-describe('with an excused loss of a2 at p-0:1 and of a marker at p-0:2', () => {
+describe('when record a2 at p-0:1 and a marker at p-0:2 were unavoidably lost', () => {
   const lost = [
     { partition: 'p-0', offset: 1, value: 'a2' },
     { partition: 'p-0', offset: 2, value: undefined },
@@ -181,7 +181,7 @@ it.each([
   ['a non-transactional producer', 'plain#3', 60, false],
   ['an earlier producer, whose record was replaced', 'copier.0#0', 1, false],
 ])(
-  'excuses a write acknowledged at an occupied offset only if the producer epoch was reused: %s',
+  'tolerates a write that was acknowledged at an already used offset only if the producer epoch was reused: %s',
   (_, name, sentAt, isDeduplicated) => {
     const transactions = [transaction('copier.1#0', [write('a', 0, 10)]), transaction(name, [write('b', 0, sentAt)])];
     const expected = isDeduplicated ? [{ partition: 'p-0', offset: 0, value: 'b' }] : [];

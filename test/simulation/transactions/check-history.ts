@@ -4,7 +4,7 @@ import type { History, LostRecord, Read, Transaction, Write } from './history.ts
 
 interface Written {
   readonly write: Write;
-  /** The position among the transaction's writes. */
+  /** The position of this write among the writes of its transaction. */
   readonly index: number;
   readonly transaction: Transaction;
 }
@@ -12,12 +12,15 @@ interface Written {
 /** The committed messages of each partition: offset → value, in offset order. */
 type Contents = ReadonlyMap<string, ReadonlyMap<number, string>>;
 
-/** Whether the loss of this record is excused. */
+/** Returns whether this record is one of those whose loss the simulation accepts as unavoidable. */
 type IsLost = (partition: string, offset: number, value: string | undefined) => boolean;
 
 const NONE_LOST: IsLost = () => false;
 
-/** All violated guarantees, as messages prefixed with their kind: lost write, aborted read, torn transaction, etc. */
+/**
+ * Returns one message for each violation of a guarantee. Each message starts with the kind of violation, such as "lost
+ * write", "aborted read" or "torn transaction".
+ */
 export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: History): string[] {
   const written = writtenIn(transactions);
   const contents = contentsOf(finalReads);
@@ -31,9 +34,9 @@ export function faultsOf({ transactions, reads, finalReads, copiedPartitions }: 
 }
 
 /**
- * The anomalies seen by read_uncommitted readers. They receive every fully replicated record, including those of
- * aborted and open transactions. Neither these records nor writes acknowledged with acks=all may ever change.
- * @param lost the only records that may be missing
+ * Returns the anomalies seen by read_uncommitted readers. Such readers receive every fully replicated record, including
+ * those of aborted and open transactions. Neither these records nor writes acknowledged with acks=all may ever change.
+ * @param lost the only records that are allowed to be missing
  */
 export function changesOf(
   reads: readonly Read[],
@@ -44,7 +47,7 @@ export function changesOf(
   const contents = contentsOf(finalReads);
   const isLost: IsLost = (partition, offset, value) =>
     lost.some((each) => each.partition === partition && each.offset === offset && each.value === value);
-  // Writes with acks=1 have an unknown outcome.
+  // Skip writes whose outcome is unknown, which includes those made with acks=1.
   const missing = transactions
     .flatMap(({ writes, outcome }) => (outcome === 'unknown' ? [] : writes))
     .filter(({ partition, offset, value }) => offset >= 0 && contents.get(partition)?.get(offset) !== value)
@@ -58,8 +61,9 @@ export function changesOf(
 }
 
 /**
- * Writes that were wrongly deduplicated against an earlier producer with the same transactional ID. A coordinator that
- * has lost its latest records reuses a producer epoch, and the leader then mistakes the first batch for a retry.
+ * Returns the writes that were wrongly dropped as duplicates of writes from an earlier producer with the same
+ * transactional ID. This happens when a coordinator that has lost its latest records reuses a producer epoch, and the
+ * leader then mistakes the new producer's first batch for a retry.
  */
 export function deduplicatedWrites(finalReads: readonly Read[], transactions: readonly Transaction[]): LostRecord[] {
   const contents = contentsOf(finalReads);
@@ -74,7 +78,10 @@ export function deduplicatedWrites(finalReads: readonly Read[], transactions: re
   });
 }
 
-/** Throws a `Violation` with the first fault of each kind. One bug often breaks several guarantees. */
+/**
+ * If there are any faults, throws a `Violation` that lists the first fault of each kind, because one bug often breaks
+ * several guarantees.
+ */
 export function throwIfAny(faults: readonly string[]): void {
   const byKind = new Map(faults.toReversed().map((fault) => [fault.split(':')[0], fault]));
   if (byKind.size > 0) throw new Violation([...byKind.values()].join('; '));
@@ -138,7 +145,7 @@ function readFaults(
   }
   for (let offset = from; offset < next; offset++) {
     const value = committed?.get(offset);
-    // The reader may have skipped a marker at this offset that was later lost.
+    // Tolerate the gap if this offset held a transaction marker that the reader skipped and that was later lost.
     if (value !== undefined && !seen.has(offset) && !isLost(partition, offset, undefined)) {
       faults.push(`lost write: ${reader} passed ${partition}:${offset} without ${value}`);
     }
@@ -170,7 +177,10 @@ function placeFaults(contents: Contents, written: ReadonlyMap<string, Written>, 
   return faults;
 }
 
-/** All writes of a committed transaction are present. If the outcome is unknown, either all or none are. */
+/**
+ * Checks that all writes of a committed transaction are present. If the outcome of a transaction is unknown, either all
+ * of its writes or none of them must be present.
+ */
 function transactionFaults(transactions: readonly Transaction[], contents: Contents): string[] {
   const values = new Set([...contents.values()].flatMap((messages) => [...messages.values()]));
   return transactions.flatMap(({ name, writes, outcome }) => {
@@ -183,8 +193,8 @@ function transactionFaults(transactions: readonly Transaction[], contents: Conte
 }
 
 /**
- * A transaction's writes keep their order in each partition. A write sent after another was acknowledged must follow
- * it.
+ * Checks that the writes of a transaction keep their order within each partition, and that a write sent after another
+ * one was acknowledged comes later in the log.
  */
 function orderFaults(contents: Contents, written: ReadonlyMap<string, Written>): string[] {
   const faults: string[] = [];
@@ -208,8 +218,8 @@ function orderFaults(contents: Contents, written: ReadonlyMap<string, Written>):
 }
 
 /**
- * Each message in `partition` has exactly one committed copy. Copies within a partition keep the order of their
- * originals.
+ * Checks that each message in `partition` has exactly one committed copy, and that the copies within a partition are in
+ * the same order as their originals.
  */
 function copyFaults(partition: string, contents: Contents, written: ReadonlyMap<string, Written>): string[] {
   const faults: string[] = [];

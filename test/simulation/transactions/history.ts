@@ -1,14 +1,14 @@
 /**
- * What transactional clients did and observed. The events of a history are numbered sequentially, and fields that end
- * in `At` hold these numbers.
+ * A history records what transactional clients did and observed. Its events are numbered sequentially, and fields whose
+ * names end in `At` hold these event numbers.
  */
 
 export interface Write {
-  /** Unique in the history. */
+  /** No other write in the history has the same value. */
   readonly value: string;
   /** Formatted as `topic-partition`. */
   readonly partition: string;
-  /** The value that was read and transformed into this one, in consume-transform-produce. */
+  /** For a write made in a consume-transform-produce loop, the consumed value from which this one was derived. */
   readonly copyOf: string | undefined;
   readonly sentAt: number;
   /** Infinity if never acknowledged. */
@@ -40,7 +40,7 @@ export interface Read {
   readonly respondedAt: number;
 }
 
-/** A committed record whose loss is excused. */
+/** A committed record whose loss the simulation accepts as unavoidable. */
 export interface LostRecord {
   readonly partition: string;
   readonly offset: number;
@@ -53,6 +53,6 @@ export interface History {
   readonly reads: readonly Read[];
   /** A full read of each partition, taken after all transactions completed. */
   readonly finalReads: readonly Read[];
-  /** Partitions whose messages had to be copied exactly once each, and in order. */
+  /** The partitions whose messages must each have been copied exactly once, in order. */
   readonly copiedPartitions: readonly string[];
 }

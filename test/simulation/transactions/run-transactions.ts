@@ -1,6 +1,6 @@
 /**
- * Simulates transactional producers, zombies, copiers and readers against brokers that are killed, lose power and lose
- * connections. Brokers flush before they respond.
+ * Simulates transactional producers (including zombies), consume-transform-produce clients and readers while the
+ * brokers are killed, lose power and lose connections. The brokers flush before they respond.
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
@@ -23,7 +23,7 @@ const SETTINGS = {
   'log.cleaner.backoff.ms': '500',
   'log.cleaner.min.cleanable.ratio': '0.01',
 };
-/** Two broker configs. The second expires idle producers quickly. */
+/** The two broker configurations to test. In the second, idle producers expire quickly. */
 const CONFIGS = [
   brokerConfig(SETTINGS),
   brokerConfig({
@@ -56,7 +56,7 @@ export interface TransactionsRun {
   readonly outcomes: Readonly<Record<Outcome, number>>;
 }
 
-/** Runs a history on one broker. Throws a `Violation` if a guarantee is broken. */
+/** Runs the simulation on a single broker. Throws a `Violation` if a guarantee is broken. */
 export async function runTransactions(seed: number): Promise<TransactionsRun> {
   const world = new OneBroker(seed, [1, 1000]);
   await world.boot(world.pick(CONFIGS)!);
@@ -64,7 +64,10 @@ export async function runTransactions(seed: number): Promise<TransactionsRun> {
   return runClients(world, () => (world.chance(0.2) ? world.restart() : world.trouble()));
 }
 
-/** Runs a history on one broker that crashes several times, mostly by losing power, also during recovery. */
+/**
+ * Runs the simulation on a single broker that crashes several times, mostly by losing power. Crashes can also happen
+ * during recovery.
+ */
 export async function runPowerCuts(seed: number): Promise<TransactionsRun> {
   const world = new OneBroker(seed, [1, 100]);
   await world.boot(CONFIGS[0]);
@@ -72,7 +75,7 @@ export async function runPowerCuts(seed: number): Promise<TransactionsRun> {
   return runClients(world, () => world.crash(world.machine, world.chance(0.8)), [20, 800]);
 }
 
-/** Runs a history on three brokers, which exchange markers and transaction verification requests. */
+/** Runs the simulation on three brokers, which send each other transaction markers and verification requests. */
 export async function runTransactionsOnThree(seed: number): Promise<TransactionsRun> {
   const world = new BrokerCluster(seed, [1, 3000]);
   await world.boot([1, 2, 3], [1], { ...SETTINGS, ...UNREPLICATED });

@@ -1,6 +1,7 @@
 /**
- * Transactional clients that write, read and copy messages as carelessly as possible: they abort, pause until the
- * transaction times out, abandon requests that arrive later, and start successors while still running (zombies).
+ * Transactional clients that write, read and copy messages as carelessly as possible. They abort transactions, pause
+ * until a transaction times out, give up on requests that still reach the broker afterwards, and start a replacement
+ * producer while the old one is still running as a zombie.
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -35,7 +36,10 @@ export interface ClientsOptions {
   readonly recorder: Recorder;
   /** Writers write to these partitions, and copiers read them. */
   readonly written: readonly TopicPartition[];
-  /** A message is copied to the partition of this topic that has the same index. */
+  /**
+   * The topic that messages are copied to. Each copy goes to the partition with the same number as its source
+   * partition.
+   */
   readonly copyTopic: string;
 }
 
@@ -131,7 +135,10 @@ export class TransactionClients {
     }
   }
 
-  /** Starts a new producer whenever the current one cannot continue, and sometimes while it is still running. */
+  /**
+   * Runs a series of producers with the same transactional ID. A new producer starts whenever the current one cannot
+   * continue, and sometimes while the current one is still running.
+   */
   async #inLives(
     transactionalId: string,
     isOver: () => boolean,
@@ -189,7 +196,7 @@ export class TransactionClients {
       }
       // As in Kafka's clients, the transaction ends only after the last response, even if it is aborted.
       for (const failure of await Promise.all(failures)) if (failure !== undefined) throw failure;
-      // Occasionally pause, so that a successor can begin its own transaction.
+      // Occasionally pause, to give a replacement producer time to begin its own transaction.
       if (world.chance(0.1)) await this.#pause(1000);
       // Occasionally crash a machine while the outcome is being persisted or the markers are in flight.
       if (world.chance(0.03)) world.time.after(world.between([0, 15]), () => world.crash(world.pick(world.machines)!));
@@ -252,7 +259,7 @@ export class TransactionClients {
     return world.sleep(world.between([0, longestMs]));
   }
 
-  /** Broker and connection errors are expected in the simulation. Any other error fails it. */
+  /** Broker and connection errors are expected here. Any other error fails the simulation. */
   #expect(failure: unknown, name: string): void {
     const { world } = this.#options;
     if (failure instanceof KafkaError || failure instanceof ConnectionError) world.tell(`${name}: ${failure.message}`);

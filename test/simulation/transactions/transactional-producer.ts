@@ -1,7 +1,7 @@
 /**
- * A transactional producer that mimics Kafka's clients. Clients before 4.0 (transaction.version 1) add each partition
- * to the transaction themselves. For newer clients the leader does that, and every transaction has its own epoch
- * (KIP-890).
+ * A transactional producer that mimics Kafka's clients. Clients older than 4.0 (transaction.version 1) add each
+ * partition to the transaction themselves. With newer clients, the partition leader adds it, and every transaction has
+ * its own producer epoch (KIP-890).
  */
 import { ErrorCode, type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -33,7 +33,10 @@ const ADD_PARTITIONS_VERSION = 3;
 /** Later InitProducerId versions are for two-phase commit. */
 const INIT_PRODUCER_ID_VERSION = 5;
 
-/** EndTxn errors that mean the request had no effect. After any other error, the transaction may be completing. */
+/**
+ * The EndTxn errors that mean the request had no effect. After any other error, the coordinator may already be
+ * completing the transaction.
+ */
 const WITHOUT_EFFECT: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'CONCURRENT_TRANSACTIONS',
   'COORDINATOR_LOAD_IN_PROGRESS',
@@ -50,7 +53,10 @@ interface BatchInFlight {
   readonly baseSequence: number;
 }
 
-/** After a failure, call `abort`. If that fails too, create a new producer. */
+/**
+ * A transactional producer for simulations. If an operation fails, call `abort`. If that also fails, create a new
+ * producer.
+ */
 export class TransactionalProducer {
   readonly #cluster: Cluster;
   readonly #options: ProducerOptions;
@@ -63,7 +69,7 @@ export class TransactionalProducer {
   /** The latest pending update of `#added`. Partitions are added sequentially, so that batches keep their order. */
   #adding: Promise<void> = Promise.resolve();
   readonly #inFlight = new Set<BatchInFlight>();
-  /** Whether a batch may still arrive after the producer has abandoned it. */
+  /** Whether a batch that the producer has given up on may still reach the broker. */
   #isUnsettled = false;
 
   constructor(cluster: Cluster, options: ProducerOptions) {
@@ -80,7 +86,7 @@ export class TransactionalProducer {
 
   /**
    * Writes a batch and resolves with its base offset. Several batches can be in flight at once.
-   * @param lateByMs delays the request by this long, so that it arrives after the producer has abandoned it
+   * @param lateByMs how long to delay the request, so that it reaches the broker after the producer has given up on it
    */
   async send(place: TopicPartition, values: readonly string[], lateByMs?: number): Promise<number> {
     const { clock } = this.#cluster.ports;

@@ -1,6 +1,6 @@
 /**
- * Simulated transaction histories. `npm run test:simulation -- transactions --seeds 10000` checks that many seeds, and
- * `-- transactions --seed 7` replays one and prints its events.
+ * Runs randomized simulations of transactions. Use `npm run test:simulation -- transactions --seeds 10000` to check
+ * that many seeds, or `-- transactions --seed 7` to replay one seed and print its events.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';

@@ -13,7 +13,9 @@ import { controllerListenerNames } from '../listener-config.ts';
 import { type SaslConfig, saslConfig } from './sasl-config.ts';
 
 const NAME = 'http';
-/** The listener name under which the HTTPS certificate is configured. Users cannot be defined under it. */
+/**
+ * The listener name used in the config keys for the HTTPS certificate. Users cannot be defined for this listener name.
+ */
 const TLS_LISTENER_NAME = 'https';
 
 export interface HttpAuthentication {
@@ -62,7 +64,7 @@ export function httpAuthentication(
     .filter(({ name }) => isOnlyController || !controllerNames.includes(name))
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)));
   const saslListeners = forClients.filter(({ sasl }) => sasl !== undefined);
-  // Avoid the inter-broker listener if possible, since its users are brokers.
+  // Prefer a listener other than the inter-broker listener, whose accounts belong to brokers and not to people.
   const chosen = saslListeners.find(({ name }) => name !== interBrokerListenerName) ?? saslListeners[0];
   if (chosen?.sasl !== undefined) return { mechanisms: chosen.sasl.mechanisms, acceptsCertificates: false };
   if (method === 'BASIC') return { mechanisms: SCRAM_USERS, acceptsCertificates: false };

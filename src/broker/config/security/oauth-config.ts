@@ -9,7 +9,7 @@ import { prefixedValue } from '../../../common/config/listener-values.ts';
 import type { Settings } from '../../../common/config/settings.ts';
 
 interface Claims {
-  /** The claim that names the user. */
+  /** The token claim that contains the username. */
   readonly subjectClaim: string;
   readonly scopeClaim: string;
   readonly clockSkewMs: number;
@@ -23,7 +23,7 @@ export interface SignedTokens extends Claims {
   readonly jaasOptions: ReadonlyMap<string, string>;
   readonly refreshMs: number;
   readonly retryBackoffMaxMs: number;
-  /** Null if any issuer is accepted. */
+  /** The expected token issuer, or null if any issuer is accepted. */
   readonly issuer: string | null;
   /** A token must match one of these audiences. Empty if the audience is not checked. */
   readonly audiences: readonly string[];
@@ -70,7 +70,7 @@ export function oauthConfig(
       settings.originals.has(`${prefix}sasl.server.callback.handler.class`),
     );
     if (jaas !== undefined && !wantsSigned) return unsignedTokens(jaas);
-    throw new ConfigError(`OAUTHBEARER needs the keys of your identity provider: set ${KEYS_URL}=https://…`);
+    throw new ConfigError(`OAUTHBEARER requires your identity provider's public keys: set ${KEYS_URL}=https://…`);
   }
   if (!/^(?:https?|file):/.test(keysUrl) || !URL.canParse(keysUrl)) {
     throw new ConfigError(`${KEYS_URL}=${keysUrl} is not a valid https:, http: or file: URL.`);

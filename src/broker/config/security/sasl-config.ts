@@ -1,6 +1,7 @@
 /**
  * A listener's SASL configuration. As in Kafka, `listener.name.<listener>.…` overrides the unprefixed key. PLAIN users
- * must be configured per listener and mechanism; for `connections.max.reauth.ms` this is optional.
+ * must be configured with both the listener and mechanism prefixes. For `connections.max.reauth.ms`, these prefixes are
+ * optional.
  */
 
 import { type ScramMechanismName, scramMechanisms } from '../../../../protocol/sasl/scram.ts';
@@ -20,14 +21,14 @@ export interface SaslMechanismConfig {
    * authenticate with each other.
    */
   readonly users: ReadonlyMap<string, string>;
-  /** Only for OAUTHBEARER. */
+  /** The token validation settings. Present only for the OAUTHBEARER mechanism. */
   readonly oauth?: OAuthConfig;
   /** `connections.max.reauth.ms`; 0 or less means no limit. */
   readonly maxReauthMs: number;
 }
 
 export interface SaslConfig {
-  /** Contains at least one mechanism. */
+  /** The enabled mechanisms. The list is never empty. */
   readonly mechanisms: readonly SaslMechanismConfig[];
   /** `sasl.server.max.receive.size`: the maximum request size before authentication. */
   readonly maxReceiveBytes: number;
@@ -90,7 +91,10 @@ function rejectJavaHandlers({ originals }: Settings, prefixes: readonly string[]
   throw new ConfigError(`${key}: ${originals.get(key)} is a Java class, which Samsa cannot load; remove the key.`);
 }
 
-/** Undefined if there is no JAAS entry. As in Kafka, an unprefixed `sasl.jaas.config` does not apply to listeners. */
+/**
+ * Returns the options of the mechanism's JAAS entry, or undefined if there is no entry. As in Kafka, an unprefixed
+ * `sasl.jaas.config` does not apply to listeners.
+ */
 function jaasOptions(
   { originals }: Settings,
   prefix: string,

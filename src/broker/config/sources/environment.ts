@@ -26,7 +26,10 @@ const SCRIPT_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_EXTRA_FLAGS',
   'KAFKA_SKIP_KRAFT_STORAGE_INIT',
 ]);
-/** Variables that are not configs: `samsa start`, the client commands, the executable and test wrappers read them. */
+/**
+ * Environment variables that are not broker configs. They are read by `samsa start`, the client commands, the
+ * executable and the test wrappers.
+ */
 const CLI_VARIABLES: ReadonlySet<string> = new Set([
   'SAMSA_BOOTSTRAP_SERVER',
   'SAMSA_PASSWORD',
@@ -38,7 +41,8 @@ const CLI_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_CREATE_TOPICS_SEPARATOR',
 ]);
 /**
- * Ignored variables that Kubernetes and Docker links inject into every container for a service named kafka or samsa.
+ * Matches the variables that Kubernetes and Docker links inject into every container when a service is named kafka or
+ * samsa. They are ignored.
  */
 const SERVICE_LINK = /_SERVICE_(?:HOST|PORT)(?:_\w+)?$|_PORT_\d+_(?:TCP|UDP|SCTP)(?:_(?:PROTO|PORT|ADDR))?$/;
 const SERVICE_URL = /^(?:tcp|udp|sctp):\/\//;
@@ -59,8 +63,8 @@ const STORES =
   'KAFKA_SSL_KEYSTORE_LOCATION, KAFKA_SSL_KEYSTORE_PASSWORD, KAFKA_SSL_KEY_PASSWORD, KAFKA_SSL_TRUSTSTORE_LOCATION, ' +
   'KAFKA_SSL_TRUSTSTORE_PASSWORD and KAFKA_SSL_CLIENT_AUTH';
 /**
- * Variables for features that other images have but Samsa lacks. The broker refuses to start if one is set, since the
- * user presumably relies on that feature.
+ * Variables for features that other Kafka images have but Samsa lacks. The broker refuses to start if one is set, since
+ * the user presumably relies on that feature.
  */
 const UNSUPPORTED_VARIABLES: readonly (readonly [pattern: RegExp, instead: string])[] = [
   [/^KAFKA_(?:CLIENT|INTER_BROKER|CONTROLLER|BROKER)_(?:USERS?|PASSWORDS?)(?:_FILE)?$/, USERS],

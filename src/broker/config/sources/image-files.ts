@@ -17,7 +17,10 @@ import { whyUnreadable } from '../../../common/platform/files/disk-advice.ts';
 import { OAUTH_MODULE } from '../security/oauth-config.ts';
 import { PLAIN_MODULE, SCRAM_MODULE } from '../security/sasl-config.ts';
 
-/** The usual mount point for secrets in Compose files. A variable may also contain an absolute path. */
+/**
+ * The directory where Compose files usually mount secrets. A variable can give either a file name in this directory or
+ * an absolute path.
+ */
 const SECRETS = '/etc/kafka/secrets';
 const LOGIN_CONFIG = /(?:^|\s)-Djava\.security\.auth\.login\.config==?(\S+)/g;
 
@@ -52,7 +55,10 @@ function variable(key: string): string {
   return `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`;
 }
 
-/** The mechanisms for which each login module provides users and the broker's own client credentials. */
+/**
+ * Maps each JAAS login module to the SASL mechanisms it serves. For those mechanisms, the module provides the users and
+ * the broker's own client credentials.
+ */
 const MECHANISMS = new Map([
   [PLAIN_MODULE, ['plain']],
   [OAUTH_MODULE, ['oauthbearer']],

@@ -1,4 +1,7 @@
-/** `--port` and `--http-port`. They change only a port, so the listener keeps its host and security protocol. */
+/**
+ * Applies the `--port` and `--http-port` options. They change only the port; the listener keeps its host and security
+ * protocol.
+ */
 import { ConfigError } from '../../../common/config/config-error.ts';
 import { defaultText } from '../../../common/config/settings.ts';
 import { splitList } from '../../../common/config/value.ts';
@@ -8,7 +11,10 @@ const PORT = /:\d+\/?$/;
 const nameOf = (listener: string): string => listener.split('://')[0]!.toUpperCase();
 const portOf = (listener: string): string | undefined => PORT.exec(listener)?.[0];
 
-/** Sets the port of the first client listener. Its advertised port follows, unless it was a different one. */
+/**
+ * Sets the port of the first client listener. The advertised port is updated too, unless it already differed from the
+ * listener's port.
+ */
 export function setClientPort(given: Map<string, string>, port: number): void {
   const list = (key: 'listeners' | 'advertised.listeners' | 'controller.listener.names'): string[] =>
     splitList(given.get(key) ?? defaultText(key) ?? '');

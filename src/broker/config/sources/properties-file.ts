@@ -11,7 +11,7 @@ import { splitList } from '../../../common/config/value.ts';
 
 export interface PropertiesFile {
   readonly entries: ReadonlyMap<string, string>;
-  /** Warnings about paths whose spelling depends on the encoding. */
+  /** Warnings about paths that differ depending on whether the file is decoded as Latin-1 or UTF-8. */
   readonly warnings: readonly string[];
 }
 
@@ -62,8 +62,8 @@ function readAsUtf8(text: string): string {
 }
 
 /**
- * Chooses between two spellings of a path. Prefers the one that contains broker data, then the one with fewer missing
- * directories, then Java's.
+ * Chooses between the Latin-1 (Java) and UTF-8 decodings of a path. Prefers the path that contains broker data, then
+ * the one with fewer missing directories, and finally the Latin-1 one.
  */
 function existingOf(key: string, java: string, asUtf8: string): string {
   const [javaHasData, utf8HasData] = [java, asUtf8].map((path) => existsSync(join(path, 'meta.properties')));

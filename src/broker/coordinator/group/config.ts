@@ -1,6 +1,6 @@
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 
-/** Configs that can be set for a group. */
+/** The names of the numeric configs that can be set per group. */
 export type GroupNumber =
   | 'consumer.assignment.interval.ms'
   | 'consumer.heartbeat.interval.ms'
@@ -28,7 +28,7 @@ export interface GroupCoordinatorConfig {
   readonly maxSize: number;
   /** `group.initial.rebalance.delay.ms` */
   readonly initialRebalanceDelayMs: number;
-  /** `group.coordinator.append.linger.ms`; −1 writes a batch when no more work is queued. */
+  /** `group.coordinator.append.linger.ms`. With −1, a batch is written as soon as no more work is queued. */
   readonly appendLingerMs: number;
   /** `offset.metadata.max.bytes` */
   readonly offsetMetadataMaxBytes: number;

@@ -11,7 +11,10 @@ export interface GroupFilter {
   readonly types: readonly string[];
 }
 
-/** Filters ignore case. An empty filter matches everything. */
+/**
+ * Lists the groups that match the state and type filters. Filters are case-insensitive, and an empty filter matches
+ * every group.
+ */
 export function listGroups(state: GroupState, filter: GroupFilter, committed: Offset): ListedGroup[] {
   const states = normalized(filter.states);
   const types = normalized(filter.types);

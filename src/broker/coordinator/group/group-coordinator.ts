@@ -68,7 +68,7 @@ import type { StreamsClient, StreamsHeartbeat, StreamsOutcome } from './streams/
 export interface GroupCoordinatorOptions {
   readonly writer: PartitionWriter;
   readonly clock: Clock;
-  /** Decides what has expired. Default: `clock`. */
+  /** The clock used to decide whether offsets and groups have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
@@ -80,8 +80,8 @@ export interface GroupCoordinatorOptions {
   readonly persister: Persister;
   readonly numPartitions: () => number;
   /**
-   * Runs the callback after pending requests have been queued: by default, once the event loop has read from all
-   * sockets.
+   * Defers the callback until all requests that have already arrived are queued. By default, it runs once the event
+   * loop has read from all sockets.
    */
   readonly afterQueuedWork?: (callback: () => void) => void;
 }
@@ -297,7 +297,8 @@ export class GroupCoordinator implements Coordinator {
       await this.#runtime.endTransaction(partition, end);
     } catch (failure) {
       const { error, message } = toKafkaError(failure);
-      // The transaction coordinator treats a marker as a partition write, so it does not understand coordinator errors.
+      // The transaction coordinator treats writing a marker as an ordinary partition write and does not recognize
+      // coordinator errors, so convert them to a partition error.
       if (!UNAVAILABLE.has(error)) throw failure;
       throw new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { cause: failure });
     }
@@ -338,7 +339,7 @@ export class GroupCoordinator implements Coordinator {
     );
     return outcomes.flatMap((outcome) => {
       if (outcome.status === 'fulfilled') return outcome.value;
-      // If the partition's leadership has just moved, the new coordinator lists its groups.
+      // If this broker has just lost leadership of the partition, skip it. The new coordinator will list its groups.
       if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
       throw outcome.reason;
     });
@@ -428,7 +429,10 @@ export class GroupCoordinator implements Coordinator {
   }
 }
 
-/** Old consumers use the empty group ID. That group can have offsets and be deleted, but cannot have members. */
+/**
+ * Rejects the empty group ID. Old consumers still use that ID, so the group can have offsets and can be deleted, but it
+ * cannot have members.
+ */
 function requireId(groupId: string): string {
   if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group ID is empty');
   return groupId;

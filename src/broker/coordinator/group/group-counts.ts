@@ -6,6 +6,9 @@ export class GroupCounts {
   expiredOffsets = 0;
   /** Offsets removed by OffsetDelete, group deletion or topic deletion. */
   deletedOffsets = 0;
-  /** Completed generations for classic groups, and epoch bumps for other group types. */
+  /**
+   * The number of rebalances by group type: completed generations for classic groups, and group epoch bumps for the
+   * other types.
+   */
   readonly rebalances: Record<GroupType, number> = { classic: 0, consumer: 0, share: 0, streams: 0 };
 }

@@ -117,7 +117,7 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
   },
 });
 
-/** The heap bytes used by a group's maps and sets when they are empty. */
+/** The heap memory used by a group's empty maps and sets, in bytes. */
 export const GROUP_BYTES = 3000;
 /** The heap bytes used by a share partition's state on its share coordinator and its leader. */
 export const SHARE_PARTITION_BYTES = 2000;

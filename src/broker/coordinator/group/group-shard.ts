@@ -96,7 +96,8 @@ export class GroupShard implements Shard<GroupRecord> {
   #countRebalance(record: GroupRecord): void {
     const { groups, counts } = this.state;
     if (record.kind === 'groupMetadata' && record.value?.members.length) {
-      // Compare generations, because replacing a static member also writes this record.
+      // Count a rebalance only if the generation has changed, because this record is also written when a static member
+      // is replaced.
       const before = groups.get(record.key.group);
       if (before?.type === 'classic' && before.metadata?.generation !== record.value.generation)
         counts.rebalances.classic++;
@@ -160,7 +161,7 @@ function failPendingRequests(group: ClassicGroup): void {
 
 const TIMER = 'expire-group-metadata';
 
-/** Removes expired offsets, and empty groups that have no offsets left. */
+/** Schedules the periodic removal of expired offsets and of empty groups that have no offsets left. */
 function scheduleExpiry(state: GroupState): void {
   const intervalMs = state.config.offsetsRetentionCheckIntervalMs;
   const expire = (): GroupWrite<void> => {

@@ -49,7 +49,7 @@ export class GroupState {
   readonly background: ShardBackground<GroupRecord>;
   readonly image: () => MetadataImage;
   readonly clock: Clock;
-  /** Decides what has expired. */
+  /** The clock used to decide whether offsets and groups have expired. */
   readonly expiryClock: Pick<Clock, 'now'>;
   readonly logger: Logger;
   readonly config: GroupCoordinatorConfig;

@@ -14,7 +14,7 @@ export type GroupType = 'classic' | 'consumer' | 'share' | 'streams';
 export interface Committer extends MemberIdentity {
   /** The generation ID or member epoch. Negative for a consumer that uses manual assignment. */
   readonly generationId: number;
-  /** Whether the client's OffsetCommit version supports member epochs. */
+  /** Whether the version of the client's OffsetCommit request supports member epochs. */
   readonly knowsMemberEpochs: boolean;
 }
 
@@ -26,7 +26,7 @@ export interface Group {
   readonly protocolType: string;
   /** The state name that clients see. */
   stateName(at: Offset): string;
-  /** Only empty groups can be deleted. */
+  /** Whether the group has no members. Only empty groups can be deleted. */
   isEmpty(): boolean;
   /**
    * Whether the empty group is retained after its last offset expires, for example because a member is about to join.
@@ -39,7 +39,10 @@ export interface Group {
    * @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, STALE_MEMBER_EPOCH, REBALANCE_IN_PROGRESS
    */
   checkCommit(committer: Committer, isTransactional: boolean): PartitionCheck | null;
-  /** Throws NON_EMPTY_GROUP if the members' subscriptions are unknown. */
+  /**
+   * Checks that offsets may be deleted. Throws NON_EMPTY_GROUP if the group has members whose subscriptions are
+   * unknown.
+   */
   checkOffsetDeletion(): void;
   /** Whether any member subscribes to the topic. If so, the topic's offsets do not expire and cannot be deleted. */
   isSubscribedTo(topic: string): boolean;

@@ -37,7 +37,7 @@ export function groupHash(topicHashes: ReadonlyMap<string, bigint>): bigint {
 }
 
 function hashOf(bytes: Buffer): bigint {
-  // Loaded lazily, because only non-classic groups need it.
+  // The xxhash module is loaded lazily, because classic groups do not need it.
   const { xxh3 }: typeof import('@node-rs/xxhash') = require('@node-rs/xxhash');
   return BigInt.asIntN(64, xxh3.xxh64(bytes));
 }

@@ -9,9 +9,12 @@ import type { TransactionalProducer } from '../runtime/partition-writer.ts';
 /** The member that sends a request. */
 export interface MemberIdentity {
   readonly groupId: string;
-  /** Empty for a member that has no ID yet, and for a standalone consumer. */
+  /**
+   * The member ID. It is empty for a member that has not been given an ID yet, and for a consumer that uses manual
+   * assignment.
+   */
   readonly memberId: string;
-  /** Null for dynamic members. */
+  /** The `group.instance.id` of a static member, or null for a dynamic member. */
   readonly groupInstanceId: string | null;
 }
 
@@ -99,7 +102,7 @@ export interface OffsetToCommit extends TopicIdPartition {
 export interface CommitRequest extends MemberIdentity {
   /** The generation ID or member epoch. Negative for a consumer that uses manual assignment. */
   readonly generationId: number;
-  /** Whether the client's OffsetCommit version supports member epochs. */
+  /** Whether the version of the client's OffsetCommit request supports member epochs. */
   readonly knowsMemberEpochs: boolean;
   /** How long to retain the offsets; null if the broker's retention period applies. */
   readonly retentionMs: number | null;
@@ -122,7 +125,7 @@ export interface GroupReader {
 
 export interface TopicPartitionOfGroup {
   readonly topic: string;
-  /** All zeros if the client identified the topic by name. */
+  /** The topic ID, or the zero UUID if the client identified the topic by name. */
   readonly topicId: string;
   readonly partition: number;
 }

@@ -27,16 +27,22 @@ export interface PipelineOptions<R> {
   readonly serde: RecordSerde<R>;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** If negative, a batch is written once all queued work is done; see `group.coordinator.append.linger.ms`. */
+  /**
+   * How long a batch waits for more records (`group.coordinator.append.linger.ms`). If negative, the batch is written
+   * as soon as all queued work is done.
+   */
   readonly appendLingerMs: number;
   readonly writeTimeoutMs: number;
-  /** As in Kafka, batches are filled to `maxBatchBytes` before compression. */
+  /** The codec for appended batches. As in Kafka, `maxBatchBytes` applies to the size of a batch before compression. */
   readonly compression: CompressionType;
   /** The topic's current `max.message.bytes`. Throws a `KafkaError` if this broker no longer hosts the partition. */
   readonly maxBatchBytes: () => number;
   /** The log end offset. The state includes all records before it. */
   readonly writtenOffset: Offset;
-  /** @param transactionVersion set only for transaction markers */
+  /**
+   * Appends a batch to the partition log.
+   * @param transactionVersion set only if the batch is a transaction marker
+   */
   write(batch: Buffer, transactionVersion?: number): Promise<{ readonly lastOffset: Offset }>;
   /** The initial high watermark. Updates arrive through `onHighWatermark`. */
   readonly highWatermark: Offset;
@@ -68,7 +74,7 @@ export class AppendPipeline<R> {
   #batches: CoordinatorBatch[] = [];
   #isWriting = false;
   #isClosed = false;
-  /** The error that `stopWaiting` was called with. */
+  /** The error that was passed to `stopWaiting`, or null if it has not been called. */
   #stopping: KafkaError | null = null;
   /** The offset after the last record that was appended. */
   #writtenOffset: Offset;
@@ -89,8 +95,9 @@ export class AppendPipeline<R> {
   }
 
   /**
-   * Replays a decision's records and appends them. Calls `completion` when they are committed or lost. A transactional
-   * producer's records get their own batch and belong to its transaction.
+   * Applies a decision's records to the in-memory state and appends them to the log. Calls `completion` when they have
+   * been committed or have failed. A transactional producer's records are written in their own batch, as part of its
+   * transaction.
    */
   append(decision: Decision<R, unknown>, completion: Completion, producer: TransactionalProducer | null = null): void {
     this.#replayAndGather(decision, completion, producer === null ? null : { kind: 'write', producer });
@@ -127,7 +134,7 @@ export class AppendPipeline<R> {
     let sizeInBytes = serialized.reduce((sum, record) => sum + recordSizeBound(record), 0);
     const producerId = transaction?.kind === 'write' ? transaction.producer.producerId : NO_PRODUCER_ID;
     for (const [i, record] of records.entries()) {
-      // All records of an indivisible operation must fit in one batch.
+      // Unless the operation allows its records to be split, they must all fit in one batch.
       const batch = this.#batchFor(
         isDivisible ? recordSizeBound(serialized[i]!) : sizeInBytes,
         maxBatchBytes,
@@ -184,8 +191,8 @@ export class AppendPipeline<R> {
   }
 
   /**
-   * Completes an operation once all earlier records are committed. Even an operation that writes nothing may have read
-   * them.
+   * Completes an operation once all earlier records are committed. Even an operation that writes nothing must wait,
+   * because its result may depend on those records.
    */
   #completeAfterPending(completion: Completion): void {
     const last = this.#batches.at(-1);
@@ -210,7 +217,7 @@ export class AppendPipeline<R> {
     this.#options.registry.snapshot(baseOffset);
     if (last !== undefined) last.isDue = true;
     this.#batches.push(batch);
-    // A transactional batch cannot be shared with other operations, so it does not linger.
+    // Write a transactional batch without waiting for more records, because other operations cannot add to it.
     if (transaction === null) this.#startLinger(batch);
     else batch.isDue = true;
     return batch;
@@ -242,7 +249,10 @@ export class AppendPipeline<R> {
     );
   }
 
-  /** Async so that a failure to build the batch also becomes a rejection. */
+  /**
+   * Builds and writes the batch. The method is async so that an error thrown while building the batch also results in a
+   * rejected promise.
+   */
   async #write(batch: CoordinatorBatch): Promise<{ readonly lastOffset: Offset }> {
     const { write, compression } = this.#options;
     const { transaction } = batch;
@@ -318,7 +328,7 @@ function recordSizeBound({ key, value }: SerializedRecord): number {
   return RECORD_OVERHEAD_BYTES + key.length + (value?.length ?? 0);
 }
 
-/** The producer of a transactional batch, or its transaction marker. */
+/** Describes a transactional batch, which holds either a producer's records or a transaction marker. */
 type BatchTransaction =
   | { readonly kind: 'write'; readonly producer: TransactionalProducer }
   | { readonly kind: 'end'; readonly end: TransactionEnd };

@@ -46,8 +46,8 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   }
 
   /**
-   * Unloads a partition, unless this broker was elected in `leaderEpoch` or later. If `leaderEpoch` is null, always
-   * unloads it.
+   * Unloads a partition, unless this broker became its leader in `leaderEpoch` or a later epoch. If `leaderEpoch` is
+   * null, the partition is always unloaded.
    */
   resign(partition: number, leaderEpoch: number | null): void {
     const runner = this.#runners.get(partition);
@@ -59,7 +59,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   /**
    * Runs an operation and writes its records. Rejects with a `KafkaError`: the operation's own error, the reason its
    * records were not committed, or NOT_COORDINATOR.
-   * @param client whose `StateBudget` is charged for any added state
+   * @param client the client whose share of the `StateBudget` is charged for any state that the operation adds
    */
   write<T>(name: string, partition: number, operation: WriteOperation<S, R, T>, client?: string): Promise<T> {
     const runner = this.#runners.get(partition);
@@ -78,7 +78,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     const { topic, writer } = this.#options;
     if (!this.#runners.has(partition)) throw this.#absent(partition);
     await writer.verify({ topic, partition }, producer);
-    // Leadership may have moved during verification.
+    // Look up the partition again, because its leadership may have moved while the transaction was being verified.
     const runner = this.#runners.get(partition);
     if (runner === undefined) throw this.#absent(partition);
     return runner.write(name, operation, client, producer);

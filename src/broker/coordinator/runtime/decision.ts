@@ -4,7 +4,7 @@ import type { KafkaError } from '../../../../protocol/errors.ts';
 export interface Decision<R, T> {
   /** Records to append, in order, possibly together with those of other operations. */
   readonly records: readonly R[];
-  /** Returned once these records and all earlier ones are committed. */
+  /** The response for the caller. It is returned once these records and all earlier ones are committed. */
   readonly response: T;
   /** Whether the records may be split across batches, in which case a crash may persist only a prefix of them. */
   readonly isDivisible?: boolean;

@@ -10,7 +10,7 @@ export interface Completion {
 }
 
 export class DeferredQueue {
-  /** Sorted by the offset that the high watermark must reach. */
+  /** The waiting operations, sorted by the offset that the high watermark must reach before each can complete. */
   #waiting: { readonly offset: Offset; readonly completion: Completion }[] = [];
 
   add(offset: Offset, completion: Completion): void {

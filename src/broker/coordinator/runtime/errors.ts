@@ -27,14 +27,14 @@ export function asCoordinatorError(failure: unknown): KafkaError {
 }
 
 /**
- * Reports oversized records as a client error. Kafka responds with UNKNOWN_SERVER_ERROR, which Samsa would log as an
- * internal failure. Both are fatal for a member.
- * @param failure a result of `asCoordinatorError`
+ * Reports oversized records as a client error. Apache Kafka responds with UNKNOWN_SERVER_ERROR, but Samsa would log
+ * that as an internal failure. The client treats either error as fatal.
+ * @param failure an error returned by `asCoordinatorError`
  */
 export function rethrowForHeartbeat(failure: Error): never {
   const { cause } = failure;
   if (!(cause instanceof KafkaError && cause.error === 'MESSAGE_TOO_LARGE')) throw failure;
-  const fix = 'Send less metadata, or raise max.message.bytes of __consumer_offsets.';
+  const fix = 'Send less metadata, or increase max.message.bytes for the __consumer_offsets topic.';
   throw new KafkaError('INVALID_REQUEST', `The group cannot store this heartbeat: ${cause.message}. ${fix}`, { cause });
 }
 

@@ -9,7 +9,7 @@ import type { RecordSerde, Shard } from './shard.ts';
 import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
-/** Caps each read, so that replaying it does not block the event loop for long. */
+/** The maximum size of each read, chosen so that replaying its records does not block the event loop for long. */
 const MAX_READ_BYTES = 1024 * 1024;
 
 export interface LoadOptions<R> {

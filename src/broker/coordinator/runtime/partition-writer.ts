@@ -7,7 +7,10 @@ export interface TransactionalProducer {
   readonly transactionalId: string;
   readonly producerId: number;
   readonly producerEpoch: number;
-  /** Whether the write implicitly adds the partition to the transaction (KIP-890). Older clients add it beforehand. */
+  /**
+   * Whether the write implicitly adds the partition to the transaction (KIP-890). Older clients add the partition in a
+   * separate request before writing.
+   */
   readonly addsPartition: boolean;
 }
 
@@ -50,7 +53,7 @@ export interface PartitionWriter {
     startOffset: Offset,
     maxBytes: number,
   ): Promise<{ readonly records: readonly Buffer[] }>;
-  /** Requests the repair of the batch at `offset`, in the background. */
+  /** Reports that the batch at `offset` is corrupt, so that it can be repaired in the background. */
   reportCorruption(partition: TopicPartition, offset: Offset): void;
   /** The topic's current `max.message.bytes`. */
   maxBatchBytes(partition: TopicPartition): number;

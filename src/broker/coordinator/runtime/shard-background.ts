@@ -42,7 +42,7 @@ export class ShardBackground<R> {
     this.start(key, () => this.#executor.run(job, input), decide);
   }
 
-  /** Like `run`, but for a computation that executes elsewhere. */
+  /** Like `run`, but takes an async function instead of a job for this class to execute. */
   start<Output>(key: string, compute: () => Promise<Output>, decide: (output: Output) => Decision<R, void>): void {
     if (this.#running.has(key)) throw new Error(`${key} is already running`);
     this.#running.add(key);

@@ -1,6 +1,6 @@
 /**
- * The state machine and work queue of a coordinator partition. Operations run sequentially and never block. Their
- * decisions are replayed immediately.
+ * The state machine and work queue of a coordinator partition. Operations run one at a time and never block. The
+ * records that they produce are applied to the in-memory state immediately.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
@@ -33,7 +33,10 @@ const VALID_PREDECESSORS: Record<ShardState, readonly ShardState[]> = {
   CLOSED: ['INITIAL', 'LOADING', 'ACTIVE', 'FAILED'],
 };
 
-/** The backoff before loading a corrupt partition again. It doubles, since a repair may have to wait for a replica. */
+/**
+ * The initial delay before another attempt to load a corrupt partition. The delay doubles with each attempt, because
+ * the repair may have to wait for another replica.
+ */
 const FIRST_RELOAD_MS = 1000;
 const MAX_RELOAD_MS = 60_000;
 
@@ -45,14 +48,17 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
-  /** If omitted, memory usage is not limited. */
+  /** The memory budget for coordinator state. If omitted, memory usage is not limited. */
   readonly budget?: StateBudget;
   readonly buildShard: (ports: ShardPorts<R>) => S;
   readonly appendLingerMs: number;
   readonly writeTimeoutMs: number;
   readonly compression: CompressionType;
   readonly loadBufferBytes: number;
-  /** Runs the callback once all pending work has been queued. Used to end the adaptive linger. */
+  /**
+   * Runs the callback once all pending work has been queued. When the linger time is −1, this determines when a batch
+   * is written.
+   */
   readonly afterQueuedWork: (callback: () => void) => void;
 }
 
@@ -121,7 +127,8 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   /**
-   * @param client whose `StateBudget` is charged for any added state
+   * Queues a write operation.
+   * @param client the client whose share of the `StateBudget` is charged for any state that the operation adds
    * @param producer if set, the records belong to this producer's transaction, which the caller must have verified
    */
   write<T>(
@@ -215,7 +222,10 @@ export class ShardRunner<S extends Shard<R>, R> {
     return { shard: live.shard, pipeline: live.pipeline };
   }
 
-  /** @param retries how many earlier attempts have failed at a corrupt batch */
+  /**
+   * Loads the partition from its log.
+   * @param retries the number of earlier attempts that failed because of a corrupt batch
+   */
   async #load(retries = 0): Promise<void> {
     const { writer, serde, loadBufferBytes, clock } = this.#options;
     const startMs = clock.monotonic();
@@ -258,7 +268,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     const delayMs = exponentialBackoff(FIRST_RELOAD_MS, MAX_RELOAD_MS, retries);
     const reload = (): void => {
       this.#loading = this.#load(retries + 1);
-      // `#load` logs its failures.
+      // The rejection can be ignored because `#load` has already logged the error.
       this.#loading.catch(() => {});
     };
     this.#reloadTimer = this.#options.clock.after(delayMs, reload, 'upkeep');

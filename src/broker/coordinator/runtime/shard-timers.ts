@@ -18,8 +18,8 @@ export class ShardTimers<R> {
   readonly #execute: TimerExecutor<R>;
   readonly #ledger: StateLedger;
   /**
-   * Timers count towards the state budget, because they can outlive their members, or exist for members that never
-   * join.
+   * The active timers by key. They count towards the memory budget, because a timer can outlive its group member, or be
+   * started for a member that never joins.
    */
   readonly #timers = new Map<string, { readonly timer: Timer; readonly charge: Charge }>();
   #isClosed = false;
@@ -46,7 +46,8 @@ export class ShardTimers<R> {
     if (this.#isClosed) return;
     const earlier = this.#timers.get(key);
     earlier?.timer.cancel();
-    // The IDs in the key are also retained by the operation, so charge for two copies.
+    // The operation's closure holds its own copy of the IDs in the key, so charge the memory budget for two copies of
+    // the key.
     const charge = earlier?.charge ?? this.#ledger.charge(TIMER_BYTES + 4 * key.length);
     const timer = this.#clock.after(delayMs, () => {
       const run = (): Decision<R, void> => {

@@ -31,8 +31,9 @@ export interface Shard<R> {
 
 export interface RecordSerde<R> {
   /**
-   * `startsBatch` begins a new batch within the same append, even within an otherwise atomic decision. A new leader may
-   * then have the earlier records without this one.
+   * Serializes a record. If `startsBatch` is set, the record begins a new batch within the same append, even if the
+   * operation's records would otherwise be written atomically. After a failover, the new leader may then have the
+   * earlier records but not this one.
    */
   encode(record: R): { readonly key: Buffer; readonly value: Buffer | null; readonly startsBatch?: boolean };
   /** Returns null for unknown records that can be skipped. Throws for corrupt records. */
@@ -57,5 +58,8 @@ export interface ShardPorts<R> {
 }
 
 export type WriteOperation<S, R, T> = (shard: S) => Decision<R, T>;
-/** Must read timeline structures as of `committed`. */
+/**
+ * An operation that only reads state. It must read timeline structures at the `committed` offset, so that it never sees
+ * uncommitted changes.
+ */
 export type ReadOperation<S, T> = (shard: S, committed: Offset) => T;

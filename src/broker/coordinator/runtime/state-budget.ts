@@ -1,6 +1,6 @@
 /**
- * Limits the memory that coordinators retain per client (ADR 0078). Operations check the budget before they add state.
- * The runtime then charges whatever they added, and never rejects a record.
+ * Limits the memory that coordinators retain per client (ADR 0078). Each operation checks the budget before it adds
+ * state. The runtime then charges the client for what was actually added, without ever rejecting a record itself.
  */
 import { hash } from 'node:crypto';
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
@@ -12,21 +12,27 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RepeatedWarnings } from '../../../common/platform/logging/repeated-warnings.ts';
 import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
 
-/** Records do not identify the client that caused them, so loaded state has no owner. */
+/**
+ * The placeholder owner of state loaded from the log. Records do not identify the client that caused them, so the real
+ * owner is unknown.
+ */
 const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
 /** The per-record overhead in the shard's and the ledger's timeline structures. See ADR 0078 for measurements. */
 const RECORD_BYTES = 600;
 /**
- * A client's existing state may grow until it is this many times larger than the free space. A single client can thus
- * reach 89% of the budget, compared with 80% by adding new state.
+ * A client may grow its existing state until that state is this many times the size of the remaining free space. A
+ * single client can therefore use up to 89% of the budget by growing existing state, but only 80% by adding new state.
  */
 const GROWTH_SHARE_OF_FREE = 8;
 const MAX_PLAIN_KEY = 128;
 
 const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
 
-/** `new` state is rejected first, which leaves headroom for the `growth` of existing members and transactions. */
+/**
+ * Whether a request adds `new` state or causes the `growth` of existing members and transactions. As the budget fills
+ * up, new state is rejected first, which leaves room for growth.
+ */
 export type Demand = 'new' | 'growth';
 
 /** The memory budget shared by all of a broker's coordinators. */
@@ -48,7 +54,8 @@ export class StateBudget {
   admits(client: string, bytes: number, demand: Demand): boolean {
     if (bytes <= 0) return true;
     const { pool } = this;
-    // Loaded state counts for at most half of the budget. Otherwise a failover could lock out all new members.
+    // State loaded from the log counts for at most half of the budget. Otherwise, a failover could fill the budget and
+    // prevent any new member from joining.
     pool.capacity = this.#limitBytes + Math.max(0, pool.heldBy(LOADED) - this.#limitBytes / 2);
     const forGrowth = pool.capacity - pool.used - pool.heldBy(client) / GROWTH_SHARE_OF_FREE;
     if (bytes <= (demand === 'new' ? pool.available(client) : forGrowth)) return true;
@@ -65,7 +72,7 @@ interface Cost {
   readonly bytes: number;
 }
 
-/** A memory charge for state that is not backed by a record. */
+/** A charge against the memory budget for state that exists only in memory and has no record in the log. */
 export interface Charge extends Cost {
   /** Releases the charge. Safe to call more than once. */
   release(): void;
@@ -77,7 +84,10 @@ type Costs = TimelineMap<string, Cost>;
 export class StateLedger {
   /** The client whose operation is running. */
   client: string | undefined;
-  /** Undefined when accounting is off: for a coordinator without a budget, and after `close`. */
+  /**
+   * The shared memory budget. Undefined if the coordinator has no budget or `close` has been called, in which case
+   * nothing is tracked.
+   */
   #budget: StateBudget | undefined;
   readonly #registry: SnapshotRegistry;
   /** The cost of the latest record for each key. */
@@ -187,7 +197,10 @@ export class StateLedger {
   }
 }
 
-/** Hashes long keys, because they contain client-chosen IDs and very long strings cause hash collisions in a `Map`. */
+/**
+ * Converts a record key to a string for use in a `Map`. Long keys are hashed with SHA-256, because they contain
+ * client-chosen IDs, and very long strings cause hash collisions in a `Map`.
+ */
 function keyText(key: Buffer): string {
   return key.length <= MAX_PLAIN_KEY ? key.toString('latin1') : hash('sha256', key, 'base64');
 }

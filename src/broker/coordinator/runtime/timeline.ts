@@ -5,10 +5,10 @@
  * cover.
  */
 
-/** A log offset. It also identifies the state after all records below that offset. */
+/** A log offset. It also identifies the state that results from applying all records before that offset. */
 export type Offset = number;
 
-/** The offset to pass to read the latest state, including uncommitted changes. */
+/** Pass this as the offset to read the latest state, including uncommitted changes. */
 export const LATEST: Offset = Number.POSITIVE_INFINITY;
 
 const BEFORE_ALL: Offset = Number.NEGATIVE_INFINITY;
@@ -35,7 +35,7 @@ interface Snapshot {
 }
 
 export class SnapshotRegistry {
-  /** In ascending order of offset. */
+  /** The snapshots, in ascending order of offset. */
   #snapshots: Snapshot[] = [];
 
   get size(): number {
@@ -75,7 +75,7 @@ export class SnapshotRegistry {
     this.#snapshots[at]!.written = [];
   }
 
-  /** Removes all snapshots before `offset`, which must be a snapshot itself. */
+  /** Removes all snapshots before `offset`. A snapshot must exist at `offset`. */
   forgetBefore(offset: Offset): void {
     const at = this.#snapshots.findIndex((snapshot) => snapshot.offset === offset);
     if (at < 0) throw new RangeError(`no snapshot ${offset} to keep`);
@@ -97,7 +97,7 @@ function versionAt<T>(newest: Version<T> | undefined, offset: Offset): Version<T
   return version;
 }
 
-/** A value with a history. */
+/** A value that keeps its earlier versions, so that it can be read at, or reverted to, a snapshot. */
 export class TimelineValue<T> implements Revertible<undefined> {
   readonly #registry: SnapshotRegistry;
   #newest: Version<T>;
@@ -135,7 +135,10 @@ export class TimelineValue<T> implements Revertible<undefined> {
 
 type OnChange<V> = (before: V | undefined, after: V | undefined) => void;
 
-/** A map whose entries have a history. `undefined` marks a missing entry. */
+/**
+ * A map that keeps earlier versions of its entries, so that it can be read at, or reverted to, a snapshot. Values
+ * cannot be `undefined`, because that marks a missing entry.
+ */
 export class TimelineMap<K, V extends NonNullable<unknown>> implements Revertible<K> {
   readonly #registry: SnapshotRegistry;
   readonly #newest = new Map<K, Version<V | undefined>>();

@@ -23,7 +23,7 @@ export interface ClusterPersisterOptions {
 
 interface Call {
   readonly key: SharePartitionKey;
-  /** The coordinator key. */
+  /** The coordinator key of the share partition (`groupId:topicId:partition`). */
   readonly name: string;
   /** The call's key in `#queues`. */
   readonly queueName: string;
@@ -42,7 +42,7 @@ const FIRST_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 200;
 /** How often in-flight requests are checked for a change of coordinator. */
 const WATCH_INTERVAL_MS = 250;
-/** Keeps requests and responses well below their size limits. */
+/** The maximum number of calls per request, chosen to keep requests and responses well below their size limits. */
 const MAX_CALLS_PER_REQUEST = 500;
 
 const RETRIABLE: ReadonlySet<ErrorName> = new Set([
@@ -185,7 +185,10 @@ export class ClusterPersister implements Persister {
     }
   }
 
-  /** An unresponsive broker may never reply, so its calls are redirected as soon as there is a new coordinator. */
+  /**
+   * Periodically checks whether the coordinator of an in-flight call has changed. An unresponsive broker may never
+   * reply, so its calls are resent as soon as there is a new coordinator.
+   */
   #watchAttempts(): void {
     if (this.#watch !== null || this.#isStopping || this.#queues.size === 0) return;
     this.#watch = this.#options.clock.after(WATCH_INTERVAL_MS, () => {
@@ -203,7 +206,7 @@ export class ClusterPersister implements Persister {
     const { topicId, partition } = call.key;
     call.attempt = null;
     call.retry?.cancel();
-    // The coordinator's metadata may be older than this broker's.
+    // If this broker knows the partition but the coordinator does not, the coordinator's metadata may be lagging.
     const isBehind =
       error.error === 'UNKNOWN_TOPIC_OR_PARTITION' && image().topicsById.get(topicId)?.partitions.has(partition);
     const isRetriable = isBehind || RETRIABLE.has(error.error);

@@ -51,7 +51,10 @@ export function initializeState(situation: Situation, stateEpoch: number, startO
   return { records: [{ kind: 'snapshot', key, value }], response: undefined };
 }
 
-/** Persists a new leader epoch, so that previous leaders cannot change the state after it has been read. */
+/**
+ * Reads a share partition's state. If the leader epoch is new, it is persisted so that previous leaders cannot change
+ * the state after this read.
+ */
 export function readState(situation: Situation, leaderEpoch: number): ShareDecision<ReadState> {
   checkNotNegative('leader epoch', leaderEpoch);
   const stored = stateForLeader(situation, leaderEpoch, 'Read');

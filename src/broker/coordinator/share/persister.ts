@@ -26,7 +26,7 @@ export interface StateBatch {
 export const UNINITIALIZED = -1;
 
 export interface ReadState {
-  /** Increases when an administrator alters the offsets. Writes must include it. */
+  /** The state epoch, which increases when an administrator alters the offsets. Every write must include it. */
   readonly stateEpoch: number;
   /** All records before this offset are in a terminal state. May be `UNINITIALIZED`. */
   readonly startOffset: number;
@@ -37,11 +37,14 @@ export interface ReadState {
 export interface StateWrite {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  /** If this is -1 or below the stored start offset, the stored start offset is kept. */
+  /** The new start offset. If it is -1 or lower than the stored start offset, the stored value is kept. */
   readonly startOffset: number;
   /** The number of acknowledged and archived records from `startOffset` onwards. Used to compute the group's lag. */
   readonly deliveryCompleteCount: number;
-  /** Only the changed batches. Where batches overlap, the higher delivery count wins, then the higher state. */
+  /**
+   * The batches that have changed. Where batches overlap, the one with the higher delivery count takes precedence; if
+   * the counts are equal, the higher delivery state does.
+   */
   readonly stateBatches: readonly StateBatch[];
 }
 
@@ -67,7 +70,7 @@ export interface StateSummary {
 export interface Persister {
   /** Called by the partition leader. Fences leaders from earlier epochs. */
   read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState>;
-  /** Called by the partition leader. */
+  /** Stores changes to a share partition's state. Called by the partition leader. */
   write(key: SharePartitionKey, write: StateWrite): Promise<void>;
   /** Called by the group coordinator. Resets the state to empty, starting at `startOffset`. */
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>;

@@ -57,12 +57,18 @@ export interface ShardSummary {
   readonly logStartOffset: number;
 }
 
-/** Methods do not retry, so they can also reject with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
+/**
+ * The share coordinator of this broker. Its methods do not retry, so in addition to the errors listed for `Persister`,
+ * they can reject with NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS.
+ */
 export class ShareCoordinator implements Coordinator, Persister {
   readonly #options: ShareCoordinatorOptions;
   readonly #runtime: CoordinatorRuntime<ShareShard, ShareRecord>;
   readonly #upkeep: BackgroundTasks;
-  /** Periodic maintenance starts with the first election, because a broker without share groups needs no timers. */
+  /**
+   * Periodic maintenance starts only when this broker first becomes the leader of a state partition, because a broker
+   * without share groups needs no timers.
+   */
   #mayBeginUpkeep = true;
 
   constructor(options: ShareCoordinatorOptions) {
@@ -162,7 +168,8 @@ export class ShareCoordinator implements Coordinator, Persister {
         checkNotNegative('partition id', key.partition);
         return decide({ key, stored: states.get(text), image: image(), nowMs: clock.now(), updatesPerSnapshot });
       } catch (rejection) {
-        // Return the error as a response, so that it waits for pending commits and is not remapped as a log error.
+        // Return the error as the response instead of throwing it. That way, it is delivered only after pending records
+        // are committed, and it is not translated as if the log append had failed.
         return { records: [], response: toKafkaError(rejection) };
       }
     };
@@ -210,8 +217,9 @@ export class ShareCoordinator implements Coordinator, Persister {
 }
 
 /**
- * Rewrites the snapshots of idle share partitions. __share_group_state is not compacted. Instead, records before the
- * oldest live snapshot are deleted, so an idle share partition would block cleanup.
+ * Rewrites the snapshots of idle share partitions. __share_group_state is not compacted; it is cleaned up by deleting
+ * everything before the oldest snapshot still in use. An idle share partition's old snapshot would therefore block the
+ * cleanup.
  */
 function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
   const all = [...states.values()];

@@ -25,7 +25,10 @@ export interface ShareUpdate {
 export interface ShareSnapshot extends ShareUpdate {
   readonly stateEpoch: number;
   readonly createTimestamp: number;
-  /** Later than `createTimestamp` if the snapshot was rewritten only so that older records can be deleted. */
+  /**
+   * When the snapshot was written. This is later than `createTimestamp` if the snapshot was rewritten only so that
+   * older records can be deleted.
+   */
   readonly writeTimestamp: number;
 }
 

@@ -10,10 +10,13 @@ export interface StoredState {
   readonly key: SharePartitionKey;
   /** The latest snapshot with all subsequent updates applied. */
   readonly state: ShareSnapshot;
-  /** Fences previous leaders. Unlike the epoch in `state`, it survives reinitialization. */
+  /**
+   * The highest leader epoch seen so far, used to fence previous leaders. Unlike the epoch in `state`, it is kept when
+   * the share partition is reinitialized.
+   */
   readonly highestLeaderEpoch: number;
   readonly numUpdates: number;
-  /** The state does not depend on any record before this offset. */
+  /** The log offset of the latest snapshot. The state does not depend on any record before this offset. */
   readonly snapshotOffset: Offset;
 }
 
@@ -34,7 +37,7 @@ const PRUNED: ShareSnapshot = {
 
 export class ShareShard implements Shard<ShareRecord> {
   readonly partition: number;
-  /** Indexed by coordinator key. */
+  /** The state of each share partition, keyed by its coordinator key. */
   readonly states: TimelineMap<string, StoredState>;
 
   constructor({ partition, registry }: ShardPorts<ShareRecord>) {

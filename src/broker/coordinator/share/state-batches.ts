@@ -2,8 +2,9 @@
 import type { StateBatch } from './persister.ts';
 
 /**
- * Returns sorted, non-overlapping batches from `startOffset` onwards. Where batches overlap, the higher delivery count
- * wins, then the higher state. This makes writes commutative and idempotent.
+ * Returns sorted, non-overlapping batches from `startOffset` onwards. Where batches overlap, the one with the higher
+ * delivery count takes precedence; if the counts are equal, the higher delivery state does. This makes writes
+ * commutative and idempotent.
  */
 export function combineBatches(batches: readonly StateBatch[], startOffset: number): StateBatch[] {
   const combined: StateBatch[] = [];
@@ -44,7 +45,10 @@ interface Progress {
   readonly deliveryCompleteCount: number;
 }
 
-/** The more advanced of two share partition positions. A late write must not move the position backwards. */
+/**
+ * Returns whichever of two share partition positions is further ahead, so that a delayed write cannot move the position
+ * backwards.
+ */
 export function furthest(a: Progress, b: Progress): Progress {
   const isAhead = (a.startOffset - b.startOffset || a.deliveryCompleteCount - b.deliveryCompleteCount) > 0;
   const { startOffset, deliveryCompleteCount } = isAhead ? a : b;

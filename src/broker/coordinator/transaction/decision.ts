@@ -11,7 +11,7 @@ export interface TransactionDecision<T> {
 /** The inputs to a decision other than the request and the transaction. */
 export interface DecisionContext {
   readonly nowMs: number;
-  /** The finalized transaction.version, which applies to coordinator-initiated aborts. */
+  /** The cluster's finalized `transaction.version`. It is used when the coordinator itself aborts a transaction. */
   readonly transactionVersion: number;
   /** Returns an unused producer ID. Throws COORDINATOR_LOAD_IN_PROGRESS if the controller must allocate more first. */
   takeProducerId(): number;
@@ -28,7 +28,7 @@ export function producerFenced(transactionalId: string): KafkaError {
   return new KafkaError('PRODUCER_FENCED', `fenced by a newer producer with transactional ID ${transactionalId}`);
 }
 
-/** The error for a transaction that is prepared but still missing markers. */
+/** Returns the error for a request that arrives while the previous transaction's markers are still being written. */
 export function concurrentTransactions(transactionalId: string): KafkaError {
   return new KafkaError(
     'CONCURRENT_TRANSACTIONS',

@@ -25,8 +25,8 @@ import {
 const NO_IDENTITY: ProducerIdentity = { producerId: NONE, producerEpoch: NONE };
 
 /**
- * Responds with the producer ID and epoch for the next transaction. Clients older than transaction.version 2 receive −1
- * and keep their current values.
+ * Commits or aborts a transaction, and responds with the producer ID and epoch for the next one. Clients that do not
+ * support `transaction.version` 2 receive −1 for both and keep their current values.
  * @throws INVALID_PRODUCER_ID_MAPPING, PRODUCER_FENCED, CONCURRENT_TRANSACTIONS, INVALID_TXN_STATE
  */
 export function endTransaction(

@@ -27,7 +27,8 @@ export interface EndingsOptions {
   /**
    * Writes the completion record, unless the transaction's state has changed. The in-memory state is updated before the
    * record is committed. Rejects with NOT_COORDINATOR after a leader change.
-   * @param isOutdated whether a partition already has later transactions from this producer, which then needs a new ID
+   * @param isOutdated true if a partition already contains later transactions from this producer, in which case the
+   * producer must be given a new producer ID
    */
   readonly complete: (transactionalId: string, transaction: Transaction, isOutdated: boolean) => Promise<void>;
 }
@@ -46,8 +47,8 @@ interface Ending {
   /** Whether a partition has permanently rejected the marker; see `OUTDATED`. */
   isOutdated: boolean;
   /**
-   * Whether the completion record has been queued. The next transaction may then start, because its records follow in
-   * the log.
+   * Whether the completion record has been queued. From then on, the next transaction may start, because its records
+   * will come after the completion record in the log.
    */
   isComplete: boolean;
   /** Requests waiting for the transaction to complete. */
@@ -66,8 +67,9 @@ const LATE_AFTER_MS = 30_000;
 const MARKER_NOT_NEEDED: readonly ErrorName[] = ['UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_VERSION'];
 
 /**
- * Errors meaning that the partition already has later records from the producer. This happens after a power failure if
- * the latest __transaction_state records were not flushed. Apache Kafka then rejects the transactional ID permanently.
+ * Errors that mean the partition already has later records from the producer. This can happen after a power failure, if
+ * the latest __transaction_state records had not been flushed. In that situation, Apache Kafka permanently rejects the
+ * transactional ID.
  */
 const OUTDATED: readonly ErrorName[] = ['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'];
 
@@ -159,7 +161,7 @@ export class TransactionEndings {
     );
   }
 
-  /** Returns true if this coordinator has nothing left to do. */
+  /** Makes one attempt to complete the transaction. Returns true if this coordinator has nothing more to do for it. */
   async #attempt(transactionalId: string, ending: Ending): Promise<boolean> {
     const { coordinatorEpoch, complete } = this.#options;
     const epoch = coordinatorEpoch(transactionalId);

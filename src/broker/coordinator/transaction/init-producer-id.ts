@@ -83,7 +83,7 @@ function newIdentity(
 ): (ProducerIdentity & Pick<Transaction, 'lastProducerEpoch'>) | undefined {
   const isCurrent = current === null || producerEpoch === NONE || current.producerEpoch === producerEpoch;
   if (isCurrent) {
-    // A new producer has no earlier requests to retry.
+    // A new producer cannot be retrying an earlier request, so there is no previous epoch to remember.
     const last = current === null ? NONE : producerEpoch;
     if (isEpochExhausted(producerEpoch)) {
       return { producerId: takeProducerId(), producerEpoch: 0, lastProducerEpoch: last };

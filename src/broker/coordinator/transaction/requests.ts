@@ -13,7 +13,7 @@ export interface ProducerIdentity {
 
 export interface InitProducerIdRequest {
   readonly transactionalId: string;
-  /** The coordinator aborts transactions that exceed this timeout. */
+  /** The transaction timeout. The coordinator aborts any transaction that stays open for longer. */
   readonly transactionTimeoutMs: number;
   /**
    * The producer's current ID and epoch when it is recovering from an error; null for a new producer, which fences
@@ -44,7 +44,7 @@ export interface EndTransactionRequest extends TransactionalProducer {
   readonly transactionVersion: number;
 }
 
-/** Empty filters match everything. */
+/** Selects the transactions to list. An empty list in a field means that the field does not restrict the results. */
 export interface TransactionFilter {
   /** Kafka's state names, such as `Ongoing` or `PrepareCommit`. */
   readonly states: readonly string[];
@@ -78,7 +78,10 @@ export interface DescribedTransaction extends TransactionalProducer {
   readonly transactionTimeoutMs: number;
   /** When the transaction started; −1 if there is no transaction. */
   readonly transactionStartTimeMs: number;
-  /** The transaction's partitions. While it is completing, only those that still need a marker. */
+  /**
+   * The partitions in the transaction. While the transaction is being completed, only the partitions that still need a
+   * marker are listed.
+   */
   readonly partitions: readonly TopicPartition[];
 }
 
@@ -95,5 +98,5 @@ export interface TransactionMarker extends ProducerIdentity {
   readonly partitions: readonly TopicPartition[];
 }
 
-/** The result of a marker for each of its partitions, in the same order. */
+/** The error code from writing a marker to each partition, in the order of `TransactionMarker.partitions`. */
 export type MarkerErrors = readonly ErrorName[];

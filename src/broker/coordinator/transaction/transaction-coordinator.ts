@@ -43,7 +43,7 @@ import { TransactionUpkeep } from './upkeep.ts';
 export interface TransactionCoordinatorOptions {
   readonly writer: PartitionWriter;
   readonly clock: Clock;
-  /** Decides what has expired. Default: `clock`. */
+  /** The clock used to decide whether transactional IDs have expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<Clock, 'now'>;
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
@@ -84,7 +84,7 @@ export class TransactionCoordinator implements Coordinator {
       serde: transactionRecordSerde(transactionVersion),
       budget: options.budget,
       buildShard: (ports) => new TransactionShard(ports, (shard) => this.#continueEndings(shard)),
-      // Requests that arrive while a batch is being written share the next batch.
+      // No linger time is needed: requests that arrive while a batch is being written are grouped into the next batch.
       appendLingerMs: 0,
       writeTimeoutMs: WRITE_TIMEOUT_MS,
       compression: 'none',
@@ -192,7 +192,8 @@ export class TransactionCoordinator implements Coordinator {
     );
     const transactions = outcomes.flatMap((outcome) => {
       if (outcome.status === 'fulfilled') return outcome.value;
-      // If the partition's leadership has just moved, the new coordinator lists its transactions.
+      // If this broker has just lost leadership of the partition, skip it. The new coordinator will list its
+      // transactions.
       if (toCoordinatorError(outcome.reason) === 'NOT_COORDINATOR') return [];
       throw outcome.reason;
     });
@@ -295,7 +296,7 @@ export class TransactionCoordinator implements Coordinator {
   async #endWhenCommitted(transactionalId: string, transaction: Transaction): Promise<void> {
     for (;;) {
       try {
-        // A write with no records waits for all earlier writes to commit.
+        // Wait for all earlier writes to be committed by issuing a write that has no records.
         const isCurrent = await this.#runtime.write(
           'await-decision',
           this.partitionFor(transactionalId),

@@ -28,13 +28,16 @@ export interface Transaction extends ProducerIdentity {
 
 export const NONE = -1;
 const MAX_EPOCH = 32_767;
-/** The timeout value that marks two-phase commit transactions, which never time out. */
+/** The special timeout value that identifies a two-phase commit transaction. Such transactions never time out. */
 export const NO_TIMEOUT = 2_147_483_647;
 /** The first transaction.version in which each transaction has its own epoch. */
 const EPOCH_BUMP = 2;
 const NO_PARTITIONS: TransactionPartitions = new Map();
 
-/** Clients never get the highest epoch, so that the coordinator can always fence them. */
+/**
+ * Whether the producer ID has run out of epochs. The highest epoch is never given to a client, so that the coordinator
+ * can always bump the epoch once more to fence it.
+ */
 export function isEpochExhausted(epoch: number): boolean {
   return epoch >= MAX_EPOCH - 1;
 }
@@ -44,8 +47,8 @@ export function bumpsEpoch(transactionVersion: number): boolean {
 }
 
 /**
- * Whether the transaction is prepared but still missing markers. No other transition is possible until they are
- * written.
+ * Whether the commit or abort has been decided but its markers have not all been written. No other transition is
+ * possible until they are.
  */
 export function isEnding({ state }: Transaction): boolean {
   return state === 'PREPARE_COMMIT' || state === 'PREPARE_ABORT';

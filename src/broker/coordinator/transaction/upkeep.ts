@@ -20,7 +20,7 @@ export interface UpkeepOptions {
   readonly abort: (transactionalId: string, transaction: Transaction) => Promise<boolean>;
 }
 
-/** Limits how many transactions are logged when many producers fail at once. */
+/** The maximum number of transactions listed in a log message, in case many producers fail at once. */
 const MAX_NAMED = 10;
 
 export class TransactionUpkeep {

@@ -53,7 +53,8 @@ export function isAllowed(
   );
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
-  // The limit is doubled for denials, so that successful checks cannot crowd them out of the audit log.
+  // Allow twice as many entries when recording a denial, so that successful checks cannot crowd denials out of the
+  // audit log.
   if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }
@@ -86,8 +87,8 @@ export function rejection(
 }
 
 /**
- * Whether the client is authorized to act as a cluster node. Denials are logged, because they usually mean that a real
- * node is missing from this node's configuration. Nodes are exempt from quotas.
+ * Whether the client is authorized to act as a cluster node. Denials are logged, because they usually mean that this
+ * node has not been configured to trust a legitimate peer. Nodes are exempt from quotas.
  */
 export function mayActAsNode(
   broker: Guarded & Pick<ControllerContext, 'warnings' | 'logger'>,
@@ -99,10 +100,11 @@ export function mayActAsNode(
   }
   const { clientHost, listenerName } = context;
   const principal = principalName(context.principal);
-  // Making ANONYMOUS a super user would grant full access to anyone who can reach the port.
+  // Do not suggest making ANONYMOUS a super user, because that would grant full access to anyone who can reach the
+  // port.
   const advice =
     principal === principalName(ANONYMOUS)
-      ? `require SASL or client certificates on the listener ${listenerName}, so that nodes have a user to authorize`
+      ? `require SASL or client certificates on the listener ${listenerName}, so that nodes connect as a user that can be authorized`
       : 'add it to super.users on every node';
   broker.warnings.warn(`node ${principal}`, (leftOut) =>
     broker.logger.warn(
@@ -153,8 +155,8 @@ export function isAllowedSomewhere(
 }
 
 /**
- * Authorizes config access: topics and groups by name, all other types against the cluster resource. Throws
- * `KafkaError`.
+ * Checks that the client may access a resource's configs. Topics and groups are authorized by name; all other resource
+ * types are authorized against the cluster resource. Throws `KafkaError` if access is denied.
  */
 export function checkConfigAccess(
   broker: Guarded,

@@ -24,7 +24,10 @@ export function groupOperations(broker: Pick<BrokerContext, 'authorizer'>, conte
   return allowed(broker, context, ResourceType.GROUP, group);
 }
 
-/** Returns no operations if the client may not describe the cluster. */
+/**
+ * Returns the operations that the client may perform on the cluster. The result is empty if the client may not describe
+ * the cluster.
+ */
 export function clusterOperations(broker: Pick<BrokerContext, 'authorizer'>, context: RequestContext): number {
   const mayDescribe = isAllowed(broker, context, DESCRIBE, ResourceType.CLUSTER, CLUSTER_NAME);
   return mayDescribe ? allowed(broker, context, ResourceType.CLUSTER, CLUSTER_NAME) : 0;

@@ -26,7 +26,7 @@ export function wirePrincipal(text: string): { principalType: string; principalN
   return { principalType: type, principalName: name };
 }
 
-/** The principal named in the request, defaulting to the requester. */
+/** Returns the principal named in the request or, if there is none, the principal that sent the request. */
 export function namedOrRequester(
   { principal }: RequestContext,
   named: { readonly type: string | null; readonly name: string | null },

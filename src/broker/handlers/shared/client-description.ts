@@ -2,7 +2,10 @@ import type { Sandbox } from '../../../common/platform/workers/sandbox.ts';
 import { poolClientOf, type RequestContext } from '../request-context.ts';
 import { matcherFor } from './client-patterns.ts';
 
-/** The client attributes that metrics subscriptions can match (KIP-714), plus a disconnect hook. */
+/**
+ * Returns the client attributes that metrics subscriptions can match (KIP-714), along with a way to be notified when
+ * the client disconnects.
+ */
 export function clientDescription(context: RequestContext, broker: { readonly sandbox: Sandbox }) {
   const { clientId, clientHost, clientPort, session } = context;
   return {

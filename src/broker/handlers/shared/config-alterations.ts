@@ -32,14 +32,15 @@ export interface Alteration<R extends Resource> {
   readonly alterLoggers?: (resource: R) => void;
   /** Whether a null value is allowed, such as for a DELETE operation. */
   readonly mayBeNull: (config: R['configs'][number]) => boolean;
-  /** Dry-runs the controller's validation locally. */
+  /** Runs the controller's validation on this broker without applying the change. */
   readonly check: (resource: R) => Decision<readonly AlteredConfigs[]>;
   readonly submit: (resources: readonly R[]) => Promise<readonly AlteredConfigs[]>;
 }
 
 const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
 /**
- * These configs trigger reassignments, so changing them also requires the permission for AlterPartitionReassignments.
+ * Matches the configs that can trigger partition reassignments. Changing one of them also requires the permission that
+ * AlterPartitionReassignments needs.
  */
 const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
@@ -206,8 +207,8 @@ function preprocess<R extends Resource>(
 }
 
 /**
- * A broker accepts changes only to its own configs and the cluster defaults, because it cannot validate another
- * broker's.
+ * Checks that the request targets this broker or the cluster-wide defaults. A broker cannot validate changes to another
+ * broker's configs.
  */
 function checkNodeId(name: string, nodeId: number): void {
   if (!/^[+-]?\d+$/.test(name)) throw invalid(`Node id must be an integer, but it is: ${name}`);

@@ -9,8 +9,8 @@ import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { ConfigEntry } from '../../config/describe.ts';
 
 /**
- * The maximum number of configs in a response, about 200 MB. A limit is needed because a ten-byte resource in the
- * request can yield 300 configs.
+ * The maximum number of configs in a response, which corresponds to about 200 MB. A limit is needed because each
+ * resource takes as little as ten bytes in the request but can add 300 configs to the response.
  */
 const MAX_CONFIGS = 500_000;
 

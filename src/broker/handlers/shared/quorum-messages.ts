@@ -43,7 +43,7 @@ export function nodeEndpoints(
     .map(({ host, port }) => ({ nodeId: leaderId, host, port }));
 }
 
-/** The partition in responses to Vote, BeginQuorumEpoch and EndQuorumEpoch. */
+/** Builds the partition entry for a Vote, BeginQuorumEpoch or EndQuorumEpoch response. */
 export function partitionResponse<T extends object>({ error, leaderId, leaderEpoch }: LeaderView, rest: T) {
   const partition = { partitionIndex: 0, errorCode: ErrorCode[error], leaderId, leaderEpoch, ...rest };
   return [{ topicName: METADATA_TOPIC, partitions: [partition] }];

@@ -24,9 +24,10 @@ export function sequenceRangeOf(records: Buffer): SequenceRange | undefined {
 }
 
 /**
- * Records that a batch was not appended, and returns the error for its response. A sequence error becomes retriable if
- * the batch directly follows one that the producer was told to retry. If the producer skips that retry and resends
- * this batch, it gets the sequence error.
+ * Records that a batch was not appended, and returns the error for its response. If the batch is out of sequence only
+ * because the preceding batch was rejected with a retriable error, a retriable error is returned instead of the
+ * sequence error. If the producer then resends this batch without first retrying the preceding one, it gets the
+ * sequence error.
  */
 export function rejectBatch(
   session: ClientSession,

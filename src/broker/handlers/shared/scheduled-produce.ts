@@ -12,9 +12,12 @@ import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
-/** Long enough to create the scheduler's topic. */
+/** The minimum timeout for storing scheduled records. It leaves enough time to create the scheduler's topic. */
 const MIN_TIMEOUT_MS = 5_000;
-/** Long enough for a scheduler failover. A producer with acks=0 does not retry, and often sends a timeout of 0. */
+/**
+ * The minimum timeout for requests with acks=0. It is long enough to outlast a scheduler failover, because such
+ * producers do not retry and often send a timeout of 0.
+ */
 const MIN_UNACKNOWLEDGED_TIMEOUT_MS = 30_000;
 const MAX_CANCEL_BYTES = 256;
 
@@ -24,7 +27,10 @@ interface ProduceRequest {
   readonly timeoutMs: number;
 }
 
-/** Whether the batch has the base offset `SCHEDULER_REQUEST_OFFSET`. */
+/**
+ * Whether the batch is a request to the scheduler, which is indicated by the special base offset
+ * `SCHEDULER_REQUEST_OFFSET`.
+ */
 export function isSchedulerRequest(batch: Buffer | null): batch is Buffer {
   if (batch === null || batch.length < BATCH_HEADER_BYTES || batch[7] === 0) return false;
   return batch.readBigInt64BE(0) === BigInt(SCHEDULER_REQUEST_OFFSET);
@@ -38,7 +44,7 @@ export async function serveBroker(
   broker: BrokerContext,
 ): Promise<SchedulerResponse> {
   if (!mayActAsNode(broker, context)) throw clusterForbidden();
-  // Copy the request, because its frame is reused, possibly before the scheduler has encoded its records.
+  // Copy the bytes, because the request's buffer may be reused before the scheduler has encoded the records.
   const batch = new BatchView(Buffer.from(bytes));
   const [record] = batch.compression === 'none' && batch.count === 1 && batch.isValid() ? records(batch) : [];
   if (!record?.value) throw new KafkaError('CORRUPT_MESSAGE', 'the scheduler request is corrupt');
@@ -58,7 +64,7 @@ export async function serveClient(
   partition.checkLeader(-1);
   const { name, log } = partition;
   if (log.config.mirror !== null)
-    throw new KafkaError('POLICY_VIOLATION', `${name} is a mirror and accepts no messages`);
+    throw new KafkaError('POLICY_VIOLATION', `${name} is a read-only mirror partition and does not accept messages`);
   new BatchView(bytes).setBaseOffset(0);
   const batch = validateForLeader(bytes, 'client', log.config, name)[0]!;
   if (batch.compression !== 'none') throw new KafkaError('INVALID_RECORD', 'a scheduler request cannot be compressed');
@@ -75,7 +81,10 @@ export async function serveClient(
   );
 }
 
-/** Stores the records that the log took out of a batch, once the rest of it is appended at `baseOffset`. */
+/**
+ * Stores the scheduled records that were removed from a batch. Called after the rest of the batch has been appended at
+ * `baseOffset`.
+ */
 export async function storeScheduled(
   partition: Partition,
   scheduled: Buffer,
@@ -87,7 +96,8 @@ export async function storeScheduled(
   const check = (): void => {
     partition.checkLeader(-1);
     if (producer.transactionalId === null) return;
-    // Before transaction version 2, a late write would otherwise join the producer's next transaction.
+    // Check that the transaction is still open. With transaction versions before 2, a delayed write would otherwise
+    // become part of the producer's next transaction.
     const firstOffset = partition.log.producers.transactionFirstOffset(producer.producerId);
     if (firstOffset >= 0 && firstOffset <= baseOffset) return;
     throw new KafkaError('INVALID_TXN_STATE', 'the transaction ended before its scheduled records were stored');
@@ -108,8 +118,8 @@ function producerOf({ producerId, producerEpoch, baseSequence, isTransactional }
 function cancelledIdOf(batch: BatchView): number | undefined {
   if (batch.count !== 1 || batch.sizeInBytes > MAX_CANCEL_BYTES) return undefined;
   const [record] = records(batch);
-  // Only a lone cancel header counts: a scheduled record, such as the retry of another user's message, may carry one
-  // too.
+  // A record is a cancellation only if the cancel header is its only header. A scheduled record, such as the retry of
+  // another user's message, may also carry a cancel header.
   const [header, second] = record!.headers;
   if (header?.key !== CANCEL_HEADER || second !== undefined) return undefined;
   if (/^\d{1,15}$/.test(String(header.value)) && !batch.isTransactional) return Number(String(header.value));

@@ -12,7 +12,7 @@ import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 import { leaderHint } from './leader-hint.ts';
 
-/** The length of a UUID string. */
+/** The maximum length of a member ID, which is the length of a hyphenated UUID. */
 const MAX_MEMBER_ID = 36;
 
 interface ShareRequest {

@@ -25,7 +25,7 @@ export interface AppendInfo {
   /** The timestamp that the broker assigned, or −1 if the topic uses CreateTime. */
   readonly logAppendTimeMs: number;
   readonly logStartOffset: number;
-  /** The batch is a duplicate of an earlier one, so nothing was written. */
+  /** True if the batch was a duplicate of an earlier one, in which case nothing was written. */
   readonly isDuplicate: boolean;
 }
 
@@ -34,7 +34,10 @@ export interface AppendInfo {
  * listener is only logged: the records stay written, and other appends are not affected.
  */
 export interface AppendListener {
-  /** See `RunOptions.client`. Used only if the batches need a worker thread. */
+  /**
+   * The client on whose behalf the work runs (see `RunOptions.client`). Used only if the batches are prepared on a
+   * worker thread.
+   */
   readonly client?: string;
   /**
    * Receives the scheduled records that were taken out of a client batch, before the rest is appended. The listener
@@ -56,7 +59,7 @@ export interface FollowerAppend {
   readonly origin: 'replication';
 }
 
-/** An append by the leader of a mirror partition: the source has assigned the offsets. */
+/** An append by the leader of a mirror partition. The offsets were already assigned by the source cluster. */
 interface MirrorAppend {
   readonly leaderEpoch: number;
   readonly origin: 'mirror';
@@ -81,8 +84,9 @@ interface StagedAppend {
 
 const MAX_WRITE_BYTES = 1024 ** 2;
 /**
- * Appends that span more offsets than this are not cached. A read from the cache can cross segments, and a follower
- * must be able to put all that it fetches into one segment, whose offsets have 31 bits.
+ * Appends that span more offsets than this are not cached. A read from the cache can cross segment boundaries, but a
+ * follower must be able to store everything from one fetch in a single segment, where relative offsets are limited to
+ * 31 bits.
  */
 const MAX_CACHED_OFFSETS = 2 ** 18;
 
@@ -323,8 +327,9 @@ export class Appender {
       for (const batch of found) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp);
     }
     const isNeeded = this.#log.active.shouldRoll(bytes, lastOffset, maxTimestamp, nowMs, this.#log.config);
-    // A follower puts a compaction gap at the start of the new segment. At the end of the old one, recovery and the
-    // scrub would mistake it for a lost tail, because this replica may never have been compacted itself (ADR 0087).
+    // If compaction has left a gap in the offsets, a follower places the gap at the start of the new segment. If the
+    // gap were at the end of the old segment, recovery and the background integrity check would mistake it for lost
+    // data, because this replica may never have run compaction itself (ADR 0087).
     const { nextOffset } = this.#log;
     const isTooFar = lastOffset - nextOffset > MAX_RELATIVE_OFFSET;
     this.#rollOffset = assignedBase ?? (isTooFar ? Math.max(found[0]!.baseOffset, nextOffset) : nextOffset);
@@ -363,8 +368,9 @@ export class Appender {
   }
 
   /**
-   * Publishes and acknowledges the staged batches once they are written, and flushed if `flush.messages` requires it.
-   * Until then the log end offset excludes them, and so do the high watermark and a follower's fetch offset.
+   * Makes the staged batches visible and acknowledges them, once they have been written (and flushed, if
+   * `flush.messages` requires it). Until then, they are not included in the log end offset, the high watermark or a
+   * follower's fetch offset.
    */
   #written(staged: StagedAppend[], bytes: number, segment: Segment): void {
     segment.publish();

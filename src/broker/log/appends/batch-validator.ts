@@ -43,7 +43,7 @@ export function validateForLeader(
   if (buffer.length > config.segmentBytes) {
     throw new KafkaError(
       'RECORD_LIST_TOO_LARGE',
-      `${buffer.length} bytes in one append to ${name} exceed segment.bytes (${config.segmentBytes})`,
+      `an append of ${buffer.length} bytes to ${name} exceeds segment.bytes (${config.segmentBytes})`,
     );
   }
   for (const batch of found) {
@@ -108,7 +108,7 @@ function checkClientBatch(batch: BatchView, name: string): void {
       `Invalid sequence number ${batch.baseSequence} in record batch with producerId ${batch.producerId} in topic partition ${name}`,
     );
   }
-  // The getter throws for an unknown codec.
+  // Read the property only to validate it: the getter throws if the codec is unknown.
   void batch.compression;
 }
 

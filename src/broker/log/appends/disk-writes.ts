@@ -7,16 +7,25 @@
  */
 import type { Clock } from '../../../common/platform/clock.ts';
 
-/** Larger writes always use the thread pool. Writing a 1 MB batch takes less than a millisecond. */
+/**
+ * The largest write that may run on the event loop; larger writes always use the thread pool. For comparison, writing a
+ * 1 MB batch takes less than a millisecond.
+ */
 const MAX_BLOCKING_BYTES = 2 * 1024 * 1024;
-/** Smaller writes take less time than a handoff to another thread. */
+/**
+ * The smallest write worth running in parallel. Smaller writes finish in less time than it takes to hand them to
+ * another thread.
+ */
 const MIN_PARALLEL_BYTES = 32 * 1024;
-/** More concurrent writes would compete with the event loop for CPU. */
+/**
+ * The maximum number of writes to run in parallel in the thread pool. Any more would compete with the event loop for
+ * CPU.
+ */
 const MAX_PARALLEL_WRITES = 2;
 const SLOW_MS = 5;
 /**
- * After a slow write, back off for this multiple of its duration, so that the event loop is blocked at most 10% of the
- * time.
+ * After a slow write, all writes use the thread pool for this many times the slow write's duration, so that the event
+ * loop is blocked at most 10% of the time.
  */
 const BACKOFF_FACTOR = 10;
 

@@ -6,7 +6,7 @@ export interface RecordError {
   readonly message: string;
 }
 
-/** Some records of a batch are invalid. */
+/** Thrown when some of the records in a batch are invalid. */
 export class InvalidRecordError extends KafkaError {
   readonly recordErrors: readonly RecordError[];
 

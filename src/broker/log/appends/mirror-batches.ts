@@ -9,14 +9,17 @@ import { readMarker } from './producer-checks.ts';
 import type { ProducerEntry } from './producer-entry.ts';
 
 /**
- * The batches to append for a mirror operation, all in one buffer. They start at the log end offset and have no gaps.
- * @throws OFFSET_OUT_OF_RANGE if `records` start elsewhere, POLICY_VIOLATION if the topic does not accept them
+ * Returns the batches to append for a mirror operation, all in one buffer. They start at the log end offset and have no
+ * gaps.
+ * @throws OFFSET_OUT_OF_RANGE if `records` do not start at the log end offset, or POLICY_VIOLATION if the topic does
+ * not accept them
  */
 export function mirrorBatches(log: LogState, operation: MirrorOperation, records: Buffer, nowMs: number): BatchView[] {
   const { name, nextOffset } = log;
   const { mirror } = log.config;
   if (operation === 'stop') {
-    // Already promoted. Open transactions now belong to local producers.
+    // The mirror has already been promoted to a regular topic, so any open transactions belong to local producers and
+    // must not be aborted.
     if (mirror === null) return [];
     if (mirror.isStopping) return allBatches(Buffer.concat(abortMarkers(log.producers.entries(), nextOffset, nowMs)));
     throw new KafkaError('LEADER_NOT_AVAILABLE', `the leader of ${name} has not seen the promotion of its topic yet`);
@@ -31,7 +34,8 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
       const message = `cannot mirror offsets ${batch.baseOffset} to ${batch.lastOffset} into ${name}: expected offset ${offset}`;
       throw new KafkaError('OFFSET_OUT_OF_RANGE', message);
     }
-    // Producer state is updated from the marker, which must not fail once the append has begun.
+    // Parse the marker now to validate it. It is parsed again to update the producer state, and that step must not fail
+    // once the append has begun.
     if (batch.isControl && batch.producerId >= 0) readMarker(batch);
     offset = batch.nextOffset;
     bytes += batch.sizeInBytes;
@@ -43,7 +47,10 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
   return found;
 }
 
-/** Gives a source's batch this cluster's leader epoch, and a producer ID that no local producer can have. */
+/**
+ * Rewrites a batch from the source cluster with this cluster's leader epoch and with a producer ID that cannot collide
+ * with a local producer's.
+ */
 export function adoptBatch(batch: BatchView, leaderEpoch: number): void {
   // Messages from before Kafka 0.11 have neither field.
   if (batch.magic < 2) return;

@@ -1,7 +1,7 @@
 /**
- * Prepares a batch ahead of its append if that is expensive, which is when the batch is compressed, must be compressed,
- * or has many records. Large batches go to a worker thread while the append waits in the log's queue. The append itself
- * still validates the header and checksum (ADR 0008).
+ * Validates and, if necessary, recompresses a batch ahead of its append when that work is expensive: when the batch is
+ * compressed, must be compressed, or has many records. Large batches go to a worker thread while the append waits in
+ * the log's queue. The append itself still validates the header and checksum (ADR 0008).
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { allBatches } from '../../../../protocol/records/batch.ts';
@@ -35,15 +35,15 @@ export const preparation = decompression('preparation', (input: PreparationInput
 });
 
 /**
- * Smaller batches are prepared on the event loop, which takes at most 0.2 ms, whereas a worker would add 0.1 ms of
- * latency (ADR 0008). Recompression is slower, so it has a lower limit.
+ * Batches below these sizes are prepared on the event loop, which takes at most 0.2 ms; using a worker would add 0.1 ms
+ * of latency (ADR 0008). The limit for recompression is lower because recompression is slower.
  */
 const PREPARED_HERE_BYTES = 4096;
 const CONVERTED_HERE_BYTES = 1024;
 
 /**
- * Uncompressed batches with up to this many records are validated on the event loop. Each takes at most 0.3 ms, and a
- * request can contain a hundred of them.
+ * Uncompressed batches with up to this many records are validated on the event loop. This takes at most 0.3 ms per
+ * batch, and a request can contain a hundred batches.
  */
 const CHECKED_HERE_RECORDS = 20_000;
 
@@ -143,7 +143,7 @@ function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
 function failureOf(error: unknown, name: string): KafkaError | undefined {
   if (error instanceof KafkaError) return error;
   if (error instanceof ExecutorError && error.code !== 'WORKER_DIED') return undefined;
-  // A batch that crashed a worker would crash the broker as well.
+  // Do not fall back to the event loop: a batch that crashed a worker thread would crash the broker as well.
   const message = `a batch for ${name} cannot be prepared: ${error instanceof Error ? error.message : error}`;
   return new KafkaError('UNKNOWN_SERVER_ERROR', message, { cause: error });
 }

@@ -17,8 +17,9 @@ export interface PrepareRules extends RecordRules {
 }
 
 /**
- * Returns the batches to write: the same buffer, or a new one if a batch needed another codec. May correct max
- * timestamps in place. A client batch with scheduled records becomes two batches: the rest, and the scheduled records.
+ * Returns the batches to write: the same buffer, or a new one if a batch had to be recompressed. May correct max
+ * timestamps in place. A client batch with scheduled records is split into two batches, the first with the ordinary
+ * records and the second with the scheduled ones.
  * @param maxBytes the limit on the decompressed size of each batch
  * @throws INVALID_RECORD, INVALID_TIMESTAMP, `DecompressedTooLargeError`, and MESSAGE_TOO_LARGE if a converted batch
  * exceeds `max.message.bytes`
@@ -29,13 +30,16 @@ export function prepare(buffer: Buffer, found: readonly BatchView[], rules: Prep
   return Buffer.concat(found.map((batch, at) => converted[at] ?? batch.bytes()));
 }
 
-/** The processing a batch needs. Converting a client batch also validates it. */
+/**
+ * Determines whether a batch must be validated, converted to another codec, or left alone. Converting a client batch
+ * also validates it.
+ */
 export function workOn(batch: BatchView, rules: PrepareRules): 'nothing' | 'check' | 'convert' {
   if (batch.compression !== targetOf(batch, rules.config)) return 'convert';
   return rules.origin === 'client' && mustCheck(batch, rules) ? 'check' : 'nothing';
 }
 
-/** Returns a new batch only if the codec had to change. */
+/** Prepares one batch. Returns the converted batch if its codec had to change, and undefined otherwise. */
 function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | undefined): Buffer | undefined {
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;

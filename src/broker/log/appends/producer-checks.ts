@@ -7,11 +7,17 @@ import { partitionName, type TopicPartition } from '../../../../protocol/topic-p
 import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-entry.ts';
 import { staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
 
-/** Determines which checks apply. `replication` also covers batches that are read back from disk. */
+/**
+ * Where a batch came from, which determines the checks that apply to it. `replication` also covers batches that are
+ * read back from disk.
+ */
 export type BatchOrigin = 'client' | 'coordinator' | 'raft' | 'replication';
 
 export interface TransactionRules {
-  /** Reject records unless their transaction is ongoing in this log or has been verified. */
+  /**
+   * If set, records are rejected unless their transaction is already open in this log or has been verified with the
+   * coordinator.
+   */
   readonly mustBeVerified?: boolean;
   /**
    * The `transaction.version` that applies to a marker (default: 0). Since version 2, every transaction has its own

@@ -13,9 +13,9 @@ import { isExpired, NO_EPOCH, type ProducedBatch, type ProducerEntry } from './p
 import type { TransactionalBatch, Verification } from './verification.ts';
 
 /**
- * The number of batches retained per producer. An idempotent producer can have 5 batches in flight per broker, and may
- * retry those sent to an old leader after the new leader has received later ones. Apache Kafka retains only 5, so it
- * fails to deduplicate such retries.
+ * The number of batches remembered per producer for duplicate detection. An idempotent producer can have 5 batches in
+ * flight per broker, and may retry batches that it sent to the old leader after the new leader has received later ones.
+ * Apache Kafka remembers only 5, so it fails to detect such duplicates.
  */
 const BATCHES_KEPT = 10;
 
@@ -39,7 +39,10 @@ export class ProducerState {
   readonly #producers = new Map<IntegerKey, MutableEntry>();
   /** Ongoing transactions: first offset → producer ID. */
   readonly #ongoing = new OrderedMap<number, number>(ascending);
-  /** Completed transactions whose markers are not below the high watermark yet, by first offset. */
+  /**
+   * Completed transactions whose markers have not been fully replicated yet (they are at or above the high watermark),
+   * keyed by first offset.
+   */
   readonly #unreplicated = new OrderedMap<number, Completed>(ascending);
   /** This state reflects all records below this offset. */
   #endOffset = 0;

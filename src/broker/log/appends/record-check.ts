@@ -60,7 +60,10 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   return hasScheduled;
 }
 
-/** Corrects the max timestamp when timestamps are outside ±(2^53 − 1). */
+/**
+ * Corrects the batch's max timestamp using bigint arithmetic, for timestamps outside the safe integer range of ±(2^53 −
+ * 1).
+ */
 function correctExactly(batch: BatchView, body: Buffer | undefined): void {
   let max: number | bigint = NO_TIMESTAMP;
   for (const cursor = new RecordCursor(batch, body); cursor.next(); ) {

@@ -10,7 +10,10 @@ import { InvalidRecordError } from './invalid-record-error.ts';
 
 export const SCHEDULE_HEADER_KEYS = [DELAY_HEADER, DELIVER_AT_HEADER].map((key) => Buffer.from(key));
 
-/** Limits per batch, because the scheduler decodes the records on the event loop. */
+/**
+ * Limits on the scheduled records in one batch. They are needed because the scheduler decodes the records on the event
+ * loop.
+ */
 const MAX_RECORDS = 20_000;
 const MAX_OBJECTS = 100_000;
 const MAX_BYTES = 16 * 1024 ** 2;
@@ -23,7 +26,7 @@ const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d
 export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay: boolean; readonly ms: number } {
   const [header, second] = headers.filter(isScheduleHeader);
   if (header === undefined || second !== undefined) {
-    throw new KafkaError('INVALID_RECORD', `expected one header ${DELAY_HEADER} or ${DELIVER_AT_HEADER}`);
+    throw new KafkaError('INVALID_RECORD', `expected exactly one ${DELAY_HEADER} or ${DELIVER_AT_HEADER} header`);
   }
   const isDelay = header.key === DELAY_HEADER;
   const text = header.value?.toString('latin1', 0, 64) ?? '';
@@ -37,8 +40,8 @@ export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay
 
 export interface SplitBatch {
   /**
-   * The unscheduled records, uncompressed. As after compaction, the batch keeps its offsets and sequence numbers, even
-   * if it is empty.
+   * An uncompressed batch with the records that are not scheduled. Like a compacted batch, it keeps its original offset
+   * range and sequence numbers, even if no records remain.
    */
   readonly rest: BatchView;
   readonly scheduled: Buffer;
@@ -49,7 +52,7 @@ export interface SplitBatch {
  * @throws INVALID_RECORD, MESSAGE_TOO_LARGE
  */
 export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes }: LogConfig): SplitBatch {
-  /** Runs of adjacent records. */
+  /** Slices of consecutive records: `kept` stays in the batch, and `taken` goes to the scheduler. */
   const kept: Buffer[] = [];
   const taken: Buffer[] = [];
   let keptFrom = 0;
@@ -80,7 +83,7 @@ export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes
   const scheduled = withRecords(batch, taken, taken.length);
   checkHeaders(new BatchView(scheduled));
   const rest = new BatchView(withRecords(batch, kept, batch.count - taken.length));
-  // An empty batch keeps its timestamp, which decides when its producer expires.
+  // An empty batch keeps its original max timestamp, because that determines when its producer's state expires.
   if (rest.count > 0) rest.setMaxTimestamp('CreateTime', keptMaxTimestamp);
   return { rest, scheduled };
 }

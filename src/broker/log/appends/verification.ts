@@ -1,7 +1,7 @@
 /**
- * Verifies transactions that have no records on a partition yet (KIP-890). The first batch is appended only after the
- * transaction coordinator has confirmed that the partition belongs to the transaction. Otherwise a late batch could
- * start a hanging transaction, which would block `lastStable` readers forever.
+ * Verifies transactions that have no records in a partition yet (KIP-890). The first batch is appended only after the
+ * transaction coordinator has confirmed that the partition belongs to the transaction. Otherwise, a delayed batch could
+ * start a hanging transaction, which would block read_committed consumers forever.
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -17,7 +17,7 @@ export interface TransactionalBatch {
 
 /** Receives the coordinator's response. Must not throw. */
 export interface VerificationListener {
-  /** The batch may be appended now. */
+  /** Called when the coordinator has confirmed the transaction, so the batch may be appended. */
   verified(): void;
   refused(error: KafkaError): void;
 }

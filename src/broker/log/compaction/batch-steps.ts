@@ -24,7 +24,7 @@ const RECORDS_PER_STEP = 256;
 export interface IndexOptions {
   readonly map: OffsetMap;
   readonly transactions: TransactionTracker;
-  /** The first dirty offset. */
+  /** The first offset that has not been compacted yet. */
   readonly startOffset: number;
   readonly maxKeys: number;
   /** `max.decompressed.message.bytes` */
@@ -61,12 +61,14 @@ export interface FilterOptions {
   readonly map: OffsetMap;
   readonly transactions: TransactionTracker;
   readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
-  /** The batch that ends at the high watermark is retained, to preserve that offset. */
+  /**
+   * The log's high watermark. The batch that ends there is always retained, so that the log does not lose that offset.
+   */
   readonly highWatermark: number;
   readonly nowMs: number;
   /** `delete.retention.ms` */
   readonly deleteRetentionMs: number;
-  /** Whether to keep tombstones of magic 0 and 1, which have no delete horizon. */
+  /** Whether to keep tombstones in the legacy message formats (magic 0 and 1), which have no delete horizon. */
   readonly keepsLegacyTombstones: boolean;
   /** `max.decompressed.message.bytes` */
   readonly maxRecordBytes: number;
@@ -114,7 +116,7 @@ export function* filterBatch(batch: BatchView, options: FilterOptions): Generato
   return rebuilt(batch, () => keptOf(read(), isKept), horizonMs);
 }
 
-/** The decompressed records; null for magic 0 and 1. */
+/** Returns the decompressed records, or null for the legacy message formats (magic 0 and 1). */
 function bodyOf(batch: BatchView, maxRecordBytes: number): Buffer | null {
   if (batch.magic < 2) return null;
   const body = recordBytes(batch);
@@ -148,7 +150,10 @@ function shouldRetainRecord({ key, value, offset }: Record, batch: BatchView, op
   return deleteHorizonMs === null || nowMs < deleteHorizonMs;
 }
 
-/** The delete horizon; `null` (never) if it would overflow a timestamp. */
+/**
+ * Returns the time after which tombstones may be removed, or `null` (meaning never) if that time would overflow a
+ * timestamp.
+ */
 function horizonAfter({ nowMs, deleteRetentionMs }: FilterOptions): number | null {
   const horizonMs = nowMs + deleteRetentionMs;
   return Number.isSafeInteger(horizonMs) ? horizonMs : null;

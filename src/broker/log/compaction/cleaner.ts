@@ -1,9 +1,8 @@
 /**
  * Compacts one log: collects the latest offset of each key in the dirty section, writes new segments without obsolete
- * records, and replaces the old ones.
- *
- * This file does the file I/O and swaps segments. The bytes are processed by a job (`compaction-job.ts`), on a worker
- * thread if one is available, and travel to and from it through two shared-memory ring buffers. Kafka's `Cleaner`.
+ * records, and replaces the old segments. This file handles the file I/O and the segment swap. The records themselves
+ * are processed by a job (`compaction-job.ts`), which runs on a worker thread if one is available and exchanges data
+ * with the main thread through two shared-memory ring buffers. Equivalent to Kafka's `Cleaner`.
  */
 import { ChannelClosed, ChannelReader, ChannelWriter, settled } from '../../../common/collections/shared-channel.ts';
 import { newRing } from '../../../common/collections/shared-ring.ts';
@@ -147,7 +146,10 @@ class Cleaning {
     this.#fromJob.close();
   }
 
-  /** Tombstones of magic 0 and 1 are removed from segments last modified before this time. */
+  /**
+   * Returns the cutoff time for tombstones in the legacy message formats (magic 0 and 1). They are removed from
+   * segments last modified before this time.
+   */
   async #legacyHorizon(): Promise<number> {
     const last = this.#log.segments(0, this.#dirty.firstDirtyOffset).at(-1);
     return last === undefined ? 0 : (await last.lastModifiedMs()) - this.#log.config.deleteRetentionMs;
@@ -279,7 +281,7 @@ class Cleaning {
     return message.value;
   }
 
-  /** Awaits sending and receiving. If either fails, stops the other and throws the first error. */
+  /** Waits for both the sending and the receiving task. If either fails, stops the other and throws the first error. */
   async #together(sending: Promise<void>, receiving: Promise<void>): Promise<void> {
     let failure: { readonly error: unknown } | undefined;
     const failed = (error: unknown): void => {

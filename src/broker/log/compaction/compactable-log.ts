@@ -16,7 +16,7 @@ export class CompactableLog {
   readonly #state: LogState;
   readonly #alone: (run: () => Promise<void>) => Promise<void>;
 
-  /** @param alone runs a function exclusively in the log's queue */
+  /** @param alone runs a function in the log's queue, while no other operation on the log is running */
   constructor(state: LogState, alone: (run: () => Promise<void>) => Promise<void>) {
     this.#state = state;
     this.#alone = alone;

@@ -22,7 +22,7 @@ export interface CompactionInput {
   /** Memory for the offset map. */
   readonly mapBytes: number;
   readonly mapLoadFactor: number;
-  /** The first dirty offset. */
+  /** The first offset that has not been compacted yet. */
   readonly startOffset: number;
   /** The aborted transactions in the dirty section. */
   readonly aborted: readonly AbortedTransaction[];
@@ -33,7 +33,10 @@ export interface CompactionInput {
 
 /** A command for the job. Segment bytes follow their command, in order and in chunks of any size. */
 export type CompactionCommand =
-  /** Signals the end of a segment's keys. The next segment starts after `latestOffset`. */
+  /**
+   * Signals that all of a segment's bytes have been sent for key collection. The next segment starts after
+   * `latestOffset`.
+   */
   | { readonly type: 'indexed-to'; readonly latestOffset: number }
   | { readonly type: 'end-of-index' }
   | { readonly type: 'group'; readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord> }
@@ -58,7 +61,8 @@ export const compactionJob: Job<CompactionInput, void> = {
     try {
       yield* steps.run();
     } catch (error) {
-      // The main thread closed the channel and already has the cause.
+      // Ignore `ChannelClosed`: it means that the main thread closed the channel, so the main thread already knows what
+      // went wrong.
       if (!(error instanceof ChannelClosed)) throw error;
     } finally {
       steps.close();
@@ -194,7 +198,8 @@ class CutBatches {
   /** Yields the complete batches, which stay valid until the next `add`. */
   *take(): Generator<BatchView> {
     for (const batch of batches(this.#bytes, this.#start, this.#end)) {
-      // A rewritten batch would get a valid checksum, and a corrupt key would remove another key's records.
+      // Verify the checksum before compacting. Rewriting a corrupt batch would give it a valid checksum, and a
+      // corrupted key could cause another key's records to be removed.
       if (!batch.isValid()) {
         const offset = baseOffsetAt(batch.buffer, batch.start);
         throw new KafkaError('CORRUPT_MESSAGE', `the batch at offset ${offset} has an invalid checksum`);

@@ -13,7 +13,7 @@ import type { LogStorage } from '../segments/segment-files.ts';
 const REMOVED_SUFFIXES = ['.deleted', '.cleaned', '.tmp'];
 const SWAP = '.swap';
 
-/** Returns whether any files in the directory changed. */
+/** Completes or rolls back any interrupted swap in the log's directory. Returns whether any files were changed. */
 export async function completeSwap(
   storage: LogStorage,
   allNames: readonly string[],
@@ -38,8 +38,8 @@ export async function completeSwap(
     const isReplaced = isSegmentFile(name) && offset >= from && offset < to;
     if (isReplaced && !name.endsWith(SWAP) && !removed.includes(name)) await remove(name);
   }
-  // Rename the `.log` files first. After a crash, the next startup would remove an index whose log file still has the
-  // `.swap` suffix.
+  // Rename the `.log` files first. If an index were renamed first and the broker crashed, the next startup would remove
+  // that index because its log file would still have the `.swap` suffix.
   const logsFirst = [...whole.filter(isLogSwap), ...whole.filter((name) => !isLogSwap(name))];
   for (const name of logsFirst) await fs.rename(`${directory}/${name}`, `${directory}/${name.slice(0, -SWAP.length)}`);
   logger.info({ directory, files: whole }, 'completed a segment swap that was interrupted by a crash');

@@ -17,7 +17,10 @@ export interface DirtyRange extends DirtyPart {
   readonly resetReason: string | null;
 }
 
-/** @param checkpoint the offset up to which the log is compacted; `undefined` if it was never compacted */
+/**
+ * Determines which part of the log can be compacted now.
+ * @param checkpoint the offset up to which the log has been compacted, or `undefined` if it has never been compacted
+ */
 export async function dirtyRange(
   log: CompactableLog,
   checkpoint: number | undefined,

@@ -15,7 +15,7 @@ export class KeyHash {
   readonly #words = new Uint32Array(4);
   readonly #secret: Int32Array;
 
-  /** @param secret four 32-bit words */
+  /** @param secret the hash's random secret, as four 32-bit words */
   constructor(secret = Int32Array.from({ length: 4 }, () => systemRandom.bytes(4).readInt32LE())) {
     this.#secret = secret;
   }

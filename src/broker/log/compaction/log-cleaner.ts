@@ -71,8 +71,9 @@ class Stopped extends CompactionAborted {}
 type Work = 'compaction' | 'retention';
 
 /**
- * The conditions whose change may resolve a failure: a new config (such as `max.decompressed.message.bytes`), or the
- * repair, deletion or truncation of a corrupt batch.
+ * Returns the properties of a log that, if they change, may allow failed work to succeed: its config (for example
+ * `max.decompressed.message.bytes`), and the counters and offsets that change when a corrupt batch is repaired, deleted
+ * or truncated.
  */
 function conditionsOf({ config, repairs, localStartOffset, truncations }: Log): readonly unknown[] {
   return [config, repairs, localStartOffset, truncations];
@@ -85,14 +86,15 @@ export class LogCleaner {
   /** Logs that compaction or retention is currently working on. */
   readonly #busy = new Set<Log>();
   /**
-   * Logs whose compaction or retention failed, with their conditions at the time. That work is skipped until the
-   * conditions change. Apache Kafka skips both until the broker restarts.
+   * The logs for which compaction or retention has failed, each with the result of `conditionsOf` at the time. The
+   * failed work is not retried until that result changes. Apache Kafka instead skips both kinds of work until the
+   * broker restarts.
    */
   readonly #failed: Record<Work, WeakMap<Log, readonly unknown[]>> = {
     compaction: new WeakMap(),
     retention: new WeakMap(),
   };
-  /** Consecutive compaction failures per log that were caused by a dead worker. */
+  /** For each log, the number of consecutive compactions that failed because a worker thread died. */
   readonly #failures = new WeakMap<Log, number>();
   readonly #stop = new AbortController();
 
@@ -153,7 +155,8 @@ export class LogCleaner {
   }
 
   async #reset({ log, checkpoint }: Cleanable, { firstDirtyOffset, resetReason }: DirtyRange): Promise<void> {
-    // With the `delete` policy, retention regularly advances the log start offset, so a reset is expected.
+    // Do not warn if the log also has the `delete` policy. Retention regularly advances the log start offset past the
+    // cleaner checkpoint, so resetting the checkpoint is normal.
     if (!log.config.cleanupPolicy.has('delete')) {
       this.#options.logger.warn(
         { log: log.compactable.name, firstDirtyOffset },
@@ -260,7 +263,7 @@ export class LogCleaner {
     return this.#options.clock.now();
   }
 
-  /** Resolves early if the cleaner is stopped. */
+  /** Sleeps for `ms`, or until the cleaner is stopped. */
   #sleep(ms: number): Promise<void> {
     return sleep(this.#options.clock, ms, this.#stop.signal, 'upkeep').catch(() => {});
   }

@@ -15,14 +15,14 @@ const SLOTS_PER_STEP = 4096;
 interface Table {
   readonly capacity: number;
   readonly hashes: Uint32Array;
-  /** The offset plus one; 0 marks an empty slot. */
+  /** The offset stored in each slot, plus one, so that 0 can mark an empty slot. */
   readonly offsets: Float64Array;
 }
 
 export class OffsetMap {
   /** The maximum number of keys. */
   readonly slots: number;
-  /** All keys up to this offset are in the map; −1 if it is empty. */
+  /** The highest log offset whose key has been added to the map, or −1 if the map is empty. */
   latestOffset = -1;
   readonly #hash = new KeyHash();
   #size = 0;

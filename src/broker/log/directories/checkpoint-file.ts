@@ -1,10 +1,9 @@
 /**
  * Kafka's checkpoint files consist of a version, a count and one entry per line. They store either the offsets of many
  * logs (such as `recovery-point-offset-checkpoint`) or the epochs of one log (`leader-epoch-checkpoint`).
- *
  * The format has no checksum, yet one corrupt digit in a log start offset would hide records permanently. Samsa
- * therefore ends offset checkpoints with a checksum, stored as the offset of an illegal topic name. Apache Kafka
- * ignores that entry.
+ * therefore adds a final entry to offset checkpoints, with an illegal topic name and the checksum in place of the
+ * offset. Apache Kafka ignores that entry.
  */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -32,7 +31,7 @@ export function formatOffsets(entries: readonly OffsetEntry[]): string {
   return format(lines.length === 0 ? [] : [...lines, CHECKSUM + checksumOf(lines)]);
 }
 
-/** The checksum is optional, because Apache Kafka does not write one. */
+/** Parses an offset checkpoint. A file without a checksum is accepted, because Apache Kafka does not write one. */
 export function parseOffsets(text: string, path: string): OffsetEntry[] {
   const lines = text.trimEnd().split('\n').slice(2);
   const last = lines.at(-1) ?? '';

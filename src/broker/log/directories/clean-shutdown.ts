@@ -13,7 +13,7 @@ export function formatCleanShutdown(brokerEpoch: number): string {
   return JSON.stringify({ version: 0, brokerEpoch, sameBrokerEpoch: brokerEpoch });
 }
 
-/** The broker's epoch; −1 if it is unknown. */
+/** Returns the broker epoch stored in the clean shutdown marker, or −1 if it is unknown. */
 export function parseCleanShutdown(text: string): number {
   let content: unknown;
   try {

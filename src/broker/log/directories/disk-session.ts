@@ -1,8 +1,9 @@
 /**
- * Detects whether writes may have been lost since a directory was last used. Killing the process loses none, because
- * they are in the page cache. After a power failure, or on a copy of the disk, any unflushed write may be missing. So
- * the directory has a file that identifies the current OS boot and disk mount. Its second line, if any, is the
- * broker epoch up to which the logs are complete (ADR 0089).
+ * Detects whether writes may have been lost since a directory was last used. Killing the process loses no writes,
+ * because they are already in the page cache. After a power failure, or on a copy of the disk, any unflushed write may
+ * be missing. To tell these cases apart, the directory contains a file that identifies the current session, meaning the
+ * OS boot and the disk mount. The file's optional second line is the broker epoch up to which the logs are complete
+ * (ADR 0089).
  */
 import { type FileSystem, isFileSystemError } from '../../../common/platform/files/file-system.ts';
 import { NO_BROKER_EPOCH } from './clean-shutdown.ts';
@@ -14,7 +15,10 @@ export function isSameSession(fs: FileSystem, directory: string): boolean {
   return linesOfSession(fs, directory) !== undefined;
 }
 
-/** Undefined unless the file was written in the current session. */
+/**
+ * Returns the lines of the session file, or undefined if the file was not written during the current OS boot and disk
+ * mount.
+ */
 function linesOfSession(fs: FileSystem, directory: string): string[] | undefined {
   const session = fs.session(directory);
   if (session === undefined) return undefined;
@@ -25,11 +29,14 @@ function linesOfSession(fs: FileSystem, directory: string): string[] | undefined
 /** The broker epoch of the previous process, if all of its writes are known to have survived; otherwise −1. */
 export function epochOfSession(fs: FileSystem, directory: string): number {
   const [, epoch = '', end] = linesOfSession(fs, directory) ?? [];
-  // Without the final newline, digits may be missing.
+  // Require the final newline. Without it, the write may have been cut short in the middle of the number.
   return /^\d+$/.test(epoch) && end === '' ? Number(epoch) : NO_BROKER_EPOCH;
 }
 
-/** Records that the logs are complete in this broker epoch, for as long as the session lasts. */
+/**
+ * Records that the logs contain everything written in this broker epoch. The record is valid only until the machine
+ * reboots or the disk is remounted.
+ */
 export async function recordEpoch(fs: FileSystem, directory: string, brokerEpoch: number): Promise<void> {
   if (fs.detectsRemount(directory)) await writeSession(fs, directory, `\n${brokerEpoch}\n`);
 }
@@ -48,8 +55,8 @@ export async function recordSession(fs: FileSystem, directory: string): Promise<
 }
 
 /**
- * Returns whether the file was written. Losing it only makes the next startup more conservative, so it is not flushed,
- * and a full disk is not fatal.
+ * Writes the session file and returns whether that succeeded. If the file is lost, the next startup is merely more
+ * cautious, so the file is not flushed and a full disk is not treated as fatal.
  */
 async function writeSession(fs: FileSystem, directory: string, suffix = ''): Promise<boolean> {
   try {

@@ -1,8 +1,8 @@
 /**
  * Reserves disk space in a log directory so that the broker can recover from a full disk. When the disk is nearly full,
  * appends are rejected, but reads and metadata changes continue, so topics can still be deleted. A reserve file keeps
- * other programs from using this space. Whenever they fill the disk, the broker releases half of the remaining reserve.
- * It also does so at startup, which needs some free space.
+ * other programs from using this space. Whenever other programs fill the disk, the broker releases half of the
+ * remaining reserve. It does the same if the disk is full at startup, because starting requires some free space.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BackgroundTasks } from '../../../common/async/background-tasks.ts';
@@ -30,12 +30,14 @@ const REACT_INTERVAL_MS = 5_000;
 const REACTION = 'low disk space handling';
 /** On small disks, the reserve is capped at this fraction of the disk. */
 const MAX_PART = 1 / 20;
-/** Appends resume when the free space plus the reserve file exceeds this multiple of the reserve size. */
+/**
+ * Appends resume once the free space and the reserve file together exceed this multiple of the configured reserve size.
+ */
 const ENOUGH_RESERVES = 2.5;
 const MIN_RESERVE_BYTES = 64 * 1024;
 /**
- * If the free space exceeds this multiple of the reserve, writing the reserve file is delayed after startup, so that
- * short-lived brokers never write it.
+ * If the free space exceeds this multiple of the reserve size, the broker waits `PLENTY_MS` after startup before it
+ * writes the reserve file. Short-lived brokers then never write it.
  */
 const PLENTY_OF_RESERVES = 64;
 const PLENTY_MS = 10_000;
@@ -44,7 +46,7 @@ const RETRY_MS = 5_000;
 const PIECE_BYTES = 1024 * 1024;
 const OUT_OF_SPACE: ReadonlySet<string | undefined> = new Set(['ENOSPC', 'EDQUOT']);
 
-/** An append was rejected because the disk is nearly full. The log is unchanged. */
+/** Thrown when an append is rejected because the disk is nearly full. The log is left unchanged. */
 export class DiskFullError extends KafkaError {
   constructor(
     directory: string,
@@ -69,7 +71,10 @@ export class DiskSpace {
   readonly #tasks: BackgroundTasks;
   readonly #openedMs: number;
   #isFull = false;
-  /** Whether even coordinator appends are rejected, to leave space for metadata. */
+  /**
+   * True if space is so low that even appends from coordinators are rejected, so that the remaining space is left for
+   * the metadata log.
+   */
   #isExhausted = false;
   /** The size of the reserve file. */
   #heldBytes = 0;
@@ -162,7 +167,7 @@ export class DiskSpace {
   async #check(): Promise<void> {
     const { fs, clock } = this.#options;
     const { totalBytes, usableBytes } = await fs.space(this.directory);
-    // In-memory storage has no limit, but may have rejected writes at startup.
+    // In-memory storage has no size limit, but it may have been marked as full because a write failed at startup.
     if (totalBytes === Number.MAX_SAFE_INTEGER) {
       if (this.#isFull && (await this.#canWrite())) this.#becomeWritable();
       return;
@@ -199,7 +204,10 @@ export class DiskSpace {
     this.#heldBytes = restBytes < MIN_RESERVE_BYTES ? 0 : restBytes;
   }
 
-  /** Probes with a write, because free space does not reflect quotas or inode exhaustion. */
+  /**
+   * Checks for space by writing a test file, because the reported free space does not reflect disk quotas or a lack of
+   * inodes.
+   */
   async #canWrite(): Promise<boolean> {
     const { fs } = this.#options;
     const path = `${this.directory}/${PROBE_FILE}`;

@@ -67,7 +67,9 @@ export type DirectoryName =
   | { readonly kind: 'log'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'future'; readonly topicPartition: TopicPartition }
   | { readonly kind: 'delete' }
-  /** A stray has no topic name, because the name may have been truncated in the directory name. */
+  /**
+   * No topic name is returned for a stray log, because the topic name in its directory name may have been truncated.
+   */
   | { readonly kind: 'stray'; readonly partition: number }
   | undefined;
 

@@ -20,7 +20,7 @@ export function findLogs(fs: FileSystem, logDir: string): FoundLog[] {
     if (parsed?.kind !== 'log' || parsed.topicPartition.topic === METADATA_TOPIC) return [];
     const directory = `${logDir}/${name}`;
     const { isMissing, topicId } = topicIdIn(fs, directory);
-    // Another program's directory may have a similar name.
+    // Skip directories that belong to another program but happen to be named like a partition.
     if (isMissing && contentOf(fs, directory) !== 'log') return [];
     return [{ directory, topicId }];
   });

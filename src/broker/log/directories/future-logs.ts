@@ -1,10 +1,10 @@
 /**
  * Moves logs between log directories (KIP-113, KIP-858). A future log in a `-future` directory replaces the current log
  * once it has caught up.
- *
  * The order of the steps makes this crash-safe. The metadata points to the new directory only after the future log is
- * complete and flushed. Appends are then blocked until the future log takes over. It gets its final name before the old
- * log is renamed for deletion. If two logs have the same name, the one in the directory assigned by the metadata wins.
+ * complete and flushed. Appends are then blocked until the future log takes over. The future log gets its final name
+ * before the old log is renamed for deletion. If a crash leaves two logs with the same name, the broker uses the one in
+ * the directory that the metadata assigns.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -41,7 +41,7 @@ export interface SwapSteps {
   readonly onSwapped: (log: Log) => void;
 }
 
-/** A placeholder ID; only its length matters. */
+/** A placeholder for the unique ID in a directory name, used only to check the length of that name. */
 const NO_ID = '0'.repeat(32);
 
 export class FutureLogs {
@@ -157,8 +157,9 @@ export class FutureLogs {
     } else {
       // If the current log lost records in a crash or a truncation, the future log must drop them too.
       const end = Math.min(held.log.logEndOffset, commonEnd(held.log, current.log));
-      // If the future log's directory was offline, compaction may have removed tombstones for keys that the future log
-      // still has. There is no record of whether it was offline, so restart the copy.
+      // Restart the copy if the current log has been compacted beyond this point. If the future log's directory was
+      // offline for a while, compaction may have removed tombstones for keys that the future log still contains, and
+      // the broker cannot tell whether that happened.
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
       await held.log.truncateTo(mayLackTombstones ? 0 : end);
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
@@ -250,8 +251,8 @@ function copyState(from: Log, to: Log): void {
 }
 
 /**
- * Whether a copy has all records of the source log. The copy may be longer if a power failure cut off the source's
- * tail.
+ * Whether `copy` contains all the records of the source log. The copy may even be longer, if the source lost its last
+ * records in a power failure.
  */
 function contains(copy: Log, log: Log): boolean {
   return Math.min(commonEnd(log, copy), copy.logEndOffset) >= log.logEndOffset;

@@ -17,8 +17,8 @@ export interface LogCopyOptions {
 export class LogCopy {
   readonly #options: LogCopyOptions;
   /**
-   * The source log's truncation count when the copy started. Initially 0, because a resumed copy may predate a
-   * truncation.
+   * The number of times the source log had been truncated when the copy started. It is initially 0, because a resumed
+   * copy may have started before any of those truncations.
    */
   #truncations = 0;
 

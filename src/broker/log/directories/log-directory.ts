@@ -36,7 +36,7 @@ export interface StrayDirectory {
 }
 
 interface Edit {
-  /** Keyed by partition directory name; `undefined` removes an entry. */
+  /** The changes to apply, keyed by partition directory name. A value of `undefined` removes the entry. */
   readonly entries: Map<string, OffsetEntry | undefined>;
   readonly written: Promise<void>;
 }
@@ -63,9 +63,9 @@ export class LogDirectory {
   readonly #edits = new Map<CheckpointName, Edit>();
   /** The future logs found by `open`. */
   readonly futures: FutureDirectory[] = [];
-  /** Logs that an earlier startup set aside as strays. Populated by `open`. */
+  /** The logs that an earlier startup renamed to `-stray` and took out of service. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
-  /** The paths of corrupt journals. Only the operator deletes them. */
+  /** The paths of corrupt journal files. The broker never deletes these files; that is left to the operator. */
   readonly damagedJournals = new Set<string>();
   /** The paths of the `.lost` files that journal replay has saved for logs that no longer exist. */
   readonly lostFiles = new Set<string>();
@@ -99,14 +99,17 @@ export class LogDirectory {
     return this.#epochBeforeKill;
   }
 
-  /** Sets the next startup's `epochBeforeKill`. */
+  /** Stores the broker epoch on disk, so that the next startup can report it as `epochBeforeKill`. */
   async recordEpoch(brokerEpoch: number): Promise<void> {
     this.#hasRecordedEpoch = true;
     await recordEpoch(this.#fs, this.path, brokerEpoch);
     if (this.isOffline) await this.forgetEpoch();
   }
 
-  /** Call this after a disk failure, because Linux discards writes that it failed to flush. Never rejects. */
+  /**
+   * Removes the epoch stored by `recordEpoch`. Call this after a disk failure: Linux discards writes that it failed to
+   * flush, so the logs may no longer be complete. Never rejects.
+   */
   async forgetEpoch(): Promise<void> {
     if (!this.#hasRecordedEpoch) return;
     await forgetEpoch(this.#fs, this.path).catch((err: unknown) =>
@@ -183,7 +186,8 @@ export class LogDirectory {
     const entries = this.#fs.startup.list(this.path);
     this.#keptWrites = isSameSession(this.#fs, this.path);
     this.#epochBeforeKill = epochOfSession(this.#fs, this.path);
-    // Recovery may truncate a log. If this startup is then interrupted, the next one would find no sign of that.
+    // Remove the recorded epoch before recovery, which may truncate a log. Otherwise, if this startup were interrupted,
+    // the next one would wrongly assume that the logs are still complete.
     if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
@@ -218,19 +222,23 @@ export class LogDirectory {
         this.futures.push({ topicPartition: parsed.topicPartition, directory: `${this.path}/${name}` });
       }
     }
-    // After a crash, the logs' directory entries may not be durable yet, but the metadata will rely on them.
+    // After a crash, the entries for the partition directories may not have reached the disk yet. Flush them now,
+    // because the metadata will assume that these logs exist.
     if (marker === null && logs.length > 0) await this.#fs.syncDirectory(this.path);
     return { logs, leftovers };
   }
 
-  /** Updates `damagedJournals` and `lostFiles`. */
+  /** Removes the paths of files that no longer exist from `damagedJournals` and `lostFiles`. */
   async forgetDeletedFiles(): Promise<void> {
     for (const paths of [this.damagedJournals, this.lostFiles]) {
       for (const path of paths) if (!(await this.#fs.exists(path))) paths.delete(path);
     }
   }
 
-  /** @param entries returns the values for all logs in the directory; called when the write starts */
+  /**
+   * Writes the high watermark checkpoint.
+   * @param entries returns the high watermarks of all logs in the directory; called when the write starts
+   */
   writeHighWatermarks(entries: () => readonly OffsetEntry[]): Promise<void> {
     return this.#write(HIGH_WATERMARKS, entries);
   }
@@ -244,8 +252,9 @@ export class LogDirectory {
   }
 
   /**
-   * Call this before writing to a log that was truncated below its checkpointed recovery point, or the new records
-   * would count as flushed. One write covers all logs truncated so far.
+   * Lowers a log's checkpointed recovery point. Call this before writing to a log that was truncated below that point;
+   * otherwise, the new records would be assumed to be flushed. A single checkpoint write covers all logs truncated so
+   * far.
    */
   async lowerRecoveryPoint(tp: TopicPartition, offset: number, entries: () => readonly OffsetEntry[]): Promise<void> {
     await this.#writes.get(RECOVERY_POINTS);

@@ -101,7 +101,10 @@ export class LogDiscovery {
     return content === 'foreign' || (content === 'empty' && topicId !== undefined && topicId(topic) === undefined);
   }
 
-  /** One corrupt log must not prevent the others from being served. */
+  /**
+   * Records that a log could not be loaded and leaves its files untouched. One corrupt log must not prevent the others
+   * from being served.
+   */
   #leaveUnread(topicPartition: TopicPartition, home: LogDirectory, cause: unknown): void {
     const { unreadable, logger } = this.#options;
     const directory = pathOf(topicPartition, home);
@@ -152,9 +155,10 @@ export class LogDiscovery {
   }
 
   /**
-   * Chooses between two logs of the same partition without discarding any records. The log assigned by the metadata
-   * wins, unless the other has all of its records and more. Duplicates result from a crash late in a move, a
-   * temporarily missing log directory, or an old copy of a directory.
+   * Chooses between two logs for the same partition, without discarding any records. The log in the directory assigned
+   * by the metadata is used, unless the other log contains all of its records and more. Duplicates can result from a
+   * crash near the end of a move between directories, from a log directory that was temporarily missing, or from an old
+   * copy of a directory.
    */
   async #settleDuplicate(loaded: HeldLog, found: HeldLog): Promise<HeldLog> {
     const { remover, assignedDirectory } = this.#options;
@@ -170,7 +174,7 @@ export class LogDiscovery {
       );
     }
     const [named, other] = assigned === found.home.id ? [found, loaded] : [loaded, found];
-    // An empty or stale log must not hide the extra records in the other log.
+    // Use the other log if the assigned one is empty or stale, so that the other log's additional records are not lost.
     const isBehind =
       other.log.logEndOffset > named.log.logEndOffset &&
       !holdsAllOf(named.log, other.log) &&
@@ -199,7 +203,7 @@ export class LogDiscovery {
       await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
     } catch (error) {
       if (!home.isOffline) throw error;
-      // The broker starts without the failed directory.
+      // Continue starting up without the failed log directory.
       await futures.end(topicPartition);
     }
   }

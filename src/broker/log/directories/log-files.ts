@@ -24,7 +24,10 @@ export function isLogFile(name: string): boolean {
   return KEPT_SUFFIXES.some((suffix) => offsetOfKept(name, suffix) !== undefined);
 }
 
-/** A directory is `foreign` if it has entries but no log files. A crash can leave a new log `empty`. */
+/**
+ * Classifies a directory by its contents. It is `foreign` if it contains files but none of them is a log file. It may
+ * be `empty` if the broker crashed while creating the log.
+ */
 export function contentOf(fs: FileSystem, directory: string): 'log' | 'empty' | 'foreign' {
   const entries = fs.startup.list(directory);
   if (entries.length === 0) return 'empty';

@@ -20,11 +20,14 @@ export interface LogManagerOptions extends Partial<Intervals> {
   readonly directoryIds?: ReadonlyMap<string, string>;
   readonly fs: FileSystem;
   readonly clock: Clock;
-  /** Decides what has expired. Default: `clock`. */
+  /** The clock used to decide whether data has expired. Defaults to `clock`. */
   readonly expiryClock?: Pick<ExpiryClock, 'now' | 'jump'>;
   readonly logger: Logger;
   readonly random?: Random;
-  /** Runs compaction and (de)compression jobs. Default: on the event loop. The caller closes it. */
+  /**
+   * Runs compaction, compression and decompression jobs. By default, they run on the event loop. The caller is
+   * responsible for closing the executor.
+   */
   readonly executor?: Executor;
   readonly configFor: (topic: string) => LogConfig;
   /** Whether a directory is excluded from new log placement (`cordoned.log.dirs`). */

@@ -40,11 +40,17 @@ export interface DescribedDirectory {
 }
 
 const DEFAULT_PARALLELISM = 4;
-/** Limits concurrent deletions, so that other I/O does not queue behind thousands of them in the four-thread pool. */
+/**
+ * The maximum number of concurrent log deletions. Without a limit, other I/O could be stuck behind thousands of
+ * deletions in Node's four-thread pool.
+ */
 const MAX_CONCURRENT_DELETIONS = 8;
 const FIRST_CHECK_DELAY_MS = 30_000;
 const TRIM_INTERVAL_MS = 10_000;
-/** Also how long health reports a `.lost` file after the operator has deleted it. */
+/**
+ * How often the files of truncated records are checked. The health report can therefore list a `.lost` file for up to
+ * this long after the operator has deleted it.
+ */
 const DISCARDED_CHECK_INTERVAL_MS = 10_000;
 
 export class LogManager {
@@ -127,7 +133,7 @@ export class LogManager {
     return this.#logs.get(partitionName(tp))?.log;
   }
 
-  /** Sets the receiver of `Log.reportCorruption` for all logs. */
+  /** Sets the listener that is called when any log reports corruption through `Log.reportCorruption`. */
   watchCorruption(listener: CorruptionListener): void {
     this.#onCorruption = listener;
   }
@@ -143,8 +149,8 @@ export class LogManager {
   }
 
   /**
-   * The broker epoch of the previous process if it was only killed, so that the logs have all that it wrote; otherwise
-   * −1. Read this right after `open`, before the checkpoints are rewritten.
+   * If the previous broker process was killed but none of its writes were lost, this is its broker epoch; otherwise it
+   * is −1. Read it immediately after `open`, before the checkpoints are rewritten.
    */
   get epochBeforeKill(): number {
     const isShortened = ({ log, home }: HeldLog): boolean =>
@@ -154,7 +160,10 @@ export class LogManager {
     return new Set(epochs).size === 1 ? epochs[0]! : NO_BROKER_EPOCH;
   }
 
-  /** Records that the logs are complete in this broker epoch, in case the process is killed. Ignores −1. */
+  /**
+   * Records that the logs contain everything written in this broker epoch, so that the next startup can trust them if
+   * the process is killed. Does nothing if the epoch is −1.
+   */
   async recordBrokerEpoch(brokerEpoch: number): Promise<void> {
     if (brokerEpoch !== NO_BROKER_EPOCH) await this.#directories.forEachOnline((home) => home.recordEpoch(brokerEpoch));
   }
@@ -177,7 +186,10 @@ export class LogManager {
     }));
   }
 
-  /** The paths of the files that journal replay has left in the roots of the log directories. */
+  /**
+   * The paths of the corrupt journals and `.lost` files that journal replay has left at the top level of the log
+   * directories.
+   */
   replayLeftovers(): { readonly damagedJournals: string[]; readonly lostFiles: string[] } {
     const { all } = this.#directories;
     return {
@@ -337,8 +349,8 @@ export class LogManager {
   }
 
   /**
-   * Checkpoints the high watermarks in all directories, along with the metadata offset, which lets a later startup
-   * detect a metadata log that is older than these logs.
+   * Checkpoints the high watermarks in all directories. The current metadata offset is stored with them, so that a
+   * later startup can detect that the metadata log is older than the partition logs.
    */
   async checkpointHighWatermarks(): Promise<void> {
     await this.#directories.forEachOnline((home) =>
@@ -463,8 +475,9 @@ export class LogManager {
   }
 
   /**
-   * The logs that may be compacted. Excludes logs that are being moved, whose copies would keep the removed records.
-   * Compaction pauses while the time is in doubt, because it both checks and stores the delete horizons of tombstones.
+   * Yields the logs that may be compacted. Logs that are being moved to another directory are excluded, because their
+   * copies would keep the removed records. Compaction is also paused after a suspicious jump of the system clock,
+   * because it uses the current time to set and check when tombstones expire.
    */
   *#cleanable(): Generator<{ log: Log; checkpoint: LogDirectory }> {
     if (this.#options.expiryClock?.jump !== undefined) return;

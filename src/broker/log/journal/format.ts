@@ -26,7 +26,9 @@ const HEADER_CRC_AT = 40;
 const ENTRY_FIELD_BYTES = 18;
 
 export interface JournalHeader {
-  /** Random, so that record values left in the ring cannot be mistaken for blocks. */
+  /**
+   * A random value included in every block, so that old record data left in the ring cannot be mistaken for a block.
+   */
   readonly salt: Buffer;
   readonly capacityBytes: number;
   /** All entries before this position have been flushed to their segments. */
@@ -126,7 +128,10 @@ export interface Block {
   readonly end: number;
 }
 
-/** Undefined if there is no valid table at the position: the page is unused, torn, corrupt, or left from an earlier lap. */
+/**
+ * Decodes the block at `position`. Returns undefined if there is no valid table there, because the page is unused,
+ * partially written, corrupt, or left over from before the ring wrapped around.
+ */
 export function decodeBlock(file: Buffer, { salt, capacityBytes }: JournalHeader, position: number): Block | undefined {
   const block = file.subarray(RING_AT + (position % capacityBytes));
   if (block.length < BLOCK_HEADER_BYTES) return undefined;

@@ -27,7 +27,9 @@ export interface JournalOptions {
   readonly fs: FileSystem;
   readonly random: Random;
   readonly diskSpace: DiskSpace | undefined;
-  /** Called once if the journal cannot be written or freed. It then rejects everything. */
+  /**
+   * Called once if writing to the journal or freeing its space fails. After that, the journal rejects all operations.
+   */
   readonly onFailure: (error: unknown) => void;
 }
 
@@ -39,7 +41,7 @@ export interface JournalClient {
   flush(): Promise<void>;
 }
 
-/** The entries that will share a flush. */
+/** A group of journal entries that are written and flushed together. */
 class Round {
   readonly entries: Entry[] = [];
   readonly segments: JournalClient[] = [];
@@ -56,14 +58,20 @@ const MAX_CAPACITY_BYTES = 128 * 1024 ** 2;
 /** The minimum capacity, used on very small disks and in memory, where checkpoints are cheap. */
 const MIN_CAPACITY_BYTES = 256 * 1024;
 const MAX_PART_OF_DISK = 1 / 50;
-/** A block of this size always fits into an empty ring, even if it must skip the end of the file. */
+/**
+ * The maximum size of a block, as a fraction of the journal's capacity. A block of this size always fits in an empty
+ * ring, even if it has to wrap around to the start of the file.
+ */
 const MAX_BLOCK_PART = 1 / 4;
 /**
- * The file is extended with zeros in steps of up to this size. A write to allocated blocks needs no commit of the file
- * system's own journal.
+ * The file is extended with zeros in steps of up to this size. Overwriting space that is already allocated is faster,
+ * because the file system does not have to commit its own journal.
  */
 const MAX_GROWTH_BYTES = 1024 ** 2;
-/** Leaves room in Node's four-thread pool for the journal's own writes and for reads. */
+/**
+ * The number of segments that a checkpoint flushes at once. This leaves threads in Node's four-thread pool free for
+ * reads and for the journal's own writes.
+ */
 const CHECKPOINT_PARALLELISM = 2;
 const PADDING = Buffer.alloc(PAGE_BYTES);
 const NO_BYTES = Buffer.alloc(0);
@@ -115,9 +123,11 @@ export class Journal {
   }
 
   /**
-   * Resolves once the batches would survive a power failure. The buffers must not change until then.
-   * @param position where the batches are in the segment, whose earlier bytes must all be flushed or in the journal
-   * @returns undefined if the journal cannot take them, so that the caller must flush the segment
+   * Adds batches to the journal, and resolves once they would survive a power failure. The buffers must not change
+   * until then.
+   * @param position the position of the batches in the segment; all earlier bytes of the segment must already be
+   * flushed or in the journal
+   * @returns undefined if the journal cannot accept the batches, in which case the caller must flush the segment itself
    */
   append(segment: JournalClient, position: number, buffers: readonly Buffer[]): Promise<void> | undefined {
     const { key } = segment;
@@ -153,7 +163,7 @@ export class Journal {
     await file?.close().catch(() => {});
   }
 
-  /** Call this only once all segments are flushed. */
+  /** Deletes the journal file. Call this only after all segments have been flushed. */
   async remove(): Promise<void> {
     if (this.#file !== undefined) await this.#options.fs.remove(this.#path);
   }
@@ -174,7 +184,7 @@ export class Journal {
   }
 
   async #writeRounds(): Promise<void> {
-    // This also lets the other appends of the current event loop turn join the first round.
+    // Awaiting the file also gives other appends from the current event loop turn time to join the first flush.
     const file = await this.#file!;
     while (this.#rounds.length > 0) {
       const round = this.#rounds.shift()!;

@@ -1,7 +1,7 @@
 /**
- * Sends the appends of a log's active segment to the journal. The log must `release` the segment before it rolls,
- * truncates or renames it. So only active segments have live entries, and compaction, retention, tiering and repair
- * need not know about the journal.
+ * Sends the appends of a log's active segment to the journal. The log must call `release` before it rolls, truncates or
+ * renames the segment. As a result, only active segments have live journal entries, and compaction, retention, tiering
+ * and repair do not need to know about the journal.
  */
 import type { Segment } from '../segments/segment.ts';
 import { encodeKey, type SegmentKey } from './format.ts';
@@ -32,8 +32,9 @@ export class JournaledSegment implements JournalClient {
   }
 
   /**
-   * Resolves when the staged batches are written and durable. Returns undefined if the log must flush them itself.
-   * @param writing their write to the segment, unless it has completed
+   * Adds the staged batches to the journal, and resolves when they are written and durable. Returns undefined if the
+   * log must flush them itself.
+   * @param writing the pending write of these batches to the segment, or undefined if it has already completed
    */
   append(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
     const { sizeInBytes, stagedBytes } = this.#segment;
@@ -54,7 +55,7 @@ export class JournaledSegment implements JournalClient {
     await this.#sync();
   }
 
-  /** Call this only after the segment has been flushed. */
+  /** Cancels the segment's journal entries. Call this only after the segment has been flushed. */
   async release(): Promise<void> {
     // Skip the journal if it has no entries to cancel. Its file may not exist if the disk is nearly full.
     if (this.#hasEntries) await this.#journal.release(this);

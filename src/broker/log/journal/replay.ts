@@ -1,9 +1,8 @@
 /**
- * Copies the entries of a journal that a crash left behind into their segments, and then removes the journal, or
- * renames it if it is corrupt. Runs before the logs are loaded, so that their recovery finds every acknowledged batch.
- *
- * Apache Kafka ignores the journal, and may have used the directory since the crash. So replay only completes the last
- * segment of a log, and never overwrites another valid batch.
+ * After a crash, copies the journal's entries into their segments, and then removes the journal, or renames it if it is
+ * corrupt. This runs before the logs are loaded, so that log recovery finds every acknowledged batch.
+ * Apache Kafka ignores the journal and may have used the directory since the crash. Replay therefore writes only to the
+ * last segment of a log, and never overwrites a different valid batch.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView, batches } from '../../../../protocol/records/batch.ts';
@@ -50,7 +49,8 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
   const { entries, isCorrupt } = readEntries(await fs.readFile(path), path);
   const segments = runsOf(entries);
   await inParallel([...segments], PARALLELISM, ([key, runs]) => replaySegment(decodeKey(key), runs, options));
-  // Recovery may truncate or rewrite segments, after which the entries must not be applied again.
+  // Remove or rename the journal now. Log recovery may truncate or rewrite segments, and the entries must not be
+  // applied again after that.
   if (isCorrupt) {
     const kept = await unusedPath(fs, `${directory}/${DAMAGED_JOURNAL_FILE}`);
     await fs.rename(path, kept);
@@ -154,8 +154,9 @@ async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], opti
 }
 
 /**
- * Finds the first of the batches that the segment lacks. A lost write leaves zeros or the end of the file there. It is
- * a conflict if the segment has another valid batch instead, or ends before `position`.
+ * Compares the journal's batches with the segment to find the first one that the segment lacks. If the write was lost,
+ * the segment has zeros at that position or ends there. If the segment has a different valid batch there, or ends
+ * before `position`, the result is a conflict.
  */
 async function compare(
   file: File,
@@ -178,7 +179,8 @@ async function compare(
       return { sameBytes: start, isConflict: false };
     }
     const other = await read(position + start, otherBytes);
-    // The checksum does not cover the offset and the epoch, so a batch is still valid if they were zeroed.
+    // Check for a partial write by comparing bytes. The checksum does not cover the base offset or the leader epoch, so
+    // a batch still looks valid if those fields were zeroed.
     const isTorn = other.every((byte, at) => byte === 0 || byte === bytes[start + at]);
     return { sameBytes: start, isConflict: !isTorn && new BatchView(other).isValid() };
   }

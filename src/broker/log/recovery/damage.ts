@@ -86,7 +86,7 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   if (left < BATCH_HEADER_BYTES) return true;
   const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   await segment.readInto(header, position);
-  // Skip the unused part of a preallocated file.
+  // An all-zero header is the unused part of a preallocated file.
   if (header.every((byte) => byte === 0)) return true;
   if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
@@ -223,7 +223,10 @@ interface ValidBatch {
 
 const WINDOW_BYTES = 1024 ** 2;
 
-/** @param position where the corrupt batch starts */
+/**
+ * Finds the first valid batch after a corrupt one.
+ * @param position the position at which the corrupt batch starts
+ */
 async function nextValidBatch(
   segment: Segment,
   position: number,
@@ -255,7 +258,7 @@ class Search {
     const { sizeInBytes } = this.#segment;
     for (let at = start; at + MIN_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
       const window = await this.#read(at, WINDOW_BYTES + BATCH_HEADER_BYTES);
-      // Skip the unused part of a preallocated file.
+      // An all-zero header is the unused part of a preallocated file.
       if (window.equals(Buffer.alloc(window.length))) continue;
       const end = Math.min(WINDOW_BYTES, window.length - MIN_BATCH_BYTES + 1);
       for (let inWindow = 0; inWindow < end; inWindow++) {
@@ -267,9 +270,12 @@ class Search {
     return undefined;
   }
 
-  /** Rules out most positions without reading a whole batch. */
+  /**
+   * A cheap check of whether a batch could start at this position. It rules out most positions without reading a whole
+   * batch.
+   */
   #mayBegin(bytes: Buffer, at: number, windowAt: number): boolean {
-    // Valid offsets are below 2^53.
+    // Valid base offsets are below 2^53, so the first byte must be 0 and the second at most 0x1f.
     if (bytes[at] !== 0 || bytes[at + 1]! > 0x1f || bytes[at + 16]! > 2) return false;
     const size = LOG_OVERHEAD_BYTES + readInt32(bytes, at + LENGTH);
     if (size < MIN_BATCH_BYTES || windowAt + at + size > this.#segment.sizeInBytes) return false;

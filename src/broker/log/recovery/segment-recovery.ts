@@ -40,7 +40,7 @@ export class SegmentRecovery {
   #largest: TimestampOffset;
   #firstTimestamp: number | undefined;
   #lastIndexed = 0;
-  /** The end of the valid batches. */
+  /** The point at which the valid batches scanned so far end. */
   #end: DamageAt;
   #nextProgressLogMs: number;
 
@@ -110,7 +110,10 @@ export class SegmentRecovery {
     }
   }
 
-  /** @param next the following batch, passed only if there is an offset gap before this one */
+  /**
+   * Validates a batch and adds it to the state being rebuilt.
+   * @param next the following batch, passed only if there is an offset gap before this one
+   */
   #take({ batch, position }: LocatedBatch, next: BatchView | undefined): void {
     const { producers, epochs, indexIntervalBytes } = this.#options;
     const { baseOffset, lastOffset, maxTimestamp, partitionLeaderEpoch: leaderEpoch } = batch;

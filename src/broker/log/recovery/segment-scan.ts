@@ -5,8 +5,8 @@ import type { SealedSegment } from '../tiered-log.ts';
 import { type DamageAt, type DamagedPart, findDamage } from './damage.ts';
 
 /**
- * Verifies frames, checksums and offsets. If the segment ends before the next one starts, the result is a part without
- * bytes, although compaction may be the cause.
+ * Verifies the size, checksum and offsets of every batch in a sealed segment. If the segment's offsets end before the
+ * next segment starts, the gap is reported as a damaged part of zero bytes, even though compaction may have caused it.
  * @param scanned called with the size of each chunk; it may wait, or throw to end the scan
  */
 export async function scanSealed(
@@ -14,7 +14,10 @@ export async function scanSealed(
   scanned: (bytes: number) => Promise<void>,
 ): Promise<DamagedPart[]> {
   let end: DamageAt = { position: 0, offset: segment.baseOffset, leaderEpoch: -1 };
-  /** The start of the previous batch, if a gap precedes it. Its base offset may then be corrupt. */
+  /**
+   * The start of the previous batch, if there is an offset gap before it. Such a gap may mean that the batch's base
+   * offset is corrupt.
+   */
   let afterGap: DamageAt | undefined;
   try {
     for await (const located of segment.scan()) {
@@ -31,7 +34,7 @@ export async function scanSealed(
       await scanned(end.position - from);
     }
   } catch (error) {
-    // An invalid frame.
+    // A `KafkaError` means that a batch has an invalid size. The damage is located below.
     if (!(error instanceof KafkaError)) throw error;
   }
   if (end.position < segment.sizeInBytes) return findDamage(segment, end, nextOffset);

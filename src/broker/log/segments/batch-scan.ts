@@ -9,9 +9,9 @@ const CHUNK_BYTES = 1024 ** 2;
 type ReadAt = (position: number, buffer: Buffer) => Promise<Buffer>;
 
 /**
- * Yields the batches between two positions. Only sizes are validated: throws CORRUPT_MESSAGE for an invalid size, and
- * stops at an incomplete batch. Yielded batches are valid only until the next iteration, since the buffer is reused,
- * which makes recovery three times as fast.
+ * Yields the batches between two positions. Only batch sizes are validated: an invalid size throws CORRUPT_MESSAGE, and
+ * an incomplete batch ends the scan. A yielded batch is valid only until the next iteration, because the read buffer is
+ * reused. Reusing it makes recovery three times as fast.
  */
 export async function* scanBatches(readAt: ReadAt, position: number, end: number): AsyncGenerator<LocatedBatch[]> {
   let at = position;
@@ -46,8 +46,8 @@ export async function* scanBatches(readAt: ReadAt, position: number, end: number
 }
 
 /**
- * The highest timestamp among the batches and the last offset of the batch that has it, or `known` if no timestamp is
- * higher.
+ * Returns the highest timestamp among the batches, along with the last offset of the batch that contains it. Returns
+ * `known` if no batch has a higher timestamp.
  */
 export async function largestTimestampIn(
   scan: AsyncIterable<readonly LocatedBatch[]>,

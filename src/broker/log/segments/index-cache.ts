@@ -45,7 +45,10 @@ export class IndexCache {
     return this.#entries.size;
   }
 
-  /** Use the result before the next `await`: its files may be closed afterwards. */
+  /**
+   * Returns a segment's cached indexes. Use them before the next `await`, because they may then be evicted and their
+   * files closed.
+   */
   get(segment: object): SegmentIndexes | undefined {
     const entry = this.#entries.get(segment);
     if (entry === undefined) return undefined;
@@ -54,7 +57,10 @@ export class IndexCache {
     return entry.indexes;
   }
 
-  /** @param files closed when the indexes are evicted */
+  /**
+   * Adds a segment's indexes to the cache.
+   * @param files the index files, which are closed when the entry is evicted
+   */
   set(segment: object, indexes: SegmentIndexes, files = NO_FILES): void {
     this.delete(segment);
     let heapBytes = OVERHEAD_BYTES;

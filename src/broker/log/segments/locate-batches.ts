@@ -42,8 +42,8 @@ export async function locateBatches(
 }
 
 /**
- * Reads headers starting at `position`, which must be a batch boundary. Returns the position of the first batch that
- * `passes` rejects, or the end of the segment.
+ * Scans batch headers starting at `position`, which must be a batch boundary. Returns the position of the first batch
+ * for which `passes` returns false, or the end of the segment.
  */
 async function walk(
   segment: Segment,

@@ -70,7 +70,7 @@ export class OpenFiles {
     handle.isDoomed = true;
     this.#handles.delete(handle);
     if (handle.uses === 0) await this.#close(handle);
-    // `#busy` counts only entries of `#handles`.
+    // The handle was removed from `#handles`, so it no longer counts towards `#busy`.
     else this.#busy--;
   }
 
@@ -121,7 +121,7 @@ export class OpenFiles {
   }
 }
 
-/** Ignores errors: the next flush of the file reports any failure to its log. */
+/** Closes a file, ignoring errors. If a write has failed, the next flush of the file reports the failure to its log. */
 function closeFile({ file }: Handle): Promise<void> {
   return file.close().catch(() => {});
 }

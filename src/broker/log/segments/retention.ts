@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Segment } from './segment.ts';
 
 export interface RetentionBounds {
-  /** For this limit and `retentionBytes`, −1 means unlimited. */
+  /** The retention time and size limits. For both, −1 means unlimited. */
   readonly retentionMs: number;
   readonly retentionBytes: number;
   /**

@@ -16,9 +16,9 @@ export interface LogStorage {
   readonly indexes: IndexCache;
   readonly files: OpenFiles;
   directory: string;
-  /** Set while the directory is being renamed. `directory` is valid only once it resolves. */
+  /** Set while the directory is being renamed. Wait for this promise before reading `directory`. */
   moving?: Promise<void>;
-  /** For each base offset, the segment that owns the `.deleted` files with that name. */
+  /** For each base offset, the segment that currently owns the `.deleted` files named after that offset. */
   deleted?: Map<number, SegmentFiles>;
 }
 
@@ -53,15 +53,16 @@ export class SegmentFiles {
   }
 
   /**
-   * Serializes changes to the files, so that no file is left under an old name. Paths obtained from `path` in the same
-   * event loop turn are still valid when `change` runs.
+   * Runs changes to the files one at a time, so that no file is left under an old name. Paths obtained from `path` in
+   * the same event loop turn as this call are still valid when `change` runs.
    */
   inTurn(change: () => Promise<void>): Promise<void> {
     return this.#mutex.run(change);
   }
 
   /**
-   * Renames the files, the `.log` first: recovery of an interrupted swap relies on this order. Open files stay usable.
+   * Renames the files, starting with the `.log` file, because recovery from an interrupted segment swap relies on this
+   * order. Files that are already open stay usable.
    */
   changeSuffix(suffix: TransientSuffix | ''): Promise<void> {
     const { fs } = this.storage;

@@ -29,14 +29,14 @@ export class SegmentIndex {
   readonly #files: SegmentFiles;
   readonly #log: IndexedLog;
   #active: ActiveIndexes | undefined;
-  /** Indexes of a sealed segment that were not written yet. */
+  /** The indexes of a sealed segment, kept here until they have been written to disk. */
   #unwritten: ActiveIndexes | undefined;
   #writes = 0;
   #transactions: TransactionIndex | undefined;
   #hasTransactionFile: boolean;
   #isWritten: boolean;
 
-  /** @param there which index files already exist */
+  /** @param there indicates which index files already exist on disk */
   constructor(
     files: SegmentFiles,
     log: IndexedLog,
@@ -68,7 +68,9 @@ export class SegmentIndex {
     return this.#active;
   }
 
-  /** The active segment's indexes, for writing. Marks the files as stale. */
+  /**
+   * Returns the active segment's indexes so that the caller can modify them, and marks the index files as out of date.
+   */
   get changing(): ActiveIndexes {
     this.#isWritten = false;
     return this.active;
@@ -102,7 +104,7 @@ export class SegmentIndex {
     if (!this.#isWritten) this.#unwritten = active;
   }
 
-  /** Writes the files unless they are up to date. `sync` flushes them. */
+  /** Writes the index files unless they are already up to date. If `sync` is true, also flushes them. */
   async write(sync: boolean): Promise<void> {
     const indexes = this.#unwritten;
     if (indexes === undefined) return;
@@ -195,7 +197,7 @@ export class SegmentIndex {
   }
 }
 
-// Loads the indexes of a sealed segment from its files, or rebuilds them from the log.
+// Helpers that load the indexes of a sealed segment from its files, or rebuild them from the log.
 
 const REBUILD_INTERVAL_BYTES = 4096;
 
@@ -225,7 +227,10 @@ function indexesOf(
   return offsets.isSane(logBytes) && times.isSane() ? { offsets, times } : undefined;
 }
 
-/** @param scan yields all batches of the segment */
+/**
+ * Rebuilds a segment's indexes from its batches.
+ * @param scan yields all the batches in the segment
+ */
 export async function rebuildIndexes(
   baseOffset: number,
   scan: AsyncIterable<readonly LocatedBatch[]>,

@@ -15,7 +15,8 @@ import type { TimestampOffset } from './time-index.ts';
 import type { AbortedTransaction, TransactionIndex } from './transaction-index.ts';
 
 /**
- * Reads start at the index entry before the requested offset, so this many extra bytes are read to cover the distance.
+ * The number of extra bytes to read. A read starts at the nearest index entry before the requested offset, so it must
+ * also cover the bytes between that entry and the requested batch.
  */
 const READ_SLACK_BYTES = 8192;
 export const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
@@ -190,9 +191,9 @@ export class Segment {
 
   /**
    * Returns complete batches that end below `bound`, starting with the one that contains `from` (or the next one).
-   * Returns `undefined` if the segment ends before `from`, and no records if the first batch exceeds the limits.
-   * Rejects with CORRUPT_MESSAGE for invalid sizes.
-   * @param buffers allocates the result, which the caller then owns
+   * Returns `undefined` if the segment ends before `from`, and an empty result if the first batch exceeds the limits.
+   * Rejects with CORRUPT_MESSAGE if a batch has an invalid size.
+   * @param buffers the pool from which the result is allocated; the caller then owns that buffer
    */
   async read(
     from: number,
@@ -391,7 +392,7 @@ export class Segment {
     this.#stagedBytes = sizeInBytes;
   }
 
-  /** Writes and flushes bytes of a sealed segment, which may extend it. */
+  /** Overwrites bytes in a sealed segment and flushes them. The write may extend the file. */
   async overwrite(bytes: Buffer, position: number): Promise<void> {
     await this.write([bytes], position);
     await this.sync();

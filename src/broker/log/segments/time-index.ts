@@ -11,7 +11,7 @@ import { ensureCapacity } from './offset-index.ts';
 const ENTRY_BYTES = 12;
 
 export interface TimestampOffset {
-  /** Timestamps beyond 2^53 are rounded to the nearest double. */
+  /** The timestamp in ms. Values above 2^53 are rounded to the nearest double. */
   readonly timestamp: number;
   readonly offset: number;
 }
@@ -36,7 +36,10 @@ export class TimeIndex {
     return this.#bytes.subarray(0, this.#count * ENTRY_BYTES);
   }
 
-  /** One slot is reserved for the final entry, which is appended when the segment is sealed. */
+  /**
+   * Whether the index has reached `maxBytes`. One slot is reserved for the final entry, which is appended when the
+   * segment is sealed.
+   */
   isFull(maxBytes: number): boolean {
     return this.#count >= Math.floor(maxBytes / ENTRY_BYTES) - 1;
   }

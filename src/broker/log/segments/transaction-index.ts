@@ -60,8 +60,8 @@ export class TransactionIndex {
   }
 
   /**
-   * Adds the aborted transactions that overlap `[from, to)` to `into`. Returns true if later segments cannot contain
-   * any more. See `abortedBetween`.
+   * Collects the aborted transactions that overlap `[from, to)` in the `into` array. Returns true if later segments
+   * cannot contain any more of them. See `abortedBetween`.
    */
   collect(from: number, to: number, into: AbortedTransaction[]): boolean {
     for (let entry = 0; entry < this.#count; entry++) {

@@ -22,7 +22,10 @@ import { metadataVersionName } from '../releases.ts';
 import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_REMOVED_PER_REQUEST = 10_000;
-/** Limits on the cost and response size of a DeleteAcls request. The request's first filter is exempt. */
+/**
+ * Limits on the work done by a DeleteAcls request and on the size of its response. They do not apply to the request's
+ * first filter.
+ */
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;
 
@@ -94,7 +97,10 @@ function tooManyFilters(problem: string): KafkaError {
 
 type AclEntry = readonly [id: string, acl: Acl];
 
-/** Indexes ACLs by principal and resource name, so that not every filter has to scan all ACLs. */
+/**
+ * Indexes the ACLs by principal and resource name, so that a filter that specifies either one does not have to scan all
+ * ACLs.
+ */
 function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly AclEntry[] {
   const indexBy = (field: 'principal' | 'resourceName') => {
     const index = new Map<string, AclEntry[]>();

@@ -17,7 +17,7 @@ export interface PartitionAlteration {
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
   readonly leaderRecoveryState: number;
-  /** A `brokerEpoch` of −1 skips the epoch check for that replica. */
+  /** The proposed ISR. If a replica's `brokerEpoch` is −1, its epoch is not checked. */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
 }
 
@@ -70,7 +70,8 @@ export function alterPartitions(
       const record = new RecordWriter(state).write('PartitionChangeRecord', change);
       records.push(record);
       const after = record.type === 'PartitionChangeRecord' ? mergeChange(partition, record.value) : partition;
-      // The change completed a reassignment that removed the leader, which must now refresh its metadata.
+      // This ISR change completed a reassignment that moved leadership away from the sender. The error tells the sender
+      // to refresh its metadata.
       if (after.leader !== brokerId) return refused('NEW_LEADER_ELECTED');
       return { partitionIndex, error: 'NONE', partition: after };
     }),
@@ -107,7 +108,8 @@ function mayBeInSync(
 ): boolean {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined || broker.inControlledShutdown || broker.fenced) return false;
-  // A replica on a full disk keeps fetching, and looks caught up until the next append.
+  // Do not add a replica whose log directory is unavailable. A replica on a full disk keeps fetching, so it appears to
+  // be caught up until the next append.
   if (!partition.isr.includes(brokerId) && !hasDirectory(state, brokerId, partition)) return false;
   return brokerEpoch === ANY_EPOCH || brokerEpoch === broker.epoch;
 }

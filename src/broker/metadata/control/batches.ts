@@ -16,8 +16,9 @@ const RECORD_OVERHEAD_BYTES = 32;
 const BATCH_OVERHEAD_BYTES = 128;
 
 /**
- * With `isAtomic`, the records take effect together, in a transaction if necessary (KIP-868). Throws
- * RECORD_LIST_TOO_LARGE if a single record exceeds the batch size limit, because appending it would stop the node.
+ * Splits records into batches. If `isAtomic` is set, the records take effect together, using a metadata transaction if
+ * necessary (KIP-868). Throws RECORD_LIST_TOO_LARGE if a single record exceeds the batch size limit, because appending
+ * such a record would make the node stop.
  */
 export function inBatches(
   records: readonly MetadataRecord[],

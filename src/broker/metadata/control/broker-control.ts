@@ -36,8 +36,9 @@ const PRODUCER_ID_BLOCK_SIZE = 1000;
 export const CHANGE = { FENCING: 0, CONTROLLED_SHUTDOWN: 1, DIRECTORIES: 2, CORDONED_DIRECTORIES: 3 } as const;
 
 /**
- * @param brokerEpoch offset of the first record
- * @param hasSession whether the currently registered broker has a valid session
+ * Handles a broker registration request.
+ * @param brokerEpoch the epoch to give the broker, which is the offset of the first record written
+ * @param hasSession whether the broker currently registered with this ID has a valid session
  */
 export function registerBroker(
   state: MetadataImage,
@@ -101,7 +102,10 @@ export function checkRegistration(state: MetadataImage, request: BrokerRegistrat
   checkFeatures(state, request.features);
 }
 
-/** Checks the features that the broker lists, then the finalized features that it omits. */
+/**
+ * Checks that the broker supports the cluster's finalized feature levels. The features that the broker lists are
+ * checked first, followed by any finalized features that it does not list.
+ */
 function checkFeatures(state: MetadataImage, features: readonly SupportedFeature[]): void {
   for (const feature of features) checkFeature(state, feature);
   if (!features.some(({ name }) => name === METADATA_VERSION)) {
@@ -171,8 +175,9 @@ function registration(state: MetadataImage, brokerId: number): BrokerRegistratio
 }
 
 /**
- * The partition changes for a restarted broker. After an unclean shutdown its replicas may have lost records. The same
- * goes for a replica whose log directory is missing, because the broker recreates it empty in another directory.
+ * Returns the partition changes for a restarted broker. After an unclean shutdown, its replicas may have lost records.
+ * So may a replica whose log directory is missing, because the broker recreates that replica as an empty log in another
+ * directory.
  */
 function recordsForShutdown(
   state: MetadataImage,

@@ -17,7 +17,10 @@ import {
 
 /** The controller's in-memory state for a broker, which is not part of the metadata. */
 export interface BrokerSituation {
-  /** The offset of the broker's registration record, which it must reach before it is unfenced. */
+  /**
+   * The offset of the broker's registration record. The broker must replay the metadata log up to this offset before it
+   * is unfenced.
+   */
   readonly registrationOffset: number;
   /** The offset of the records that moved leadership off the broker; undefined outside a controlled shutdown. */
   readonly shutdownOffset: number | undefined;

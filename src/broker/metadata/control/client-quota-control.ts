@@ -8,7 +8,7 @@ import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const INT_MAX = 2 ** 31 - 1;
 const LONG_MAX = 2 ** 63;
-/** The tolerance for quotas that must be whole numbers. */
+/** The rounding error allowed when checking that a quota is a whole number. */
 const TOLERANCE = 1e-6;
 
 type QuotaType = 'DOUBLE' | 'INT' | 'LONG';
@@ -23,7 +23,7 @@ const IP_QUOTAS: Readonly<Record<string, QuotaType>> = { connection_creation_rat
 
 interface QuotaAlterations {
   readonly alterations: readonly QuotaAlteration[];
-  /** Names of IP entities that are not addresses and cannot be resolved. */
+  /** The names of `ip` quota entities that are neither IP addresses nor resolvable host names. */
   readonly unknownHosts: ReadonlySet<string>;
   readonly validateOnly: boolean;
 }

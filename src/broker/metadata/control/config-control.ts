@@ -40,8 +40,8 @@ export function alterConfigs(
     if (missing.length > 0) throw nullValues(missing);
     const changes = new Map(configs.map(({ name, value }) => [name, value]));
     for (const name of state.configs(resource.resourceType, resource.resourceName).keys()) {
-      // Tools that replace all configs are unaware of mirrors and cannot read their credentials, so the mirror configs
-      // are kept.
+      // Keep the mirror configs. A tool that replaces all of a topic's configs does not know about mirrors and cannot
+      // read their credentials, so it could not send them back.
       if (!changes.has(name) && !isMirrorKey(name)) changes.set(name, null);
     }
     return alterResource(state, config, { ...resource, changes, isNew: false });
@@ -159,7 +159,10 @@ export interface ResourceChange extends Resource {
   readonly isNew: boolean;
 }
 
-/** The records that change a resource. Throws `KafkaError` if the change is not allowed. */
+/**
+ * Returns the metadata records that apply a config change to a resource. Throws `KafkaError` if the change is not
+ * allowed.
+ */
 export function alterResource(
   state: MetadataImage,
   config: ControllerConfig,
@@ -210,10 +213,10 @@ export function alterResource(
 }
 
 /**
- * Clears eligible leader replicas after a change of `min.insync.replicas`, because leaders may now commit records
- * without them. Unlike Kafka, it spares leaderless partitions: they commit nothing, and would be left without a
- * candidate (ADR 0084).
- * @param topicName '' for all topics
+ * Clears the eligible leader replicas (ELR) after `min.insync.replicas` changes, because leaders may now commit records
+ * that those replicas do not have. Unlike Kafka, this skips leaderless partitions: they cannot commit anything, and
+ * clearing their ELR would leave no replica to elect (ADR 0084).
+ * @param topicName the topic whose config changed, or '' for all topics
  */
 function elrChanges(state: MetadataImage, topicName: string): MetadataRecord[] {
   const writer = new RecordWriter(state);
@@ -266,7 +269,10 @@ function checkExists(state: MetadataImage, type: number, name: string): void {
   }
 }
 
-/** With eligible leader replicas, the cluster-level `min.insync.replicas` must exist and brokers cannot override it. */
+/**
+ * While the eligible leader replicas feature is enabled, `min.insync.replicas` must be set at the cluster level and
+ * cannot be overridden per broker.
+ */
 function checkMinIsr(state: MetadataImage, type: number, name: string, key: string, value: string | null): void {
   if (type !== ConfigResourceType.BROKER || key !== MIN_ISR || !isElrEnabled(state)) return;
   if (name !== '') {

@@ -11,11 +11,11 @@ import { type MetadataRecord, metadataRecord, type metadataRecords, type RecordT
 export interface Decision<T> {
   readonly records: readonly MetadataRecord[];
   readonly response: T;
-  /** Default: `USER_ATOMIC`. */
+  /** How the records are written. Defaults to `USER_ATOMIC`. */
   readonly writing?: Writing;
 }
 
-/** The controller dependencies available to decisions. */
+/** The controller's dependencies, which an operation can use to compute its decision. */
 export interface DecisionPorts {
   readonly config: ControllerConfig;
   readonly clock: Clock;

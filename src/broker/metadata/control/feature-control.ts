@@ -17,7 +17,7 @@ import { isElrEnabled, MIN_ISR } from './topic-configs.ts';
 
 export interface FeatureUpdate {
   readonly feature: string;
-  /** 0 removes the feature. */
+  /** The new feature level. Level 0 removes the feature. */
   readonly level: number;
   readonly upgradeType: number;
 }
@@ -39,8 +39,9 @@ export interface FeatureContext {
 }
 
 /**
- * Applies all updates or none. `upgradesQuorum` means that the quorum must first write its own version as control
- * records. Throws `KafkaError` INVALID_UPDATE_VERSION for the first invalid update.
+ * Applies all of the feature updates or none of them. If the result has `upgradesQuorum` set, the Raft quorum must
+ * first record its new kraft.version in control records. Throws `KafkaError` INVALID_UPDATE_VERSION for the first
+ * invalid update.
  */
 export function updateFeatures(
   state: MetadataImage,
@@ -160,8 +161,8 @@ function checkMetadataVersion(current: number, level: number, upgradeType: numbe
 }
 
 /**
- * With eligible leader replicas (KIP-966), `min.insync.replicas` must be set at cluster level, without broker
- * overrides.
+ * Returns the config records needed to enable eligible leader replicas (KIP-966). That feature requires
+ * `min.insync.replicas` to be set at the cluster level, with no per-broker overrides.
  */
 function recordsForElr(state: MetadataImage, { minInsyncReplicas }: FeatureContext, level: number): MetadataRecord[] {
   if (level === 0 || isElrEnabled(state)) return [];

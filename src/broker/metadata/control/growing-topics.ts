@@ -1,10 +1,9 @@
 /**
- * As brokers join, uses ordinary reassignments to add replicas to internal topics that have no configured replication
- * factor.
- *
- * While a topic grows, its `min.insync.replicas` is lowered. Kafka caps that value at the replica count, which includes
- * replicas that are not in sync yet, so writes would otherwise wait for the new brokers and fail permanently if one
- * were lost.
+ * Adds replicas to internal topics as brokers join the cluster, using ordinary reassignments. This applies only to
+ * topics that have no configured replication factor.
+ * While a topic is gaining replicas, its `min.insync.replicas` is lowered. Kafka caps that setting at the replica
+ * count, which includes replicas that are not in sync yet. Without the lower value, writes would wait for the new
+ * brokers, and would fail permanently if one of those brokers were lost.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig, GrowingTopic } from '../controller-config.ts';
@@ -26,9 +25,8 @@ import { type Assignment, reassignment } from './reassignment.ts';
 import { configuredMinIsr, defaultMinIsr, effectiveMinIsr, MIN_ISR } from './topic-configs.ts';
 
 /**
- * The follow-up records for a metadata change. They must go into the same batch, so that a controller failover cannot
- * separate them from the change.
- *
+ * Returns the additional records that a metadata change requires. They must be written in the same batch as the change,
+ * so that a controller failover cannot commit one without the other.
  * @param state the metadata after the change
  */
 export function followingChanges(
@@ -51,7 +49,10 @@ export function followingChanges(
   });
 }
 
-/** A reassignment that keeps the replica count is not growth, and must not reset the topic's `min.insync.replicas`. */
+/**
+ * Whether a reassignment is increasing the topic's replica count. A reassignment that only moves replicas does not
+ * qualify, because it must not reset the topic's `min.insync.replicas`.
+ */
 function isGrowing({ partitions }: TopicImage): boolean {
   return [...partitions.values()].some((each) => each.addingReplicas.length > each.removingReplicas.length);
 }
@@ -115,8 +116,8 @@ class Spread {
   }
 
   /**
-   * The extended assignment; undefined if the partition has enough replicas, no broker is available, or a user is
-   * reassigning it.
+   * Returns the partition's assignment with additional replicas. Returns undefined if the partition already has enough
+   * replicas, no broker is available, or a user is reassigning the partition.
    */
   extend(partition: PartitionRegistration, replicationFactor: number): Assignment | undefined {
     const { replicas, addingReplicas, removingReplicas } = partition;
@@ -160,7 +161,7 @@ function count(counts: Map<number, number>, id: number): void {
   counts.set(id, (counts.get(id) ?? 0) + 1);
 }
 
-/** The first ID with the lowest count. */
+/** Returns the broker ID with the lowest count. In a tie, the first one wins. */
 function leastLoaded(ids: readonly number[], counts: ReadonlyMap<number, number>): number | undefined {
   const of = (id: number): number => counts.get(id) ?? 0;
   return ids.length === 0 ? undefined : ids.reduce((a, b) => (of(b) < of(a) ? b : a));

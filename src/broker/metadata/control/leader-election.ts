@@ -28,7 +28,7 @@ const MAX_ELECTIONS_PER_ROUND = 1000;
 export interface LeaderElection {
   /** Kafka's election type code: 0 for preferred, 1 for unclean. */
   readonly electionType: number;
-  /** Null means all partitions. */
+  /** The partitions to hold elections for, or null for all partitions. */
   readonly topics: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null;
 }
 

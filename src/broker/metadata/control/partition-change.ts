@@ -21,11 +21,17 @@ export interface PartitionSituation {
   readonly topicId: string;
   readonly partition: PartitionRegistration;
   readonly targetIsr: readonly number[];
-  /** Replicas that may have lost acknowledged records. They leave the ELR. */
+  /**
+   * Replicas that shut down uncleanly and may have lost acknowledged records. They are removed from the eligible leader
+   * replicas (ELR).
+   */
   readonly uncleanShutdownReplicas: readonly number[];
   readonly isAcceptableLeader: (replica: number) => boolean;
   readonly election: Election;
-  /** The replica that unclean recovery has chosen. It is elected if no replica of the ISR or ELR can be. */
+  /**
+   * The replica that unclean recovery has chosen. It becomes the leader only if no member of the ISR or ELR can be
+   * elected.
+   */
   readonly uncleanLeader?: number | undefined;
   /** The topic's effective `min.insync.replicas`. */
   readonly minIsr: number;
@@ -45,7 +51,8 @@ interface Elected {
 }
 
 export function partitionChange(given: PartitionSituation): PartitionChange | undefined {
-  // If the ELR feature was disabled while the ISR was empty, only its rules can find the next leader.
+  // The ELR feature may have been disabled while this partition's ISR was empty. Keep applying the ELR election rules
+  // in that case, because no leader could be elected otherwise.
   const situation = given.partition.isr.length === 0 ? { ...given, elrEnabled: true } : given;
   const { partition, elrEnabled, metadataVersion } = situation;
   const wanted = situation.assignment ?? partition;
@@ -61,7 +68,8 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
     elr = [];
   } else if (leaderChanges && elr.includes(leader)) {
     isr = [leader];
-    // A leader that may commit records on its own leaves the other candidates behind.
+    // If the minimum ISR is 1, the new leader can commit records on its own, so the other eligible replicas may fall
+    // behind and must leave the ELR.
     elr = situation.minIsr > 1 ? elr.filter((replica) => replica !== leader) : [];
   }
   // Without ELR, the last in-sync replica stays in the ISR, so that it can be re-elected.
@@ -108,9 +116,9 @@ function assignmentChanges(situation: PartitionSituation, assignment: Assignment
 }
 
 /**
- * The replicas that left the ISR while it was below min.insync.replicas, and so have all acknowledged records. Unlike
- * in Kafka, replicas removed by a reassignment are excluded: they can never lead, and would block the election of the
- * last known leader.
+ * Returns the eligible leader replicas: those that left the ISR while it was smaller than min.insync.replicas, and
+ * therefore have all acknowledged records. Unlike in Kafka, replicas that a reassignment removed are excluded, because
+ * they can never become the leader and would block the election of the last known leader.
  */
 function eligibleReplicas(
   situation: PartitionSituation,
@@ -145,7 +153,8 @@ function elect(
   if (uncleanLeader !== undefined && isAcceptableLeader(uncleanLeader)) return { leader: uncleanLeader, unclean: true };
   // Another replica may have records that the last known leader has lost, so wait for unclean recovery.
   if (replicas.length > 1 && election !== 'unclean') return { leader: NO_LEADER, unclean: false };
-  // An only replica was the last leader, even if a ClearElrRecord has erased that.
+  // If the partition has a single replica, that replica must have been the last leader, even if a ClearElrRecord has
+  // since cleared `lastKnownElr`.
   const lastLeaders = partition.replicas.length === 1 ? partition.replicas : partition.lastKnownElr;
   const [lastLeader] = lastLeaders;
   const lastLeaderMay = elrEnabled && isr.length === 0 && elr.length === 0 && lastLeaders.length === 1;

@@ -1,4 +1,7 @@
-/** The inputs for computing a partition's next state: acceptable leaders and topic configs. */
+/**
+ * Collects the inputs needed to compute a partition's next state: which replicas may become the leader, and the topic's
+ * configs.
+ */
 import type { ControllerConfig } from '../controller-config.ts';
 import { METADATA_VERSION } from '../features.ts';
 import { hasOnlineDirectory, type MetadataImage, type PartitionRegistration, type TopicImage } from '../image/image.ts';

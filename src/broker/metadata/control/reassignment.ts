@@ -13,8 +13,9 @@ export function isReassigning({ removingReplicas, addingReplicas }: Assignment):
 }
 
 /**
- * The assignment during a reassignment from `current` to `target`. It fully replaces any earlier reassignment, whereas
- * Kafka keeps the earlier `addingReplicas` if `target` adds no replicas, and then never completes the reassignment.
+ * Returns the assignment to use while a partition is reassigned from `current` to `target`. It fully replaces any
+ * earlier reassignment. This differs from Kafka, which keeps the earlier `addingReplicas` if `target` adds no replicas,
+ * and then never completes the reassignment.
  */
 export function reassignment(current: readonly number[], target: readonly number[]): Assignment {
   const missing = (from: readonly number[], others: readonly number[]): number[] =>

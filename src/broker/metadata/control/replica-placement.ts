@@ -47,7 +47,10 @@ function refusal(message: string): KafkaError {
   return new KafkaError('INVALID_REPLICATION_FACTOR', message);
 }
 
-/** Iterates over brokers. Each round starts one broker later than the previous round. */
+/**
+ * Iterates over brokers in round-robin order. Each round starts one position further along the list than the previous
+ * round.
+ */
 class Ring {
   readonly #ids: number[];
   #start: number;

@@ -1,4 +1,6 @@
-/** Removes all client-created metadata in one atomic change. For tests that need a clean state on a running broker. */
+/**
+ * Removes all client-created metadata in one atomic change. Tests use this to return a running broker to a clean state.
+ */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { survivesReset } from '../../../common/config/system-topics.ts';

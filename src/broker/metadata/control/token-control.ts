@@ -11,7 +11,7 @@ import { type Decision, type DecisionPorts, RecordWriter } from './decision.ts';
 
 const RENEWER_PREFIX = 'User:';
 
-/** Principals have the form `User:alice`. */
+/** A request to create a delegation token. Principals are written in the form `User:alice`. */
 export interface TokenCreation {
   readonly owner: string;
   readonly requester: string;
@@ -58,7 +58,7 @@ export function createToken(
   return { records: [record], response: { token, hmac: tokenHmac(secret, tokenId) } };
 }
 
-/** Returns the new expiry time. */
+/** Renews a delegation token and returns its new expiry time. */
 export function renewToken(
   state: MetadataImage,
   { config: { tokens: config }, clock }: DecisionPorts,
@@ -101,7 +101,10 @@ export function tokenHmac(secretKey: string, tokenId: string): Buffer {
   return createHmac('sha512', secretKey).update(tokenId).digest();
 }
 
-/** HMAC cache for `find`, because any client can trigger a scan of all tokens. */
+/**
+ * Caches each token's HMAC. Any client can make `find` scan all tokens, so recomputing the HMACs every time would be
+ * too expensive.
+ */
 const known = new WeakMap<DelegationToken, { readonly secret: string; readonly hmac: Buffer }>();
 
 function hmacOf(token: DelegationToken, secret: string): Buffer {
@@ -148,7 +151,10 @@ function checkAlive(token: DelegationToken, nowMs: number): void {
   if (isExpired(token, nowMs)) throw new KafkaError('DELEGATION_TOKEN_EXPIRED', `token ${token.tokenId} is expired`);
 }
 
-/** Only the owner and the renewers may change a token; having requested it is not enough. */
+/**
+ * Only a token's owner and its renewers may change it. The principal that requested the token has no such right unless
+ * it is also one of them.
+ */
 function checkMayChange(token: DelegationToken, principal: string): void {
   if (token.owner === principal || token.renewers.includes(principal)) return;
   throw new KafkaError(

@@ -27,7 +27,10 @@ import { CollidingNames, invalidTopicName, isMetadataTopic } from './topic-names
 
 type TopicControlPorts = Pick<DecisionPorts, 'config' | 'random'>;
 
-/** Called for each valid change with its partition count. Throws a `KafkaError` to reject the change. */
+/**
+ * A callback that is invoked for each valid change, with the number of partitions affected. It throws a `KafkaError` to
+ * reject the change.
+ */
 type Admit = (partitions: number) => void;
 
 export function createTopics(
@@ -117,7 +120,10 @@ function checkNewTopicName(state: MetadataImage, name: string, existing: Collidi
   }
 }
 
-/** Requires a second copy of each acknowledged record if the topic has a replica to spare (ADR 0086). */
+/**
+ * Chooses a `min.insync.replicas` for a new topic so that every acknowledged record is stored on two replicas, provided
+ * that the topic would still accept writes with one replica down (ADR 0086).
+ */
 function safeMinIsr(
   state: MetadataImage,
   config: ControllerConfig,

@@ -6,7 +6,7 @@ const MAX_NAME = 249;
 const LEGAL = /^[a-zA-Z0-9._-]+$/;
 const COLLIDING = /[._]/;
 
-/** Why `name` is invalid; undefined if it is valid. */
+/** Returns the reason why `name` is not a valid topic name, or undefined if it is valid. */
 export function invalidTopicName(name: string): string | undefined {
   const reason = reasonAgainst(name);
   return reason === undefined ? undefined : `Topic name is invalid: ${reason}`;

@@ -1,6 +1,6 @@
 /**
- * Unclean recovery (KIP-966): when no replica is known to be complete, the controller waits until every replica has
- * reported where its log ends, and elects the most complete one (ADR 0089).
+ * Unclean recovery (KIP-966). When no replica is known to have all committed records, the controller waits until every
+ * replica has reported where its log ends, and then elects the replica with the most complete log (ADR 0089).
  */
 import { partitionKey, partitionName } from '../../../../protocol/topic-partition.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -16,7 +16,10 @@ import { hasDirectory, isActive, partitionSituation } from './partition-situatio
 
 interface Report {
   readonly brokerEpoch: number;
-  /** Keyed by `partitionKey`. Undefined if the broker never reports its logs, like Apache Kafka. */
+  /**
+   * Where each of the broker's logs ends, keyed by `partitionKey`. Undefined for a broker that never reports this, such
+   * as an Apache Kafka broker.
+   */
   readonly ends: ReadonlyMap<string, LogEnd> | undefined;
 }
 
@@ -24,7 +27,10 @@ interface Candidate extends Pick<LogEnd, 'lastEpoch' | 'endOffset' | 'epochs'> {
   readonly brokerId: number;
 }
 
-/** The state is only in memory: every heartbeat repeats its broker's report. */
+/**
+ * Collects the brokers' reports of where their logs end. The reports need not be persisted, because each broker repeats
+ * its report in every heartbeat.
+ */
 export class UncleanRecovery {
   readonly #reports = new Map<number, Report>();
   readonly #logger: Logger;
@@ -33,7 +39,10 @@ export class UncleanRecovery {
     this.#logger = logger;
   }
 
-  /** Stores the heartbeat's report, and returns the elections that are now possible. */
+  /**
+   * Stores the log end offsets reported in a heartbeat, and returns the records for any leader elections that can now
+   * take place.
+   */
   heartbeat(state: MetadataImage, config: ControllerConfig, request: BrokerHeartbeatRequest): MetadataRecord[] {
     const { brokerId, brokerEpoch, logEnds } = request;
     const ends = logEnds && new Map(logEnds.map((end) => [partitionKey(end), end]));
@@ -75,7 +84,8 @@ export class UncleanRecovery {
     candidates: readonly Candidate[],
   ): number | undefined {
     if (!this.#canCompare(partition)) return partition.lastKnownElr[0];
-    // Any replica may have the only copy of a record. Unregistering its broker declares that copy lost.
+    // Wait for a report from every replica, since any of them may hold the only copy of a record. Replicas on
+    // unregistered brokers are considered lost and are not waited for.
     if (candidates.length < partition.replicas.filter((id) => state.brokers.has(id)).length) return undefined;
     return mostComplete(candidates, partition).find((id) => canLead(state, id, partition));
   }
@@ -84,7 +94,10 @@ export class UncleanRecovery {
     return replicas.every((id) => !this.#reports.has(id) || this.#reports.get(id)?.ends !== undefined);
   }
 
-  /** The replicas whose report is from the current broker epoch and leader epoch, the last known leader first. */
+  /**
+   * Returns the replicas whose reports match the current broker epoch and leader epoch. The last known leader is listed
+   * first.
+   */
   #candidates(state: MetadataImage, topicId: string, partition: PartitionRegistration): Candidate[] {
     const { replicas, lastKnownElr, leaderEpoch } = partition;
     const ordered = new Set([...lastKnownElr.filter((id) => replicas.includes(id)), ...replicas]);
@@ -102,8 +115,9 @@ function canLead(state: MetadataImage, brokerId: number, partition: PartitionReg
 }
 
 /**
- * Whether the log has a later epoch at an offset where the last leader has an earlier one. That leader had all committed
- * records, so nothing from there on was committed.
+ * Whether a replica's log has diverged from the last leader's: at some offset, the replica has a later leader epoch
+ * than that leader does. The last leader had all committed records, so the replica's records from that offset onward
+ * were never committed.
  */
 function hasDiverged({ epochs }: Candidate, { lastEpoch, endOffset }: Candidate): boolean {
   return lastEpoch >= 0 && epochs.some(({ epoch, startOffset }) => epoch > lastEpoch && startOffset < endOffset);
@@ -113,7 +127,8 @@ function hasDiverged({ epochs }: Candidate, { lastEpoch, endOffset }: Candidate)
 function mostComplete(all: readonly Candidate[], { lastKnownElr }: PartitionRegistration): number[] {
   const lastLeader = all.find(({ brokerId }) => brokerId === lastKnownElr[0]);
   const candidates = all.filter((each) => lastLeader === undefined || !hasDiverged(each, lastLeader));
-  // A log that retention has emptied has no epoch, but proves that all offsets before its end were committed.
+  // If retention has deleted all of a log's records, the log has no leader epoch. It still proves that all offsets
+  // below its end offset were committed.
   const committed = Math.max(0, ...candidates.map(({ lastEpoch, endOffset }) => (lastEpoch < 0 ? endOffset : 0)));
   const compare = (a: Candidate, b: Candidate): number => b.lastEpoch - a.lastEpoch || b.endOffset - a.endOffset;
   const sorted = candidates.filter(({ endOffset }) => endOffset >= committed).sort(compare);

@@ -10,10 +10,16 @@ import { partitionSituation } from './partition-situation.ts';
 /** For each reported broker, the brokers that cannot reach it. */
 export type UnreachableReports = ReadonlyMap<number, readonly number[]>;
 
-/** A single report cannot show which of the two brokers is cut off. */
+/**
+ * At least two brokers must report a leader as unreachable. With only one report, the network problem could just as
+ * well be on the reporting broker's side.
+ */
 const MIN_REPORTERS = 2;
 
-/** The brokers whose reporters outnumber their other in-sync followers. */
+/**
+ * Returns the brokers that count as unreachable: more brokers report being unable to reach them than they have in-sync
+ * followers that report no problem.
+ */
 export function unreachableBrokers(state: MetadataImage, reports: UnreachableReports): Set<number> {
   const unreachable = new Set<number>();
   for (const [brokerId, reporters] of reports) {
@@ -28,8 +34,9 @@ export function unreachableBrokers(state: MetadataImage, reports: UnreachableRep
 }
 
 /**
- * The records that replace each unreachable leader, by its broker ID. It also leaves the ISR, and rejoins if it can
- * fetch. A partition keeps its leader unless another in-sync replica is reachable.
+ * Returns the records that move leadership off each unreachable broker, keyed by broker ID. The broker is also removed
+ * from the ISR, and rejoins it if it is able to fetch. A partition keeps its leader unless another in-sync replica is
+ * reachable.
  */
 export function replaceUnreachableLeaders(
   state: MetadataImage,
@@ -37,7 +44,7 @@ export function replaceUnreachableLeaders(
   reports: UnreachableReports,
 ): Map<number, MetadataRecord[]> {
   const unreachable = unreachableBrokers(state, reports);
-  // A broker that is cut off reports everyone else, so its reports do not count against a successor.
+  // An isolated broker reports all other brokers as unreachable, so ignore its reports when choosing a new leader.
   const isReachable = (id: number): boolean =>
     !unreachable.has(id) && (reports.get(id) ?? []).every((reporter) => unreachable.has(reporter));
   const writer = new RecordWriter(state);

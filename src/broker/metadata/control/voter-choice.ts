@@ -11,14 +11,17 @@ export interface QuorumSeat extends ReplicaKey {
   readonly machine: string;
   readonly rack: string | null;
   readonly isVoter: boolean;
-  /** A replica is `ready` if caught up, `away` if unreachable or lagging, and `lost` if away for too long. */
+  /**
+   * A replica is `ready` if it is caught up, `away` if it is unreachable or lagging, and `lost` if it has been `away`
+   * for too long.
+   */
   readonly state: 'ready' | 'away' | 'lost';
 }
 
 export interface VoterChange<Seat> {
   readonly kind: 'add' | 'remove';
   readonly seat: Seat;
-  /** Used in the log message. */
+  /** The reason for the change, which is included in the log message. */
   readonly reason: string;
 }
 
@@ -48,7 +51,8 @@ export function nextVoterChange<Seat extends QuorumSeat>(
     return { kind: 'remove', seat: silent[0]!, reason: 'it is down and another machine can replace it' };
   }
 
-  // Voters are never split across only two machines, because losing either machine could stop the quorum.
+  // Voters are never split across exactly two machines, because the cluster could then lose quorum when either machine
+  // fails.
   const beside = byPreference(ready, leader).filter(({ machine }) => machine === leader.machine);
   const wanted = isSpread ? apart : beside.slice(0, controllerCount(beside.length));
   const reason = isSpread

@@ -8,7 +8,10 @@ import { CLEAN_SHUTDOWN, NO_BROKER_EPOCH, parseCleanShutdown } from '../../log/d
 
 export { CLEAN_SHUTDOWN };
 
-/** The broker epoch at the last shutdown; −1 unless the same process closed all directories cleanly. */
+/**
+ * Returns the broker epoch at the last shutdown. Returns −1 unless all log directories were closed cleanly by the same
+ * broker process.
+ */
 export function previousBrokerEpoch(fs: FileSystem, logDirs: readonly string[]): number {
   const epochs = logDirs.map((directory) => brokerEpochIn(fs, directory));
   const [first = NO_BROKER_EPOCH] = epochs;

@@ -83,7 +83,8 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   };
   const hasData = found.size > 0 || paths.some((path) => wasUsed(fs, path));
   let first: Promise<FirstStart> | undefined;
-  // Deferred, because the first start may wait for other nodes and configuration errors should be reported first.
+  // Call `begin` lazily. A node's first startup may wait for other nodes, and configuration errors should be reported
+  // before that wait begins.
   const firstStart = (): Promise<FirstStart> => {
     first ??= begin({ clusterId: known, hasData, keepId });
     return first;
@@ -94,7 +95,7 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
   if (found.size > 0 && isNew && !(await joins())) {
     throw new DirectoryError(
       `${metadataLogDir} has no meta.properties, but ${[...found.keys()].join(', ')} has one: set metadata.log.dir to a ` +
-        'directory that is formatted as well, or start with directories that are all empty',
+        'directory that is already formatted, or start with all directories empty',
     );
   }
   const unknown = found.size === 0 ? undefined : paths.find((path) => !found.has(path) && wasUsed(fs, path));
@@ -133,8 +134,8 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     const properties = { clusterId, nodeId: options.nodeId, directoryId: directoryIds.get(path)! };
     await writeMetaProperties(fs, path, properties, options.clock.now());
   };
-  // Finish the metadata directory first. Otherwise a crash could leave log directories that refer to nonexistent
-  // metadata.
+  // Finish formatting the metadata directory before the log directories. Otherwise a crash could leave log directories
+  // that refer to metadata that does not exist.
   await finish(metadataLogDir);
   if (newId !== undefined) await fs.remove(join(metadataLogDir, NEW_DIRECTORY_ID));
   await Promise.all(paths.map((path) => (path === metadataLogDir ? undefined : finish(path))));

@@ -21,10 +21,11 @@ const FORMAT_LEFTOVERS: ReadonlySet<string> = new Set([
 const MAX_NAMED = 3;
 
 /**
- * Throws `DirectoryError` if a directory contains files but no broker has formatted or used it. Call it before writing
- * anything, even a lock file. Unreadable directories are skipped, and fail later when opened.
+ * Throws `DirectoryError` if a directory contains files but has never been formatted or used by a broker. Call this
+ * before writing anything, even a lock file. Unreadable directories are skipped here; they cause an error later, when
+ * they are opened.
  * @param paths all of the node's directories, which may be nested
- * @param isOwn matches additional entries that the caller creates
+ * @param isOwn returns true for the names of additional entries that the caller creates
  */
 export function refuseForeignContent(
   fs: FileSystem,

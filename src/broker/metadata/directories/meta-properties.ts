@@ -9,7 +9,10 @@ import { randomUuid } from '../../../common/platform/random.ts';
 
 export const META_PROPERTIES = 'meta.properties';
 
-/** The `version` while `samsa cluster recover` replaces the metadata. Apache Kafka rejects it too. */
+/**
+ * The value of the `version` property while `samsa cluster recover` is replacing the metadata. Both Samsa and Apache
+ * Kafka refuse to start from a directory with this version.
+ */
 export const RECOVERING_VERSION = 'recovering';
 
 export interface MetaProperties {
@@ -25,7 +28,7 @@ export class DirectoryError extends Error {
   override readonly name = 'DirectoryError';
 }
 
-/** A cluster ID that depends only on `seed`. */
+/** Derives a cluster ID from `seed`. The same seed always produces the same ID. */
 export function derivedClusterId(seed: string): string {
   let digest = Buffer.from(seed);
   return randomUuid({
@@ -36,7 +39,10 @@ export function derivedClusterId(seed: string): string {
   });
 }
 
-/** Undefined if the file does not exist. Throws `DirectoryError` if it is invalid. */
+/**
+ * Reads a directory's `meta.properties`. Returns undefined if the file does not exist, and throws `DirectoryError` if
+ * it is invalid.
+ */
 export function readMetaProperties(fs: FileSystem, directory: string): MetaProperties | undefined {
   const path = join(directory, META_PROPERTIES);
   const data = fs.startup.readFile(path);
@@ -66,7 +72,7 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
     );
   }
   if (version === RECOVERING_VERSION) {
-    throw new DirectoryError(`${path} belongs to an interrupted recovery: run samsa cluster recover again`);
+    throw new DirectoryError(`${path} was left behind by an interrupted recovery: run samsa cluster recover again`);
   }
   if (version !== '1')
     throw new DirectoryError(`${path} has version ${version ?? 'none'}; only version 1 is supported`);

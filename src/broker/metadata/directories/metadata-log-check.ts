@@ -88,8 +88,8 @@ export function checkMetadataAge(
   if (newer.length === 0) return;
   const marks = newer.flatMap((logDir) => [CLEAN_SHUTDOWN, HIGH_WATERMARKS].map((name) => join(logDir, name)));
   throw new DirectoryError(
-    `the metadata log in ${metadataLogDir} ends at offset ${endOffset}, and the logs in ${newer.join(' and ')} belong to one ` +
-      `that reached ${committedOffset(fs, newer)}: it is an older copy, or was truncated, and may be missing topics. ` +
+    `the metadata log in ${metadataLogDir} ends at offset ${endOffset}, but the logs in ${newer.join(' and ')} were written with a metadata log ` +
+      `that reached offset ${committedOffset(fs, newer)}. This metadata log is an older copy, or was truncated, and may be missing topics. ` +
       'Restore a newer one, or all directories from the same backup. To use this copy anyway, remove ' +
       `${marks.join(' and ')}; logs of topics missing from it are kept as -stray`,
   );
@@ -99,7 +99,8 @@ function holdsMetadataLog(fs: FileSystem, logDir: string): boolean {
   if (!fs.startup.list(logDir).some(({ name }) => name === METADATA_DIRECTORY)) return false;
   const directory = join(logDir, METADATA_DIRECTORY);
   return fs.startup.list(directory).some(({ name }) => {
-    // The first checkpoint does not count, because formatting writes it.
+    // Ignore the first checkpoint. It is written during formatting, so it does not show that the metadata log has been
+    // used.
     if (name.endsWith('.checkpoint')) return name !== FIRST_CHECKPOINT;
     return name.endsWith('.log') && fs.startup.stat(join(directory, name)).size > 0;
   });

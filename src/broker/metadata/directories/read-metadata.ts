@@ -14,7 +14,7 @@ import { DirectoryError } from './meta-properties.ts';
 const MAGIC_POSITION = 16;
 
 export interface StoredMetadata {
-  /** Includes the records at the end of the log that were not known to be committed. */
+  /** The metadata image, including any records at the end of the log that were not known to be committed. */
   readonly image: MetadataImage;
   /** Empty if the voters are static. */
   readonly voters: Voters;
@@ -23,8 +23,9 @@ export interface StoredMetadata {
 }
 
 /**
- * Ignores a torn tail. Throws `DirectoryError` if records are missing before a valid batch.
- * @param advance receives the size of each snapshot or batch that has been read
+ * Reads the metadata from a directory. An incomplete write at the end of the log is ignored, but a gap in the middle of
+ * the log throws `DirectoryError`.
+ * @param advance a progress callback, which receives the size of each snapshot or batch that has been read
  */
 export function readMetadata(
   fs: FileSystem,
@@ -43,7 +44,7 @@ export function readMetadata(
     const { controls } = content[0]!;
     history.loadSnapshot(controls);
     nextOffset = Number(snapshot.slice(0, 20));
-    // The records of the first checkpoint are repeated in the log.
+    // Do not load the initial checkpoint (at offset 0), because the log contains the same records.
     if (nextOffset > 0) loader.loadSnapshot(content, { endOffset: nextOffset, epoch: Number(snapshot.slice(21, 31)) });
     if (controls[0]?.type === 'snapshotHeader') timestamp = controls[0].lastContainedLogTimestamp;
     advance(fs.startup.stat(join(directory, snapshot)).size);
@@ -68,7 +69,10 @@ export function readMetadata(
   return { image: loader.committedImage(), voters: history.voters, timestamp };
 }
 
-/** Skips damaged bytes, so that the caller can tell a torn tail from a gap. */
+/**
+ * Yields the valid batches in a segment and skips any corrupt bytes, so that the caller can distinguish an incomplete
+ * final write from a gap in the middle of the log.
+ */
 function* validBatches(segment: Buffer): Generator<BatchView> {
   for (let at = 0; at < segment.length; ) {
     const view = validBatchAt(segment, at);

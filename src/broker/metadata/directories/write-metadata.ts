@@ -17,7 +17,10 @@ import { newClusterFeatures } from '../releases.ts';
 
 export interface NewMetadata {
   readonly metadataLogDir: string;
-  /** Empty if the node will join a quorum. Null if the voters are static. */
+  /**
+   * The initial voters. The list is empty if this node will join an existing quorum, and null if the voters are
+   * configured statically.
+   */
   readonly voters: Voters | null;
   /** The new cluster's encoded bootstrap records. */
   readonly bootstrap: readonly Buffer[];
@@ -35,7 +38,10 @@ export function voterAt({ id, directoryId }: ReplicaKey, endpoint: VoterEndpoint
   };
 }
 
-/** A cluster's bootstrap records. Features at level 0 are omitted, and kraft.version is written by the quorum. */
+/**
+ * Returns a new cluster's bootstrap records. Features at level 0 are omitted, as is kraft.version, which the Raft
+ * quorum writes itself.
+ */
 export function bootstrapRecords(levels: ReadonlyMap<string, number> = newClusterFeatures()): Buffer[] {
   return [...levels]
     .filter(([name, level]) => level > 0 && name !== KRAFT_VERSION)

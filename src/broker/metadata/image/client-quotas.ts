@@ -10,7 +10,7 @@ import type { RecordOf } from './records.ts';
 
 export const QuotaEntityType = { USER: 'user', CLIENT_ID: 'client-id', IP: 'ip' } as const;
 
-/** Names by entity type; null for the default. */
+/** Maps each entity type to an entity name. A null name stands for the default entity of that type. */
 export type QuotaEntity = ReadonlyMap<string, string | null>;
 
 export interface ClientQuotas {

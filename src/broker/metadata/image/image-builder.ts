@@ -32,8 +32,8 @@ export class ImageBuilder {
   readonly #features: Changes<string, number>;
   readonly #configs: Changes<string, Configs>;
   /**
-   * The maps in `#configs` that are not part of an image yet. They are mutated in place, since copying per record takes
-   * quadratic time.
+   * The maps in `#configs` that do not belong to a published image yet. They are modified in place, because copying a
+   * map for every record would take quadratic time.
    */
   readonly #unpublishedConfigs = new Map<Configs | undefined, Map<string, string>>();
   readonly #clientQuotas: Changes<string, ClientQuotas>;
@@ -246,7 +246,7 @@ export class ImageBuilder {
 /** Tracks changes to a map without mutating it. */
 class Changes<K, V> {
   readonly #from: ReadonlyMap<K, V>;
-  /** Undefined for removed entries. */
+  /** The new value of each changed entry, or undefined if the entry was removed. */
   readonly #edited = new Map<K, V | undefined>();
 
   constructor(from: ReadonlyMap<K, V>) {
@@ -326,7 +326,10 @@ interface KeptIdentity {
   readonly removes: boolean;
 }
 
-/** Undefined for records that are not stored. */
+/**
+ * Returns the key under which the image stores a record uninterpreted, or undefined if the record is not stored that
+ * way.
+ */
 function keptIdentity(record: MetadataRecord): KeptIdentity | undefined {
   switch (record.type) {
     case 'AccessControlEntryRecord':

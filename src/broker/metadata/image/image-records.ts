@@ -62,7 +62,10 @@ export function* imageRecords(image: MetadataImage): Generator<Buffer, void, und
 
 type Frame = <T extends RecordType>(type: T, value: Encodable<(typeof metadataRecords)[T]>) => Buffer;
 
-/** Omits kraft.version, which the quorum writes next to the snapshot header. */
+/**
+ * Yields the feature level records. kraft.version is omitted because the Raft quorum writes it itself, next to the
+ * snapshot header.
+ */
 function* features(image: MetadataImage, frame: Frame): Generator<Buffer, void, undefined> {
   const level = image.features.get(METADATA_VERSION);
   if (level !== undefined) yield frame('FeatureLevelRecord', { name: METADATA_VERSION, featureLevel: level });

@@ -40,7 +40,7 @@ export interface PartitionRegistration {
 export interface TopicImage {
   readonly name: string;
   readonly id: string;
-  /** Numbered from 0 without gaps. */
+  /** The topic's partitions, keyed by partition index. Indexes start at 0 and have no gaps. */
   readonly partitions: ReadonlyMap<number, PartitionRegistration>;
 }
 
@@ -213,5 +213,8 @@ export interface MetadataDelta {
   readonly kept: ReadonlyMap<string, Change<MetadataRecord>>;
 }
 
-/** Listeners are called in registration order, each after the previous listener's promise has settled. */
+/**
+ * A callback that receives each new metadata image. Listeners are called in the order in which they were registered,
+ * and each one is called only after the previous listener's promise has settled.
+ */
 export type ImageListener = (image: MetadataImage, delta: MetadataDelta) => void | Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * The frame of the records in `__cluster_metadata` and `__remote_log_metadata`: three unsigned varints (frame version 1,
- * record type, record version) and the record's body.
+ * The framing used for records in `__cluster_metadata` and `__remote_log_metadata`. A frame consists of three unsigned
+ * varints (frame version 1, record type and record version), followed by the record body.
  */
 import { codec } from '../../../../protocol/codec.ts';
 import type { Decoded, Encodable, Message } from '../../../../protocol/schema/table.ts';

@@ -18,7 +18,7 @@ interface SecurityRecords {
 
 const views = new WeakMap<MetadataImage['kept'], SecurityRecords>();
 
-/** The result is cached until the image's stored records change. */
+/** Decodes an image's ACLs and delegation tokens. The result is cached until the underlying records change. */
 export function securityRecords({ kept }: Pick<MetadataImage, 'kept'>): SecurityRecords {
   return getOrInsert(views, kept, () => {
     const acls = new Map<string, Acl>();

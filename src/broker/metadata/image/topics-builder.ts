@@ -11,7 +11,7 @@ import type { metadataRecords } from './records.ts';
 type PartitionValue = Decoded<(typeof metadataRecords)['PartitionRecord']>;
 type PartitionChangeValue = Decoded<(typeof metadataRecords)['PartitionChangeRecord']>;
 
-/** Values in PartitionChangeRecord that mean no change. */
+/** Sentinel values that a PartitionChangeRecord uses to leave a field unchanged. */
 export const NO_LEADER_CHANGE = -2;
 const NO_RECOVERY_STATE_CHANGE = -1;
 
@@ -63,7 +63,7 @@ export class TopicsBuilder {
     return this.#edited.get(topicId)!.partitions.get(partition)!.leaderEpoch;
   }
 
-  /** Returns the topic's name. */
+  /** Removes a topic and returns its name. */
   remove(id: string): string {
     const edited = this.#edited.get(id);
     const topic = edited === undefined ? this.#from.topicsById.get(id) : edited.before;
@@ -201,7 +201,10 @@ export function mergeChange(before: PartitionRegistration, value: PartitionChang
   };
 }
 
-/** Existing replicas keep their directories. New ones have none yet. */
+/**
+ * Returns the directory ID for each of `replicas`. Existing replicas keep their directories, and new replicas are not
+ * assigned to a directory yet.
+ */
 function directoriesFor(replicas: readonly number[], before: PartitionRegistration): readonly string[] {
   if (replicas === before.replicas) return before.directories;
   return replicas.map((replica) => before.directories[before.replicas.indexOf(replica)] ?? DirectoryId.UNASSIGNED);

@@ -1,4 +1,7 @@
-/** Turns the surviving nodes of a cluster that has lost its quorum into a cluster of their own (ADR 0100). */
+/**
+ * Recovers a cluster that has permanently lost its controller quorum, by forming a new cluster from the surviving nodes
+ * (ADR 0100).
+ */
 import { basename, join } from 'node:path';
 import { sameClusterId } from '../../../../protocol/cluster-id.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
@@ -45,7 +48,7 @@ export interface RecoveryOptions {
   readonly keep: readonly number[];
   /** `controller.quorum.voters`. */
   readonly staticVoters: Voters;
-  /** The configured controller listener, for a node that has not been a controller before. */
+  /** The controller listener from the configuration. It is used if the node has never been a controller before. */
   readonly controllerEndpoint: VoterEndpoint | undefined;
   readonly onProgress?: OnProgress;
 }
@@ -93,7 +96,9 @@ export function planRecovery(fs: FileSystem, options: RecoveryOptions): Recovery
   const voters = newest.voters.length > 0 ? newest.voters : options.staticVoters;
   if (voters.length === 0) {
     if (rememberedVoters(fs, newest.directory)?.join() === String(newest.id)) return undefined;
-    throw new DirectoryError(`${newest.directory} names no voters: set controller.quorum.voters as for samsa start`);
+    throw new DirectoryError(
+      `no voters are recorded in ${newest.directory}: set controller.quorum.voters to the value that you use with samsa start`,
+    );
   }
   const localIds = nodes.map(({ id }) => id);
   const survivors = [...new Set([...localIds, ...keep])];
@@ -149,8 +154,9 @@ export function planRecovery(fs: FileSystem, options: RecoveryOptions): Recovery
 }
 
 /**
- * Moves a survivor on another machine into the recovered cluster. Its metadata log stays, and is replaced by the
- * leader's snapshot on startup. A node with two cluster IDs does not start, so an interruption needs no marker.
+ * Joins a surviving node on another machine to the recovered cluster. The node's metadata log is left in place, and the
+ * leader's snapshot replaces it on startup. No marker file is needed to detect an interruption, because a node refuses
+ * to start if its directories have different cluster IDs.
  */
 export async function rejoin(fs: FileSystem, node: NodeDirectories, clusterId: string, nowMs: number): Promise<void> {
   const hasBegun = pathsOf(node).some((path) =>
@@ -206,7 +212,10 @@ function checkSurvivors(
   }
 }
 
-/** The first local node that is a controller. The leader corrects its endpoint when it starts. */
+/**
+ * Chooses the voter of the recovered quorum: the first node on this machine that is a controller. If the recorded
+ * endpoint is out of date, the node corrects it when it starts as the leader.
+ */
 function chooseVoter(
   nodes: readonly StoredNode[],
   voters: Voters,
@@ -224,8 +233,8 @@ function chooseVoter(
 }
 
 /**
- * The cluster ID is derived from the survivor, so that a dry run shows the real ID and two survivors never get the same
- * one.
+ * Derives the recovered cluster's ID from the surviving node's data. A dry run therefore shows the ID that the real run
+ * will use, and two nodes that are recovered separately never get the same ID.
  */
 function newClusterId({ image, directoryId }: StoredNode): string {
   return derivedClusterId([image.clusterId, directoryId, image.epoch, image.offset].join());

@@ -4,8 +4,9 @@ import { isElrEnabled } from '../control/topic-configs.ts';
 import { DirectoryId, type MetadataImage, makeImage, type PartitionRegistration } from '../image/image.ts';
 
 /**
- * The lost nodes may have continued without the survivors. These gaps skip the epochs, offsets and producer IDs that
- * they may have used, which clients, partition logs and remote segments still refer to.
+ * The lost nodes may have kept running after the survivors were cut off from them. The recovered cluster advances its
+ * epochs, offsets and producer IDs by these amounts, to avoid reusing values that clients, partition logs and remote
+ * segments may still refer to.
  */
 const EPOCH_GAP = 10_000;
 const OFFSET_GAP = 1_000_000_000;
@@ -57,10 +58,11 @@ export function recoveredImage(
       replicas = isTiered ? old.replicas : [hosts[placed++ % hosts.length]![0]];
     }
     outcomes.push({ topic, partition, state, replicasBefore: old.replicas, replicas });
-    // This is the state after all brokers have shut down, so the controller elects leaders by its usual rules.
+    // Give the partition the state it would have after all brokers had shut down, so that the controller elects a
+    // leader by its usual rules.
     const lastLeader = inSync[0] ?? replicas[0]!;
-    // A broker never recreates a log of which it was the only replica, and recovery cannot create one on another
-    // machine.
+    // A broker never recreates a missing log if it was the partition's only replica, and the recovery command cannot
+    // create a log on another machine.
     const isCreatedElsewhere = state === 'empty' && localBrokers.length === 0;
     const candidates = isElrEnabled(before)
       ? { isr: [], elr: inSync, lastKnownElr: [isCreatedElsewhere ? old.replicas[0]! : lastLeader] }

@@ -25,7 +25,10 @@ import {
 import type { MetadataImage } from '../image/image.ts';
 import { imageRecords } from '../image/image-records.ts';
 
-/** Keeps a batch of the largest records, 32 KB configs, below the maximum batch size. */
+/**
+ * The number of records per batch. It keeps a batch below the maximum batch size even if every record is a 32 KB config
+ * value, the largest kind of record.
+ */
 const BATCH_RECORDS = 200;
 
 export interface NodeDirectories {
@@ -33,7 +36,7 @@ export interface NodeDirectories {
   readonly metadataLogDir: string;
 }
 
-/** What a rerun needs to reach the same result. */
+/** The information that is saved so that an interrupted recovery can be run again with the same result. */
 export interface Marker {
   /** The ID of the recovered cluster. */
   readonly clusterId: string;
@@ -45,7 +48,10 @@ export function pathsOf({ logDirs, metadataLogDir }: NodeDirectories): string[] 
   return [...new Set([metadataLogDir, ...logDirs])];
 }
 
-/** Apache Kafka refuses unknown subdirectories in a log directory, but ignores them inside a log. */
+/**
+ * The path of the backup copy of the metadata log. It is inside the metadata log's own directory, because Apache Kafka
+ * ignores unknown subdirectories there but rejects them at the top level of a log directory.
+ */
 export function metadataCopy({ metadataLogDir }: NodeDirectories, clusterId: string): string {
   return join(metadataLogDir, METADATA_DIRECTORY, `before-${clusterId}`);
 }

@@ -23,9 +23,12 @@ import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 
 /** The number of partitions reassigned concurrently. Repairs use larger batches because they are more urgent. */
 const BATCH_SIZE = { balance: 10, repair: 50 };
-/** The size limit for a batch of reassignments, which is stored in a config value. Long topic names can reach it. */
+/**
+ * The maximum length of a serialized batch of reassignments. The batch is stored in a config value, and long topic
+ * names can make it reach this limit.
+ */
 const MAX_BATCH_CHARACTERS = 30_000;
-/** The maximum time for which a repair samples traffic. */
+/** The maximum time spent measuring traffic before the replicas on a lost broker are replaced. */
 const SHORT_SAMPLE_MS = 3_000;
 const IDLE = 'has nothing to move';
 const STUCK = 'They have no leader, or no other broker has capacity for them. Start the lost brokers, or add new ones.';
@@ -47,7 +50,10 @@ export class AutoBalancer {
   #excluded = '';
   #status: Finding | undefined;
 
-  /** @param stopping stops the balancer. Ongoing reassignments are left for the next balancer */
+  /**
+   * @param stopping a signal that stops the balancer. Reassignments that are in progress are left for the next broker
+   * that takes over balancing
+   */
   constructor(ports: BrokerPorts, metadata: MetadataNode, logger: Logger, stopping: AbortSignal) {
     this.#stopping = stopping;
     this.#ports = ports;
@@ -118,7 +124,10 @@ export class AutoBalancer {
     }
   }
 
-  /** Runs one balancing round. Returns whether it took a full interval, so that no pause is needed. */
+  /**
+   * Runs one balancing round. Returns true if the round itself lasted a full balancing interval, in which case the
+   * caller need not wait before the next one.
+   */
   async #round(term: Term): Promise<boolean> {
     const { cluster, ending } = term;
     const image = this.#metadata.image();
@@ -143,7 +152,8 @@ export class AutoBalancer {
       return false;
     }
     if (await this.#awaitsOthers(cluster, lost)) return false;
-    // Remove leftover throttles. Later reassignments would assume that an operator had set them, and keep them.
+    // Remove any replication throttles left over from earlier batches. Otherwise later reassignments would assume that
+    // an operator had set them, and would leave them in place.
     for (const bytesPerSecond of this.#history.leftoverRates(image))
       await cluster.retrying(() => removeReassignmentThrottles(cluster, { moves: [], bytesPerSecond }));
     const missed = lost.filter((id) => hasReplicas(image, id));
@@ -176,7 +186,10 @@ export class AutoBalancer {
     return true;
   }
 
-  /** Whether external reassignments are in progress. Cancels those to lost brokers, which would never complete. */
+  /**
+   * Returns whether any reassignments that the balancer did not start are in progress. Also cancels reassignments that
+   * target a lost broker, because they would never complete.
+   */
   async #awaitsOthers(cluster: Cluster, lost: readonly number[]): Promise<boolean> {
     const ongoing = ongoingReassignments(this.#metadata.image(), null).flatMap(({ partitions }) => partitions);
     const isHopeless = (adding: readonly number[]): boolean => adding.some((id) => lost.includes(id));
@@ -205,7 +218,7 @@ export class AutoBalancer {
     const { disturbances } = this.#history;
     const { moves, stuck } = await planned(cluster, planRemoval(await readLayout(cluster, ...lost)));
     if (moves.length === 0) return stuck.length;
-    // Sample the traffic, because the throttle must allow for it.
+    // Measure the current traffic, because the replication throttle must be set high enough to cover it.
     const layout = await sampleLayout(
       cluster,
       Math.min(this.#config.samsaAutoBalanceIntervalMs, SHORT_SAMPLE_MS),
@@ -241,8 +254,8 @@ export class AutoBalancer {
         const fields = { partition: partitionName(move), from, to, bytes, why: REASONS[reason] };
         this.#logger.info(fields, 'automatic balancing is reassigning a partition');
       }
-      // Add the write traffic to the throttle rate. In-sync replicas count against it too, so new replicas might
-      // otherwise never catch up.
+      // Add the partitions' write traffic to the throttle rate. Replication to in-sync replicas also counts against the
+      // throttle, so without this the new replicas might never catch up.
       const written = next.reduce((sum, move) => sum + (traffic.get(partitionName(move)) ?? 0) * move.to.length, 0);
       const batch = { bytesPerSecond: this.#config.samsaAutoBalanceBytesPerSecond + written, moves: next };
       await storeBatch(term.cluster, batch);

@@ -1,5 +1,6 @@
 /**
- * When brokers and partitions last changed. Every broker tracks this, so that it can take over balancing at any time.
+ * Tracks when brokers and partitions last changed. Every broker keeps this history, so that any of them can take over
+ * automatic balancing at any time.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
@@ -10,7 +11,10 @@ import type { MetadataDelta, MetadataImage } from '../../metadata/image/image.ts
 import { batchIn } from './stored-batch.ts';
 
 export class ClusterHistory {
-  /** Counts events that invalidate a plan: broker changes and external reassignments. */
+  /**
+   * The number of events so far that invalidate a balancing plan: changes to brokers, and reassignments that the
+   * balancer did not start.
+   */
   disturbances = 0;
   readonly #clock: Clock;
   #disturbedMs: number;
@@ -25,7 +29,7 @@ export class ClusterHistory {
     this.#disturbedMs = clock.monotonic();
   }
 
-  /** The time since the last disturbance. */
+  /** The time since the last event that was counted in `disturbances`. */
   get stableMs(): number {
     return this.#clock.monotonic() - this.#disturbedMs;
   }
@@ -45,8 +49,8 @@ export class ClusterHistory {
   }
 
   /**
-   * Throttle rates that completed batches left on a live broker, because it was down at the time or external
-   * reassignments were running. Call this between batches.
+   * Returns the throttle rates that completed batches have left on a running broker. A throttle is left behind if the
+   * broker was down when the batch completed, or if other reassignments were in progress. Call this between batches.
    */
   leftoverRates(image: MetadataImage): number[] {
     return [...this.#leftoverRates].filter((rate) => brokersWith(image, rate).some(({ fenced }) => !fenced));

@@ -1,6 +1,6 @@
 /**
- * The reassignments started by automatic balancing. They are stored in the metadata so that another broker can finish
- * them (ADR 0062).
+ * The current batch of reassignments started by automatic balancing. The batch is stored in the cluster metadata, so
+ * that another broker can take over and finish it (ADR 0062).
  */
 import { AlterConfigOp } from '../../../../protocol/constants.ts';
 import type { Move } from '../../../admin/balancer/layout.ts';

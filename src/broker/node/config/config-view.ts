@@ -60,9 +60,9 @@ export class ConfigView {
     byOverrides: new WeakMap(),
   };
   /**
-   * Caches one config description per resource type until the broker configs change. It is shared by resources without
-   * overrides. Resources with overrides are not cached, because each description takes 11 KB and clients can create any
-   * number of them.
+   * Caches the DescribeConfigs entries for each resource type until the broker configs change. All resources that have
+   * no overrides share these entries. Entries for resources with overrides are not cached, because each set takes 11 KB
+   * and clients can create any number of such resources.
    */
   #descriptions: DynamicConfigs & { readonly byType: Map<number, ConfigEntry[]> } = {
     ...NO_DYNAMIC_CONFIGS,
@@ -121,7 +121,10 @@ export class ConfigView {
     return logConfigFor(this.current(), new Map());
   }
 
-  /** Topics with the same configs share one object, since there can be thousands of logs. */
+  /**
+   * Returns a topic's log configuration. Topics with identical configs share one object to save memory, since a broker
+   * can have thousands of logs.
+   */
   logConfig(topic: string): LogConfig {
     const current = this.current();
     if (this.#logConfigs.of !== current) this.#logConfigs = { of: current, byOverrides: new WeakMap() };
@@ -160,7 +163,10 @@ export class ConfigView {
     return cleanerConfig(this.current().settings);
   }
 
-  /** Makes DescribeConfigs for this broker return `read()` when a request names `key` (ADR 0054). */
+  /**
+   * Registers a report: when a DescribeConfigs request for this broker asks for the report's config key, the result of
+   * `read()` is returned as the value (ADR 0054).
+   */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void {
     this.#reports.set(REPORT_KEYS[name], () => encodeReport(read()));
   }
@@ -213,7 +219,10 @@ export class ConfigView {
     );
   }
 
-  /** While `default.replication.factor` is unset, reports the factor that a new topic would get now. */
+  /**
+   * If `default.replication.factor` is not set, fills in the replication factor that a topic would get if it were
+   * created now.
+   */
   #withReplicasByDefault(entries: ConfigEntry[]): ConfigEntry[] {
     const image = this.#image();
     if (image === undefined || this.#config.original(DEFAULT_REPLICAS) !== undefined) return entries;
@@ -313,7 +322,10 @@ export class ConfigView {
     return config;
   }
 
-  /** Throws `ConfigError` if the broker or its topics cannot run with the changes. */
+  /**
+   * Returns the broker configuration with `altered` applied. Throws `ConfigError` if the result is invalid for the
+   * broker or for its topics.
+   */
   #with(altered: ReadonlyMap<string, string>): BrokerConfig {
     const config = buildBrokerConfig(this.#config.settings.with(altered), this.#config.clusterId);
     logConfigFor(config, NO_OVERRIDES);

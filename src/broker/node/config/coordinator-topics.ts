@@ -35,8 +35,9 @@ export function growingTopics(config: BrokerConfig): GrowingTopic[] {
 }
 
 /**
- * The default `min.insync.replicas` for topics with three or more replicas in a cluster that was started with `--host`
- * or `--join`. Undefined in other clusters, which keep Kafka's default, and if the key is set.
+ * Returns the default `min.insync.replicas` for topics with three or more replicas, in a cluster that was started with
+ * `--host` or `--join`. Returns undefined if `min.insync.replicas` is set explicitly, or if the cluster was started in
+ * another way and so keeps Kafka's default.
  */
 export function safeMinInsyncReplicas(config: BrokerConfig): number | undefined {
   return config.samsaAutoVoters && config.original('min.insync.replicas') === undefined ? 2 : undefined;
@@ -93,8 +94,8 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
     isReplicationSet: config.original(`${configPrefix}.replication.factor`) !== undefined,
     configs: [
       { name: 'cleanup.policy', value: 'delete' },
-      // Flush every record: losing one in a power failure could orphan a remote segment whose local copy is already
-      // deleted.
+      // Flush every record to disk. If a power failure lost a record, a remote segment could become unreachable after
+      // its local copy had already been deleted.
       { name: 'flush.messages', value: '1' },
       { name: 'min.insync.replicas', value: String(number('min.isr', 2)) },
       { name: 'remote.storage.enable', value: 'false' },
@@ -108,7 +109,8 @@ export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
 }
 
 /**
- * Replicated like the share group state topic. Unclean leader election is disabled, because it could repeat deliveries.
+ * The topic that stores scheduled messages. It uses the same replication settings as the share group state topic.
+ * Unclean leader election is disabled, because it could cause messages to be delivered twice.
  */
 export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
   return {
@@ -118,7 +120,7 @@ export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
-      // Twice the bytes that one produced batch can schedule.
+      // This limit is twice the maximum size of the messages that a single produced batch can schedule.
       { name: 'max.message.bytes', value: String(32 * 1024 ** 2) },
       { name: 'min.insync.replicas', value: String(config.shareCoordinatorStateTopicMinIsr) },
       { name: 'segment.bytes', value: String(100 * 1024 ** 2) },

@@ -28,7 +28,7 @@ export class ListenersTls {
   readonly #listeners: readonly Listener[];
   readonly #logger: Logger;
   readonly #expiry: CertificateExpiry;
-  /** Reloads are serialized, so that the last change wins. */
+  /** Runs reloads one at a time, so that the most recent config change is the one that takes effect. */
   readonly #reloads = new Mutex();
 
   private constructor(listeners: readonly Listener[], logger: Logger, expiry: CertificateExpiry) {

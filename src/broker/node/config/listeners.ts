@@ -9,7 +9,9 @@ import type { CertificateExpiry } from '../certificate-expiry.ts';
 import type { SaslListener, SaslListenersOptions } from '../requests/sasl-listener.ts';
 import type { ListenersTls } from './listener-tls.ts';
 
-/** Null if there are no TLS listeners, in which case the TLS code is not loaded. */
+/**
+ * Loads the TLS configuration of the listeners. Returns null, without importing the TLS code, if no listener uses TLS.
+ */
 export async function listenersTls(
   config: BrokerConfig,
   logger: Logger,
@@ -20,7 +22,7 @@ export async function listenersTls(
   return ListenersTls.load(config, logger, expiry);
 }
 
-/** Empty if there are no SASL listeners, in which case the SASL code is not loaded. */
+/** Sets up the SASL listeners. Returns an empty map, without importing the SASL code, if no listener uses SASL. */
 export async function openSaslListeners(options: SaslListenersOptions): Promise<ReadonlyMap<string, SaslListener>> {
   if (!options.listeners.some(({ sasl }) => sasl !== undefined)) return new Map();
   const { saslListeners } = await import('../requests/sasl-listener.ts');
@@ -36,7 +38,7 @@ export function controllerEndpoints(config: BrokerConfig, bound: readonly BoundL
   return config.controllerEndpoints.map((listener) => registered(listener, config, bound));
 }
 
-/** An endpoint as it is registered in the metadata. */
+/** Converts a listener to the endpoint that is registered in the cluster metadata. */
 function registered(
   listener: BrokerConfig['advertisedListeners'][number],
   { securityProtocols }: BrokerConfig,

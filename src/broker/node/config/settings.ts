@@ -174,7 +174,10 @@ export function quotaWindows(config: BrokerConfig): Pick<QuotasOptions, 'windows
   };
 }
 
-/** The message for HTTP clients that connect to a Kafka listener. */
+/**
+ * Returns the message that tells an HTTP client where to find the HTTP port after it has connected to a Kafka listener
+ * by mistake.
+ */
 export function whereHttpIs({ httpListeners: [first] }: BrokerConfig): string {
   if (first === undefined) return 'HTTP is disabled: set http.listeners to enable it.';
   const { host, port } = first;

@@ -51,8 +51,8 @@ type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'c
 const REQUEST_TIMEOUT_MS = 60_000;
 
 /**
- * Each traffic type has its own connection, to avoid head-of-line blocking. `own` carries the broker's non-heartbeat
- * requests.
+ * Each type of traffic has its own connection, to avoid head-of-line blocking. The `own` connection carries all of the
+ * broker's own requests except heartbeats.
  */
 type ConnectionName = 'heartbeats' | 'own' | 'forwarded';
 
@@ -81,7 +81,8 @@ export class ControllerChannel {
       throw new CloseConnection(`the active controller does not support ${requestSchema.name} ${context.apiVersion}`);
     }
     if (response.errorCode !== ErrorCode.NONE || response.responseData === null) {
-      // Hide envelope-level errors, which the client would mistake for errors in its own request.
+      // Do not pass on an error that concerns the envelope itself, because the client would mistake it for an error in
+      // its own request.
       const cause = new KafkaError(errorName(response.errorCode), 'the controller rejected the envelope');
       throw new KafkaError('UNKNOWN_SERVER_ERROR', `${requestSchema.name} could not be forwarded`, { cause });
     }
@@ -128,7 +129,10 @@ export class ControllerChannel {
     }));
   }
 
-  /** Results are in the order of `assignments`. */
+  /**
+   * Reports to the controller which log directory holds each replica. The results are in the same order as
+   * `assignments`.
+   */
   async assignReplicasToDirs({ assignments, ...broker }: AssignReplicasRequest): Promise<AssignedReplica[]> {
     const directories = assignments.map(({ directoryId, topicId, partition }) => ({
       id: directoryId,
@@ -238,9 +242,9 @@ class ActiveController {
   }
 
   /**
-   * Rejects with REQUEST_TIMED_OUT if no active controller responds in time.
+   * Sends a request to the active controller. Rejects with REQUEST_TIMED_OUT if no active controller responds in time.
    * @param connection see `NodeClient.send`
-   * @param isRefused recognises responses from nodes that are not the active controller
+   * @param isRefused returns true for a response that shows that the node is not the active controller
    */
   async send<Req extends Message, Res extends Message>(
     connection: string,
@@ -287,8 +291,8 @@ class ActiveController {
 }
 
 /**
- * Whether the responder is no longer the active controller. A storage error counts, because it makes the controller
- * resign.
+ * Whether a response shows that its sender is no longer the active controller. This includes a storage error, because a
+ * controller resigns after such an error.
  */
 function hasMoved(response: object): boolean {
   if (!('errorCode' in response)) return false;

@@ -3,7 +3,7 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TotalTraffic } from '../../replication/traffic.ts';
 import type { RequestStats } from './request-stats.ts';
 
-/** Totals across all partitions and clients. Cheap to read. */
+/** Traffic and latency totals across all partitions and clients. Reading them is inexpensive. */
 export interface Activity {
   readonly traffic: TotalTraffic;
   /** Request processing times, excluding the time that fetches wait for records. */
@@ -11,7 +11,7 @@ export interface Activity {
   readonly fetchTimes: TimeHistogram;
 }
 
-/** Enables request timing. */
+/** Turns on request timing and returns the broker's activity counters. */
 export function watchActivity(stats: RequestStats, { totalTraffic: traffic }: ReplicaManager): Activity {
   stats.beginTiming();
   return {

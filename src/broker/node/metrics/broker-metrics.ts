@@ -52,7 +52,7 @@ export async function brokerMetrics(parts: ObservedParts): Promise<MetricFamily[
   ];
 }
 
-/** Empty until the cluster has been backed up. */
+/** Returns the backup metrics, or an empty list if the cluster has never been backed up. */
 function backupMetrics({ clock, metadata }: Pick<ObservedParts, 'clock' | 'metadata'>): MetricFamily[] {
   const timeMs = Number(metadata.image().configs(ConfigResourceType.BROKER, '').get(LAST_BACKUP) ?? -1);
   if (timeMs < 0) return [];

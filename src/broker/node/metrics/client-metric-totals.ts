@@ -1,6 +1,6 @@
 /**
- * Aggregates pushed client metrics: the latest value of each gauge, and the running total of each counter, for which
- * clients push only deltas.
+ * Aggregates the metrics that clients push. It keeps the latest value of each gauge and a running total of each
+ * counter, since clients push only the change in a counter.
  */
 import { FairPool } from '../../../common/collections/fair-pool.ts';
 import type { Measured } from './otlp-metrics.ts';
@@ -14,7 +14,10 @@ export interface ClientSample {
   readonly value: number;
 }
 
-/** Series beyond a client's fair share are dropped, since any client could create an unbounded number. */
+/**
+ * Limits on the stored time series, since any client could otherwise create an unbounded number of them. Once a client
+ * has used its fair share of these limits, its additional series are dropped.
+ */
 const MAX_SERIES = 100_000;
 const MAX_SERIES_BYTES = 128 * 1024 * 1024;
 
@@ -45,8 +48,8 @@ export class ClientMetricTotals {
 }
 
 /**
- * The estimated memory use of a series, whose name and attributes are stored twice. The lower bound enforces
- * `MAX_SERIES`.
+ * Estimates the memory used by a time series, whose name and attributes are stored twice. The estimate has a minimum,
+ * chosen so that the memory limit also caps the number of series at `MAX_SERIES`.
  */
 function bytesOf(key: string): number {
   return Math.max(4 * key.length, Math.ceil(MAX_SERIES_BYTES / MAX_SERIES));

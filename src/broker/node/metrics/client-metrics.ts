@@ -33,7 +33,10 @@ const MAX_KEPT_BYTES = 64 * 1024 * 1024;
 const LAST_COMPRESSION_TYPE = 4;
 
 interface Instance extends InstanceSubscription {
-  /** The client charged for this instance, its stored push and its series. */
+  /**
+   * The client whose resource limits this instance counts against, along with the instance's stored metrics and time
+   * series.
+   */
   readonly owner: string;
   readonly madeFor: ReadonlyMap<string, ClientMetricsSubscription>;
   lastGetMs: number;
@@ -62,7 +65,10 @@ export class ClientMetrics {
   /** The subscription configs, serialized to detect changes. */
   #described = '[]';
   #subscriptions: ReadonlyMap<string, ClientMetricsSubscription> = new Map();
-  /** Subscriptions whose failure has been logged. Apache Kafka may have stored patterns that Samsa cannot evaluate. */
+  /**
+   * Subscriptions for which a pattern error has already been logged. Such errors can occur because Apache Kafka may
+   * have stored patterns that Samsa cannot evaluate.
+   */
   readonly #reported = new WeakSet<ClientMetricsSubscription>();
   /** Ordered by last request, oldest first. */
   readonly #instances = new Map<string, Instance>();
@@ -155,7 +161,8 @@ export class ClientMetrics {
       );
     }
     const nowMs = this.#options.clock.monotonic();
-    // The first push after a subscription request has a random delay, so its interval is not checked.
+    // Clients wait for a random time before their first push after fetching their subscription, so the push interval is
+    // not enforced for that push.
     const isDue = instance.lastGetMs > instance.lastPushMs || nowMs - instance.lastPushMs >= instance.pushIntervalMs;
     if (isDue) instance.lastPushMs = nowMs;
     else if (!terminating) throw throttled(id);
@@ -252,7 +259,7 @@ export class ClientMetrics {
     const configured = Array.from(configsByResource, ([key, configs]) => ({ ...configResource(key), configs })).filter(
       ({ type }) => type === ConfigResourceType.CLIENT_METRICS,
     );
-    // Changes to other configs do not affect the instances.
+    // Keep the client instances as they are unless the subscription configs have changed.
     const described = JSON.stringify(configured.map(({ name, configs }) => [name, ...configs]));
     if (described === this.#described) return this.#subscriptions;
     this.#described = described;

@@ -92,7 +92,8 @@ export async function clusterMetrics({
     ),
     ofReplicas('offlinereplicacount', 'Replicas of this broker on failed disks', counts.offlineReplicas),
     ofReplicas('reassigningpartitions', 'Partitions led by this broker that are being reassigned', counts.reassigning),
-    // Kafka has one series per partition, nearly all of them 0. Omitting the zeros leaves the sums unchanged.
+    // Kafka emits a series for every partition, and nearly all of them are 0. Samsa omits the zero-valued series, which
+    // does not affect sums.
     gauge(
       'kafka_cluster_partition_underminisr',
       `1 for each partition led by this broker with fewer in-sync replicas than ${MIN_ISR}`,
@@ -133,15 +134,19 @@ export function quorumMetrics({ config, metadata }: Pick<ObservedNode, 'config' 
     ]),
     gauge(
       'kafka_server_raftmetrics_current_state',
-      'The state of this node in the quorum, named for the Strimzi dashboard',
+      'The state of this node in the quorum, under the metric name that the Strimzi dashboard expects',
       [{ labels: { current_state: quorum.state }, value: 1 }],
     ),
     ofRaft('current_leader', 'The leader of the quorum, −1 if unknown', quorum.leaderId),
-    ofRaft('current_vote', 'The candidate that this node has voted for in the epoch, −1 if none', quorum.votedId),
+    ofRaft(
+      'current_vote',
+      'The ID of the candidate that this node voted for in the current epoch, or −1 if it has not voted',
+      quorum.votedId,
+    ),
     ofRaft('current_epoch', 'The epoch of the quorum', quorum.epoch),
     ofRaft('high_watermark', 'The high watermark of the metadata log, −1 if unknown', quorum.highWatermark ?? -1),
     ofRaft('log_end_offset', 'The log end offset of the metadata log', quorum.nextOffset),
-    ofRaft('number_of_voters', 'Voters of the quorum', quorum.voters.length),
+    ofRaft('number_of_voters', 'Number of voters in the metadata quorum', quorum.voters.length),
     gauge(
       config.roles.broker
         ? 'kafka_server_broker_metadata_metrics_last_applied_record_offset'

@@ -12,7 +12,7 @@ interface Committed {
 }
 
 const CLASSIC_STATES = ['PreparingRebalance', 'CompletingRebalance', 'Stable', 'Dead', 'Empty'] as const;
-/** The states for which Kafka has a series, by group type. */
+/** The group states for which Kafka exports a metric, by group type. */
 const STATES = {
   consumer: ['Empty', 'Assigning', 'Reconciling', 'Stable', 'Dead'],
   share: ['Empty', 'Stable', 'Dead'],
@@ -64,7 +64,7 @@ export async function groupMetrics({
     ),
     ...groupCounts(listed),
     ...activity(groups.counts),
-    gauge('kafka_coordinator_group_offsets', 'Offsets that groups have committed', committed.length),
+    gauge('kafka_coordinator_group_offsets', 'Number of committed group offsets currently stored', committed.length),
     gauge('kafka_consumergroup_current_offset', 'The offset that a group has committed', offsets(committed)),
     gauge(
       'kafka_consumergroup_lag',
@@ -95,7 +95,7 @@ function groupCounts(listed: readonly ListedGroup[]): MetricFamily[] {
 
 function activity({ committedOffsets, expiredOffsets, deletedOffsets, rebalances }: GroupCounts): MetricFamily[] {
   return [
-    counter(`${COORDINATOR}_offset_commit_count`, 'Offsets that were committed', committedOffsets),
+    counter(`${COORDINATOR}_offset_commit_count`, 'Total number of offsets committed', committedOffsets),
     counter(`${COORDINATOR}_offset_expiration_count`, 'Offsets that have expired', expiredOffsets),
     counter(`${COORDINATOR}_offset_deletion_count`, 'Offsets that were deleted', deletedOffsets),
     counter(`${COORDINATOR}_group_completed_rebalance_count`, 'Rebalances of classic groups', rebalances.classic),

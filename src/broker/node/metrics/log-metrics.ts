@@ -55,12 +55,12 @@ export function logMetrics({
     ),
     gauge(
       'samsa_clock_jump_seconds',
-      'How far the system clock has jumped ahead, during samsa.clock.jump.grace.ms; otherwise 0',
+      'Size of a recent forward jump of the system clock. Reported for samsa.clock.jump.grace.ms after the jump, and 0 at other times',
       (expiryClock.jump?.aheadMs ?? 0) / 1000,
     ),
     gauge(
       'samsa_log_open_files',
-      'Open log files; samsa.log.max.open.files limits the number for older segments',
+      'Number of open log files. samsa.log.max.open.files limits how many files of older segments stay open',
       logs.openFiles,
     ),
     counter('samsa_log_scrubbed_bytes_total', 'Bytes that the background scrub has verified', scrub.scrubbedBytes),

@@ -1,7 +1,7 @@
 /**
- * Detects event loop stalls and reports their causes. A stall is attributed to a request only if the request's turn
- * used enough CPU time to explain it. A turn is one run of a connection or one slice of a long-running task, including
- * its microtasks.
+ * Detects event loop stalls and reports their causes. Work is measured in turns: a turn is one round of processing for
+ * a connection, or one time slice of a long-running task, including the microtasks that follow. A stall is attributed
+ * to a request only if that request's turn used enough CPU time to explain the stall.
  */
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
@@ -82,7 +82,8 @@ export class LoopWatch {
   }
 
   #report(heldMs: number, cpuMs: number): void {
-    // Assume conservatively that all off-CPU time fell within the longest turn.
+    // The process may have been off the CPU for part of the stall. To avoid blaming a request wrongly, assume that all
+    // of that time fell within the longest turn.
     const offCpuMs = Math.max(0, heldMs - cpuMs);
     const by = this.#longestMs - offCpuMs >= LONG_MS ? this.#longestRequest : undefined;
     const holds = this.holds.get(by?.api ?? '') ?? { count: 0, totalMs: 0 };

@@ -3,7 +3,9 @@ import { mirrorTopicState } from '../../../common/config/mirror-keys.ts';
 import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** Empty until the cluster has a mirror. Each broker reports the partitions that it leads. */
+/**
+ * Returns the mirror metrics for the partitions that this broker leads, or an empty list if the cluster has no mirror.
+ */
 export function mirrorMetrics({
   mirrorWatch,
   metadata,
@@ -25,12 +27,12 @@ export function mirrorMetrics({
   return [
     gauge(
       'samsa_mirror_lag',
-      'Offsets that the source has and this cluster has not committed; absent while unknown',
+      'Number of offsets by which this cluster is behind the source cluster. Omitted while the lag is unknown',
       topics.flatMap(({ labels, lag }) => (lag === null ? [] : [{ labels, value: lag }])),
     ),
     gauge(
       'samsa_mirror_stalled',
-      'Whether a partition of the topic cannot be copied at present',
+      'Whether mirroring is currently stalled for any partition of the topic',
       topics.map(({ labels, problem }) => ({ labels, value: Number(problem !== null) })),
     ),
     gauge(
@@ -45,7 +47,7 @@ export function mirrorMetrics({
     ),
     gauge(
       'samsa_mirror_metadata_age_seconds',
-      'The time since topics, group offsets, ACLs and schemas were last copied without a problem',
+      'Time since the last error-free sync of topics, group offsets, ACLs and schemas from the source cluster',
       byMirror(({ coordinator }) => coordinator && coordinator.syncAgeMs / 1000),
     ),
   ];

@@ -94,12 +94,12 @@ export function networkMetrics({
     ),
     counter(
       'samsa_event_loop_held_total',
-      'How often all clients waited for more than 100 ms, by the API that blocked the event loop',
+      'Number of times the event loop was blocked for more than 100 ms, by the API that blocked it',
       Array.from(loopHolds, ([request, { count }]) => ({ labels: { request }, value: count })),
     ),
     counter(
       'samsa_event_loop_held_seconds_total',
-      'Seconds that all clients waited, by the API that blocked the event loop',
+      'Total time in seconds that the event loop was blocked, by the API that blocked it',
       Array.from(loopHolds, ([request, { totalMs }]) => ({ labels: { request }, value: totalMs / 1000 })),
     ),
   ];

@@ -1,6 +1,7 @@
 /**
- * Decodes OTLP `MetricsData` (opentelemetry-proto, metrics/v1) as pushed by Kafka clients: gauges and sums. Ignores
- * histograms and summaries, which no Kafka client sends. Loaded on the first scrape.
+ * Decodes the gauges and sums in the OTLP `MetricsData` messages (opentelemetry-proto, metrics/v1) that Kafka clients
+ * push. Histograms and summaries are ignored, because no Kafka client sends them. This module is not loaded until
+ * metrics are first scraped.
  */
 import { PbfReader } from 'pbf';
 
@@ -18,13 +19,13 @@ export interface Measured {
 /** The maximum number of data points per push. Even a small compressed push could otherwise contain millions. */
 const MAX_POINTS = 20_000;
 /**
- * Limits on the number of attributes, and on the combined length of name and attributes. Resource attributes are
- * repeated for every data point.
+ * Limits on the number of attributes per data point, and on the combined length of its metric name and attributes. They
+ * are needed because resource attributes are copied into every data point.
  */
 const MAX_ATTRIBUTES = 32;
 const MAX_TEXT = 2048;
 const DELTA = 1;
-/** The field numbers of a metric's data. */
+/** The protobuf field numbers of `gauge` and `sum` in the OTLP `Metric` message. */
 const GAUGE = 5;
 const SUM = 7;
 
@@ -37,7 +38,7 @@ interface Point {
   value: number | undefined;
 }
 
-/** Throws for invalid bytes, and for too many metrics or points. */
+/** Decodes pushed metrics. Throws if the data is malformed or contains too many metrics or data points. */
 export function decodeMetrics(bytes: Buffer): Measured[] {
   const decoder = new MetricsDecoder();
   new PbfReader(bytes).readFields((tag, into, reader) => {
@@ -104,7 +105,7 @@ class MetricsDecoder {
 
   #count(): void {
     this.#left--;
-    if (this.#left < 0) throw new Error(`a push contains more than ${MAX_POINTS} metrics and points`);
+    if (this.#left < 0) throw new Error(`a telemetry push contains more than ${MAX_POINTS} metrics and data points`);
   }
 }
 
@@ -125,7 +126,7 @@ function attribute(reader: PbfReader, attributes: Attributes): void {
   );
   attributes.set(read.key, read.value);
   if (attributes.size > MAX_ATTRIBUTES) {
-    throw new Error(`a resource or point of a push has more than ${MAX_ATTRIBUTES} attributes`);
+    throw new Error(`a resource or data point in a telemetry push has more than ${MAX_ATTRIBUTES} attributes`);
   }
 }
 
@@ -139,7 +140,10 @@ function checkLength(name: string, attributes: Attributes): void {
   }
 }
 
-/** Converts a value to text. Lists and maps, which no Kafka client sends, become empty. */
+/**
+ * Converts an OTLP `AnyValue` to a string. Lists and maps, which no Kafka client sends, are converted to the empty
+ * string.
+ */
 function anyValue(reader: PbfReader): string {
   const read = reader.readMessage(
     (tag, into, inner) => {

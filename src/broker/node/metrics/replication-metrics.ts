@@ -42,8 +42,9 @@ export async function replicationMetrics({
 }
 
 /**
- * The number of delayed requests. Produce and DeleteRecords requests wait for followers. Rebalance is the name that
- * Kafka 3.9 and earlier use for members waiting for a group rebalance.
+ * Metrics for the number of delayed requests in each purgatory. Produce and DeleteRecords requests are delayed while
+ * they wait for followers. The Rebalance purgatory, named as in Kafka 3.9 and earlier, counts members that are waiting
+ * for a group rebalance.
  */
 export async function purgatoryMetrics({
   parked,

@@ -1,4 +1,4 @@
-/** Request counters for one API. Timing is off until a caller enables it. */
+/** Request counters for one API. Request durations are not measured until timing has been enabled. */
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import { TimeHistogram } from '../../../common/metrics/time-histogram.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -58,7 +58,7 @@ export class RequestStats {
     this.#isTimed = true;
   }
 
-  /** A timestamp for `ApiStats.took`; NaN if timing is off. */
+  /** Returns a start timestamp to pass to `ApiStats.took`, or NaN if request timing is disabled. */
   now(): number {
     return this.#isTimed ? this.#clock.monotonic() : Number.NaN;
   }

@@ -11,7 +11,11 @@ export function schedulerMetrics({ messageScheduler }: Pick<ObservedParts, 'mess
       'Scheduled messages that have not been delivered yet, by target topic',
       Array.from(byTopic, ([topic, value]) => ({ labels: { topic }, value })),
     ),
-    gauge('samsa_scheduler_overdue_seconds', 'How long the most overdue message has been due', overdueMs / 1000),
+    gauge(
+      'samsa_scheduler_overdue_seconds',
+      'Time since the oldest overdue message should have been delivered',
+      overdueMs / 1000,
+    ),
     counter('samsa_scheduler_delivered_total', 'Scheduled messages appended to their topics', delivered),
     counter('samsa_scheduler_dropped_total', 'Scheduled messages dropped because their topic was deleted', dropped),
     counter('samsa_scheduler_delivery_failures_total', 'Failed attempts to append a batch of due messages', failures),

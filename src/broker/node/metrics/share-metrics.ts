@@ -5,7 +5,10 @@ import type { ShareGroup } from '../../share/share-ports.ts';
 import { isAcquirable, RecordState, type Run } from '../../share/window.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** Label values, indexed by `AcknowledgeType`. Kafka does not count gaps. */
+/**
+ * Metric label values, indexed by `AcknowledgeType`. The Gap type has no label, because Kafka does not count those
+ * acknowledgements.
+ */
 const ACKNOWLEDGE_TYPES = [undefined, 'Accept', 'Release', 'Reject', 'Renew'];
 
 type Family<Of> = readonly [make: typeof gauge, name: string, help: string, read: (of: Of) => number];
@@ -19,7 +22,7 @@ const OF_PARTITIONS: readonly Family<SharePartition>[] = [
   [
     gauge,
     'kafka_server_sharepartitionmetrics_inflightmessagecount',
-    'Offsets from the first unfinished record to the last delivered one',
+    'Number of offsets between the first record that is not yet completed and the last record delivered',
     ({ window }) => window.size,
   ],
   [
@@ -58,13 +61,13 @@ const OF_GROUPS: readonly Family<ShareGroup['deadLetters']>[] = [
   [
     counter,
     'kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total',
-    'Requests that wrote dead letters',
+    'Produce requests sent to the dead-letter topic',
     ({ requests }) => requests,
   ],
   [
     counter,
     'kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total',
-    'Requests that failed to write dead letters',
+    'Failed produce requests to the dead-letter topic',
     ({ failedRequests }) => failedRequests,
   ],
 ];

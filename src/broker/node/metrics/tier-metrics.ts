@@ -55,12 +55,16 @@ export function tierMetrics({ tier }: Pick<ObservedParts, 'tier'>): MetricFamily
     ...GAUGES.map(([name, field, help]) => gauge(`${PREFIX}${name}`, help, byTopic(field))),
     gauge(
       'samsa_remote_failing_partitions',
-      'Partitions whose tiering has been failing for a minute',
+      'Partitions for which remote storage operations have been failing for at least a minute',
       tier.failing().length,
     ),
     gauge('samsa_remote_running_reads', 'In-flight reads from remote storage', tier.runningReads),
     counter('samsa_remote_downloaded_bytes_total', 'Bytes downloaded from remote storage', downloadedBytes),
     counter('samsa_remote_cache_hits_total', 'Blocks of remote segments that were in the cache', hits),
-    counter('samsa_remote_cache_misses_total', 'Blocks of remote segments that a reader had to wait for', misses),
+    counter(
+      'samsa_remote_cache_misses_total',
+      'Remote segment blocks that were not in the cache, so that the reader had to wait for the download',
+      misses,
+    ),
   ];
 }

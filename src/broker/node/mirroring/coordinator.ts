@@ -1,6 +1,6 @@
 /**
- * The cluster-wide part of a mirror, which runs on one broker. It syncs the metadata, and promotes the mirror on
- * request. It keeps no state that a successor would need.
+ * Performs the cluster-wide tasks of a mirror, and runs on only one broker. It syncs metadata from the source cluster,
+ * and promotes the mirror on request. It keeps no state of its own, so another broker can take over at any time.
  */
 import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
 import { ConfigResourceType, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
@@ -18,9 +18,12 @@ import type { MirrorPorts, MirrorSource } from './ports.ts';
 
 const SYNC_INTERVAL_MS = 5_000;
 const PROMOTION_INTERVAL_MS = 500;
-/** How long the source must have been idle before a promotion. */
+/** How long the source cluster must have received no new records before the mirror can be promoted. */
 const IDLE_MS = 2_000;
-/** The idle time if transactions are open. The markers of a decided commit can be delayed by a coordinator failover. */
+/**
+ * Used instead of `IDLE_MS` while transactions are open. It is longer because a transaction coordinator failover can
+ * delay the markers of a transaction that has already committed.
+ */
 const IDLE_WITH_TRANSACTIONS_MS = 15_000;
 const MAX_REPORTED = 5;
 const MAX_REPORTED_CHARS = 400;
@@ -121,7 +124,7 @@ export class MirrorCoordinator {
 
   async #step(): Promise<void> {
     if (this.#has('stopping')) return this.#promote();
-    // Each broker reports this error itself.
+    // Do not report a failure to open the source here, because every broker already reports it.
     if (this.#source instanceof Error) return;
     if (!this.#has('promoting')) {
       this.#idle = undefined;
@@ -129,15 +132,17 @@ export class MirrorCoordinator {
       return this.#setResult(await this.#source.sync.run());
     }
     this.#waitingFor = await this.#catchUp(this.#source.cluster, this.#source.sync);
-    // The decision is stored first, because a promotion cannot be undone and another broker may have to finish it.
+    // Record the decision to promote in the metadata before acting on it. A promotion cannot be undone, and another
+    // broker may have to finish it.
     if (this.#waitingFor === null && this.#has('promoting')) {
       await setMirrorFields(this.#destination, this.#name, { stopping: 'true' });
     }
   }
 
   /**
-   * Returns what the promotion still waits for; null if nothing. The metadata is copied between two checks of the end
-   * offsets, so that group offsets are not clamped, and no topic or partition has been added unnoticed.
+   * Returns a description of what the promotion is still waiting for, or null if it can proceed. The end offsets are
+   * checked both before and after the metadata is synced. This ensures that group offsets are not clamped to an
+   * incomplete log, and that no newly added topic or partition is missed.
    */
   async #catchUp(source: Cluster, sync: MetadataSync): Promise<string | null> {
     const before = await this.#compareEndOffsets(source, sync).catch(reasonOf);
@@ -159,7 +164,7 @@ export class MirrorCoordinator {
     const text = JSON.stringify([...remote].sort());
     if (this.#idle?.endOffsets !== text) this.#idle = { endOffsets: text, sinceMs: nowMs };
     const idleMs = nowMs - this.#idle.sinceMs;
-    if (idleMs < IDLE_MS) return 'the producers of the source to stop';
+    if (idleMs < IDLE_MS) return 'producers to stop writing to the source';
     const behind = [...remote].filter(([name, offset]) => local.get(name) !== offset);
     if (behind.length > 0) return `${count(behind.length, 'partition')} to catch up, such as ${behind[0]![0]}`;
     const hasOpenTransactions = [...remote].some(([name, offset]) => stable.get(name) !== offset);

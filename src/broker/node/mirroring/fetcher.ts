@@ -30,7 +30,8 @@ import type { MirrorPorts, MirrorSource } from './ports.ts';
 const MAX_BYTES = 16 * 1024 ** 2;
 const MAX_PARTITION_BYTES = 2 * 1024 ** 2;
 /**
- * Fetch sessions are not used, so requests are expensive. A trickle of records should not cause one request per record.
+ * Let the source accumulate data before it responds. Fetch sessions are not used, so each request is expensive, and a
+ * slow trickle of records should not cause one request per record.
  */
 const MIN_BYTES = 64 * 1024;
 const MAX_WAIT_MS = 250;
@@ -42,7 +43,7 @@ const MAX_ERROR_CHARS = 1_000;
 
 type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
 
-/** A topic's partitions on this broker. */
+/** The mirroring progress of those partitions of a topic that this broker leads. */
 export interface TopicProgress {
   readonly topic: string;
   readonly partitions: number;
@@ -54,7 +55,10 @@ export class MirrorFetcher {
   readonly #ports: MirrorPorts;
   readonly #name: string;
   readonly #source: Cluster;
-  /** Has its own connections, so that lookups do not queue behind fetches. */
+  /**
+   * The client for metadata lookups on the source. It has its own connections, so that lookups do not queue behind
+   * fetches.
+   */
   readonly #lookups: Cluster;
   readonly #destination: Cluster;
   readonly #bytesPerSecond: number;
@@ -113,7 +117,10 @@ export class MirrorFetcher {
     return sleep(this.#ports.clock, ms, this.#closing.signal).catch(() => {});
   }
 
-  /** Runs until every partition has a source leader, and every failure is stored. Never rejects. */
+  /**
+   * Looks up partition leaders in the source cluster. It keeps trying until every partition's leader is known and every
+   * permanent failure has been saved in the metadata. Never rejects.
+   */
   async #lookUpLeaders(): Promise<void> {
     if (this.#isLookingUp) return;
     this.#isLookingUp = true;
@@ -134,7 +141,10 @@ export class MirrorFetcher {
     this.#isLookingUp = false;
   }
 
-  /** Stops mirroring the topic on all brokers. The error is persisted, since it may be undetectable after a restart. */
+  /**
+   * Saves a topic's failure in the metadata, which makes all brokers stop mirroring the topic. The failure must be
+   * persisted because it may no longer be detectable after a restart.
+   */
   async #storeFailure(topic: string, copies: readonly PartitionCopy[]): Promise<void> {
     const value = copies.find((copy) => copy.failure !== null && copy.isCurrent)?.failure;
     if (value == null || this.#closing.signal.aborted) return;
@@ -146,7 +156,10 @@ export class MirrorFetcher {
     );
   }
 
-  /** Runs while the source broker leads any of the partitions. Never rejects. */
+  /**
+   * The fetch loop for one source broker. It runs for as long as that broker leads any of the mirrored partitions, and
+   * never rejects.
+   */
   async #fetchFrom(leaderId: number): Promise<void> {
     if (this.#fetching.has(leaderId)) return;
     this.#fetching.add(leaderId);
@@ -157,7 +170,8 @@ export class MirrorFetcher {
       }
       const led = [...this.#copies.values()].filter((copy) => isFetchable(copy) && copy.leader!.id === leaderId);
       if (led.length === 0) break;
-      // The source fills the response in request order, so each partition takes its turn at the front.
+      // Rotate the partition order. The source fills its response in request order, so partitions that were always last
+      // could be starved.
       const copies = [...led.splice(round % led.length), ...led];
       for (const copy of copies) copy.isBusy = true;
       try {
@@ -245,7 +259,10 @@ function assignLeader(copy: PartitionCopy, topic: TopicMetadata): void {
   }
 }
 
-/** Queries the leader that rejected the fetch, in the same epoch: each replica has its own log start offset. */
+/**
+ * Gets a partition's log start offset from the source. It must ask the same leader that rejected the fetch, in the same
+ * leader epoch, because each replica has its own log start offset.
+ */
 async function startOffsetOf(link: BrokerLink, { partition, leader }: PartitionCopy): Promise<number> {
   const { topic: name, partition: partitionIndex } = partition.topicPartition;
   const partitions = [{ partitionIndex, currentLeaderEpoch: leader!.epoch, timestamp: BigInt(EARLIEST_TIMESTAMP) }];

@@ -12,7 +12,7 @@ import { openSource } from './source.ts';
 const MAX_PROBLEM_CHARS = 400;
 
 interface MirrorSettings {
-  /** As stored in the metadata. */
+  /** The mirror's definition, in the serialized form that is stored in the metadata. */
   readonly definition: string;
   readonly isStopping: boolean;
 }
@@ -75,7 +75,10 @@ export class Mirror {
     }
   }
 
-  /** Lists only the topics that lag or have a problem, as many as fit into `maxBytes`. */
+  /**
+   * Returns the mirror's status report. It lists only topics that are lagging or have a problem, and only as many as
+   * fit in `maxBytes`.
+   */
   report(maxBytes: number): MirrorReport {
     const topics = this.fetcher?.topics() ?? [];
     const behind = topics

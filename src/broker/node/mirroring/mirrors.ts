@@ -37,7 +37,8 @@ export class Mirrors {
 
   #applyDefinitions(image: MetadataImage): void {
     const defined = mirrorFields(image.configs(ConfigResourceType.BROKER, ''));
-    // A stopping mirror gets a new instance. That cancels the old one's requests, since the source may be unreachable.
+    // When a mirror starts stopping, replace its instance with a new one. This cancels the old instance's requests,
+    // which could otherwise hang if the source is unreachable.
     this.#retain(({ name, settings }) => {
       const fields = defined.get(name);
       return fields?.get('definition') === settings.definition && fields.has('stopping') === settings.isStopping;

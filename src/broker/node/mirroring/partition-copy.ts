@@ -71,7 +71,10 @@ export class PartitionCopy {
     return Math.max(0, this.#sourceEndOffset - Math.max(this.partition.log.highWatermark, this.#sourceStartOffset));
   }
 
-  /** Until the source has been verified, the fetch also covers the last batch that was copied. */
+  /**
+   * The offset to fetch from next. Until the source's log has been verified, the fetch includes the last batch that was
+   * already copied, so that the two can be compared.
+   */
   get fetchOffset(): number {
     const { logEndOffset } = this.partition.log;
     return Math.max(this.#sourceStartOffset, this.#isVerified ? logEndOffset : logEndOffset - 1);
@@ -150,8 +153,9 @@ export class PartitionCopy {
   }
 
   /**
-   * The source has deleted these offsets before they were copied, perhaps with the markers of transactions that are open
-   * here. Those would block `read_committed` consumers forever, so they are aborted within the deleted range.
+   * Handles offsets that the source deleted before they could be copied. The deleted range may have contained the
+   * markers of transactions that are still open in the local log. Those transactions would block `read_committed`
+   * consumers forever, so abort markers are written for them at offsets within the range.
    */
   #skipDeleted(from: number, to: number): BatchView[] {
     if (from >= to || from === 0) return [];
@@ -165,7 +169,10 @@ export class PartitionCopy {
     );
   }
 
-  /** Whether this is the batch that ends the local log. Compaction on either side may have removed records from it. */
+  /**
+   * Whether a batch from the source is the same as the last batch in the local log. The comparison allows for
+   * compaction, which may have removed records from either copy.
+   */
   async #isLastBatch(theirs: BatchView, endOffset: number): Promise<boolean> {
     if (theirs.nextOffset !== endOffset) return false;
     const { log } = this.partition;

@@ -8,7 +8,10 @@ import { MIRROR_CLIENT_ID, MIRROR_NAME } from '../../../common/config/mirror-key
 import { parsePropertiesFile } from '../../config/sources/properties-file.ts';
 import type { MirrorPorts, MirrorSource } from './ports.ts';
 
-/** Returns an error if the source cannot be used. Any client that may describe the mirror can read that error. */
+/**
+ * Opens a client for a mirror's source cluster, or returns an error if the source cannot be used. The error message is
+ * visible to any client that is allowed to describe the mirror.
+ */
 export async function openSource(ports: MirrorPorts, name: string, text: string): Promise<MirrorSource | Error> {
   const { clock, random, network, config } = ports;
   try {
@@ -24,7 +27,10 @@ export async function openSource(ports: MirrorPorts, name: string, text: string)
   }
 }
 
-/** The file comes from the operator, so it is trusted to refer to other files and to any token endpoint. */
+/**
+ * Loads a mirror's client config from a file. The file was written by the operator, so it is allowed to refer to other
+ * files and to any token endpoint.
+ */
 async function configFromFile(
   { fs, loggers }: MirrorPorts,
   directory: string,

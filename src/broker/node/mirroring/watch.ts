@@ -1,4 +1,6 @@
-/** Loads the code that runs mirrors when the first one is created, so that it costs nothing otherwise. */
+/**
+ * Loads the mirroring code only when the first mirror is created, so that clusters without mirrors pay no cost for it.
+ */
 import { isMirrorKey } from '../../../common/config/mirror-keys.ts';
 import type { ConfigFollowers } from '../config/config-followers.ts';
 import type { RunningParts } from '../running-parts.ts';

@@ -1,4 +1,7 @@
-/** For cluster-wide background work that one broker does as an ordinary client (ADR 0062). */
+/**
+ * Helpers for cluster-wide background tasks, which one broker performs by acting as an ordinary Kafka client (ADR
+ * 0062).
+ */
 import { clientConfig } from '../../../client/client-config.ts';
 import { Cluster } from '../../../client/cluster.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
@@ -22,8 +25,9 @@ export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, 
 }
 
 /**
- * The broker that runs cluster-wide background work: the active controller if that node is a live broker, or else the
- * live broker with the lowest ID. A controller-only node has no credentials for the inter-broker listener.
+ * Returns the broker that runs cluster-wide background tasks. This is the active controller if that node is also a live
+ * broker, and otherwise the live broker with the lowest ID. A controller-only node cannot run these tasks, because it
+ * has no credentials for the inter-broker listener.
  */
 export function adminBrokerOf({ brokers, controllerId }: MetadataImage): number {
   const live = [...brokers.values()].flatMap(({ id, fenced, inControlledShutdown }) =>

@@ -50,7 +50,10 @@ export class BrokerClient {
     });
   }
 
-  /** Identifies this broker's process to other brokers. No client API reveals it. Null until the broker is registered. */
+  /**
+   * The incarnation ID, with which this broker identifies itself to other brokers. Clients cannot obtain it through any
+   * API. Null until the broker is registered.
+   */
   get incarnationId(): string | null {
     return this.#image().brokers.get(this.#nodeId)?.incarnationId ?? null;
   }
@@ -65,7 +68,10 @@ export class BrokerClient {
     return this.#brokers.send(this.#find(brokerId), api, body, connection);
   }
 
-  /** Connects to the broker with this address on `listenerName`, on behalf of an in-process client's user. */
+  /**
+   * Opens a connection to the broker that advertises the given address on `listenerName`. Requests on the connection
+   * are sent on behalf of `user`.
+   */
   async connectAs(user: User, { host, port }: Address, listenerName: string): Promise<BrokerLink> {
     const broker = [...this.#image().brokers.values()].find(({ endpoints }) =>
       endpoints.some((at) => at.name === listenerName && at.host === host && at.port === port),

@@ -12,7 +12,10 @@ interface SendOptions {
   readonly timeoutMs?: number;
 }
 
-/** Resolves with the partition's response. Rejects with NETWORK_EXCEPTION if there is none. */
+/**
+ * Sends a batch to the partition leader and resolves with the response for that partition. Rejects with
+ * NETWORK_EXCEPTION if no response arrives.
+ */
 export async function sendBatch(
   brokerClient: BrokerClient,
   { connection, timeoutMs }: SendOptions,
@@ -24,7 +27,8 @@ export async function sendBatch(
   const [response] = await produce(
     (api, body) => brokerClient.send(leaderId, api, body, connection),
     { name, topicId, partitionData: [{ index, records }] },
-    // Exempts the request from quotas. Apache Kafka ignores the transactional ID of a non-transactional batch.
+    // Sending the incarnation ID as the transactional ID exempts the request from quotas. This is harmless on Apache
+    // Kafka, which ignores the transactional ID of a non-transactional batch.
     { timeoutMs, transactionalId: brokerClient.incarnationId },
   ).catch((cause) => {
     throw cause instanceof ConnectionError ? new KafkaError('NETWORK_EXCEPTION', cause.message, { cause }) : cause;
@@ -36,7 +40,9 @@ export async function sendBatch(
   );
 }
 
-/** Returns a function that rejects with a `KafkaError` unless the batch is committed. */
+/**
+ * Returns a function that produces a batch. That function rejects with a `KafkaError` if the batch is not committed.
+ */
 export function brokerProducer(brokerClient: BrokerClient, options: SendOptions = {}) {
   return async (leaderId: number, topic: TopicImage, partition: number, records: Buffer): Promise<void> => {
     const { errorCode, errorMessage } = await sendBatch(brokerClient, options, leaderId, topic, partition, records);

@@ -20,7 +20,7 @@ export interface NodeClientOptions {
   /** The listener on which other nodes are reached. */
   readonly listenerName: string;
   readonly connect: (address: Address) => Promise<BrokerLink>;
-  /** This node, if it may send requests to itself. */
+  /** The local node. Set this if the client needs to send requests to the local node too. */
   readonly self?: ThisNode | undefined;
 }
 
@@ -87,7 +87,7 @@ function linkTo({ serve, clientId }: ThisNode): BrokerLink {
     serve,
     clientId,
     identity: { listenerName: '', securityProtocol: 'PLAINTEXT', clientHost: '127.0.0.1', clientPort: 0 },
-    // The size was already checked when the client sent the request.
+    // No size limit is needed, because the request's size was already checked when the client sent it.
     maxRequestBytes: Number.POSITIVE_INFINITY,
   });
   return new LocalLink((...request) => requests.send(...request), null, null);

@@ -43,8 +43,8 @@ export interface NodeConnectionsOptions {
   readonly settings: () => Settings;
   readonly ports: ClientPorts;
   /**
-   * Tracks the expiry of client certificates. A broker-only node uses one to reach the controllers, but has no
-   * controller listener that would track it.
+   * Monitors the expiry of client certificates. This is needed on broker-only nodes, which use a certificate to connect
+   * to the controllers but have no controller listener that would monitor it.
    */
   readonly certificates?: CertificateExpiry;
   readonly logger: Logger;
@@ -74,8 +74,9 @@ export class NodeConnections {
   }
 
   /**
-   * Returns a function that connects to the named listener on other nodes. Even authentication failures surface as
-   * `ConnectionError`, since the configuration can be fixed at runtime. Advice on the fix is logged.
+   * Returns a function that connects to the named listener on other nodes. All failures, even authentication failures,
+   * are reported as `ConnectionError` so that callers retry, because the configuration may be corrected at runtime.
+   * Advice on how to correct it is logged.
    */
   to(listener: string, { memory, ...client }: Purpose): (address: Address) => Promise<BrokerConnection> {
     const ports = memory === undefined ? this.#options.ports : { ...this.#options.ports, memory };
@@ -163,9 +164,9 @@ function mechanismKey(isOfControllers: boolean) {
 }
 
 /**
- * As in Kafka, the credentials are `username` and `password` from the JAAS entry that also lists the listener's users
- * (`user_alice="…"`). For OAUTHBEARER, the `sasl.oauthbearer.…` configs specify where to obtain a token. Throws
- * `ConfigError`.
+ * Returns the SASL credentials with which this node authenticates to other nodes. As in Kafka, they are the `username`
+ * and `password` options of the JAAS entry that also lists the listener's users (`user_alice="…"`). For OAUTHBEARER,
+ * the `sasl.oauthbearer.…` configs specify where to obtain a token. Throws `ConfigError`.
  */
 function nodeCredentials(settings: Settings, listener: string, mechanismKey: string): SaslCredentials {
   const mechanism = settings.text(mechanismKey) ?? '';
@@ -211,7 +212,7 @@ function adviceFor(
   if (protocol === 'PLAINTEXT') return undefined;
   return (
     `it closed the connection. Its log has the reason. Usually it does not trust this node's certificate ` +
-    `(ssl.truststore.* there), or its listener has a different protocol in listener.security.protocol.map.`
+    `(check its ssl.truststore.* configs), or that its listener has a different protocol in listener.security.protocol.map.`
   );
 }
 
@@ -219,7 +220,7 @@ function authenticationAdvice({ error, message }: KafkaError, listener: string):
   switch (error) {
     case 'SASL_AUTHENTICATION_FAILED':
       if (message.includes('OAUTHBEARER'))
-        return 'Correct sasl.oauthbearer.… here; the log of the other node shows why it rejected the token.';
+        return "Correct this node's sasl.oauthbearer.… configs; the other node's log shows why it rejected the token.";
       return `Correct username and password in ${listenerPrefix(listener)}….sasl.jaas.config here, or create the user on the other node.`;
     case 'UNSUPPORTED_SASL_MECHANISM':
       return 'All nodes need the same sasl.mechanism.inter.broker.protocol and sasl.mechanism.controller.protocol.';
@@ -227,6 +228,6 @@ function authenticationAdvice({ error, message }: KafkaError, listener: string):
     case 'UNSUPPORTED_VERSION':
       return `The listener on the other node does not use SASL. All nodes need the same listener.security.protocol.map.`;
     default:
-      return 'Its log has the reason.';
+      return "See the other node's log for the reason.";
   }
 }

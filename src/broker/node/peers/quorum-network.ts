@@ -20,8 +20,9 @@ export class QuorumNetwork implements RaftNetwork {
 
   /**
    * @param listenerName the listener that voters use to reach each other
-   * @param ownHost replaces `localhost` in voter addresses. When a single-machine cluster switches to an external
-   * address, its voters must elect a leader before they can store the new addresses.
+   * @param ownHost the host to use instead of `localhost` in voter addresses. When a single-machine cluster switches to
+   * an external address, the stored addresses still say `localhost`, and they cannot be updated until the voters have
+   * elected a leader.
    */
   constructor(nodes: NodeClient, listenerName: string, ownHost?: string) {
     this.#ownHost = ownHost;

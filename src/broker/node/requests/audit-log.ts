@@ -30,7 +30,7 @@ const NAMING_FIELDS: ReadonlySet<string> = new Set([
 ]);
 /** How many values to scan before yielding. This takes about half a millisecond. */
 const VALUES_PER_STEP = 2000;
-/** Limits on how much a client can make the broker log. */
+/** Limits on the number and length of resource names in an audit entry, so that a client cannot flood the log. */
 const MAX_NAMES = 50;
 const MAX_NAME_CHARS = 255;
 
@@ -47,10 +47,10 @@ export class AuditLog {
   }
 
   /**
-   * Audits a completed request that has authorization `decisions`. Resources merely filtered out of a list do not count
-   * as denied. Yields only for large requests or responses.
-   * @param response null if the connection was closed without a response
-   * @param isChange whether this node has handled an administrative request
+   * Writes the audit entry for a completed request that has authorization `decisions`. A resource that was merely left
+   * out of a listing does not count as denied. The generator yields only if the request or response is large.
+   * @param response the response, or null if the connection was closed without one
+   * @param isChange whether this is an administrative request that this node handled
    */
   *responded(
     handler: Pick<Handler, 'request'>,
@@ -88,8 +88,8 @@ export class AuditLog {
       return;
     }
     const refusal = `${message} was denied: ${described(refusals.at(-1)!)}`;
-    // Rate-limit the log entries for fully denied requests, which change nothing and which clients retry many times per
-    // second.
+    // Rate-limit the log entries for requests that were denied entirely. Such requests change nothing, and clients may
+    // retry them many times per second.
     if (isChange && allowed !== undefined) this.#logger.warn(fields, refusal);
     else this.#warnings.warn(refusal, (leftOut) => this.#logger.warn({ ...fields, leftOut }, refusal));
   }

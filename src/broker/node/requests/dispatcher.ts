@@ -23,7 +23,7 @@ const HUGE_ELEMENTS = 50_000;
 /** Requests below this size rarely have `HUGE_ELEMENTS` elements. */
 const HUGE_BYTES = 1024 * 1024;
 
-/** A request on its way to its handler. */
+/** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
 export interface Intercepted<Context = BrokerContext> {
   readonly handler: Pick<Handler, 'request' | 'response'>;
   readonly request: object;
@@ -37,8 +37,9 @@ export interface Intercepted<Context = BrokerContext> {
 }
 
 /**
- * Returns undefined to continue immediately, or a promise that delays the request. If it throws or rejects, a
- * `KafkaError` becomes the response, and a `CloseConnection` closes the connection.
+ * A hook that runs before a request is handled. It returns undefined to let the request continue immediately, or a
+ * promise to delay it. If the hook fails with a `KafkaError`, that error is sent as the response; if it fails with
+ * `CloseConnection`, the connection is closed.
  */
 export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Context>) => Promise<void> | undefined;
 
@@ -133,7 +134,8 @@ export class Dispatcher<Context extends ServingContext> {
     const { handler, stats } = served;
     stats.requests[header.apiVersion]!++;
     const context = new ConnectionRequestContext(header, connection, turn, this.#stats, this.#principalOf);
-    // Skip quotas during authentication: all clients are ANONYMOUS then, so one of them could throttle the rest.
+    // Skip quotas during authentication. All clients are ANONYMOUS at that stage and would share one quota, so one
+    // client could get all the others throttled.
     const isAuthenticating = context.session.sasl?.isComplete === false;
     context.quota = isAuthenticating ? null : (this.#broker.quotas?.begin(context, frame.length) ?? null);
     this.#stats.began(stats, context);
@@ -162,13 +164,14 @@ export class Dispatcher<Context extends ServingContext> {
     turn: ResponseTurn,
     failure: KafkaError | undefined,
   ): Promise<FrameResponse> {
-    // Wait for this request's turn before taking the lock, so that a client that is not reading its responses cannot
-    // block other clients.
+    // Wait until this request is next in line to respond before taking the lock. Otherwise a client that is not reading
+    // its responses could hold the lock and block other clients.
     if (mayBeHuge) await turn.comes();
     const leaveLine = mayBeHuge ? await this.#hugeRequests.acquire() : () => {};
     try {
       const { request, elements } = await this.#decodeLarge(served, header, body);
-      // Release the lock early if the request is not huge after all, since a Fetch may wait for records.
+      // If the request turns out not to be huge, release the lock before handling it, because a Fetch may wait a long
+      // time for records.
       if (elements <= HUGE_ELEMENTS) leaveLine();
       failure ??= this.#limitError(body);
       return await this.#serve(served, header, request, elements, body.buffer, connection, turn, failure);
@@ -184,8 +187,8 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /**
-   * The error for a request that exceeds a limit in `request-limits.ts`. It is also logged, since many responses lack a
-   * message field.
+   * Returns the error for a request that exceeds a limit in `request-limits.ts`. The error is also logged, because many
+   * response types have no field for an error message.
    */
   #limitError({ violation }: Reader): KafkaError | undefined {
     if (violation === undefined) return undefined;
@@ -202,7 +205,8 @@ export class Dispatcher<Context extends ServingContext> {
     }
     const served = this.#byKey[apiKey];
     // Avoid INVALID_REQUEST here, because it would mean that the envelope itself is invalid.
-    if (served === undefined) throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope contains no supported request');
+    if (served === undefined)
+      throw new KafkaError('UNSUPPORTED_VERSION', 'the envelope does not contain a supported request');
     const { handler, versions } = served;
     let header: RequestHeader;
     let request: Request | undefined;
@@ -239,7 +243,8 @@ export class Dispatcher<Context extends ServingContext> {
       if (refusal !== undefined) throw refusal;
       return (await running.encode(await running.handle())) ?? [];
     } catch (failure) {
-      // The forwarding broker retries with the new controller, transparently to the client.
+      // Rethrow NOT_CONTROLLER so that the forwarding broker retries with the new controller. The client never sees
+      // this error.
       if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') throw failure;
       return (await running.failed(failure)) ?? [];
     }
@@ -258,7 +263,7 @@ export class Dispatcher<Context extends ServingContext> {
   }
 }
 
-/** Handles the request, then runs the steps in `afterwards` before responding. */
+/** Handles the request, then runs the interceptor's `afterwards` callbacks before sending the response. */
 async function respondAfter<Context extends ServingContext>(
   running: RunningRequest<Context>,
   afterwards: Intercepted['afterwards'],

@@ -1,6 +1,6 @@
 /**
- * Requests with thousands of elements are decoded, handled and encoded in time slices, so that other clients are served
- * in between (ADR 0031).
+ * Support for requests with thousands of array elements. They are decoded, handled and encoded in time slices, so that
+ * other clients can be served in between (ADR 0031).
  */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import type { Message } from '../../../../protocol/schema/table.ts';
@@ -22,12 +22,15 @@ export const SMALL_RESPONSE_ELEMENTS = 10_000;
  * records.
  */
 const MAX_ELEMENTS_OF_CHANGES = 50_000;
-/** The element limit for requests that cannot be split. */
+/** The maximum number of array elements in a request whose API does not allow it to be split into smaller pieces. */
 const MAX_ELEMENTS_UNDIVIDED = 100_000;
-/** The number of entries per piece. Handling an entry takes a few microseconds at most. */
+/** The number of entries in each piece of a split request. Handling one entry takes a few microseconds at most. */
 const PIECE_ENTRIES = 500;
 
-/** Handles a request with many elements in pieces, if its API allows that. */
+/**
+ * Handles a large request by splitting it into smaller pieces and merging their responses, if its API supports
+ * splitting.
+ */
 export async function handleLarge<Context extends ServingContext>(
   handler: Handler<Message, Message, Context>,
   request: Request,
@@ -55,7 +58,7 @@ export async function handleLarge<Context extends ServingContext>(
         refusal === undefined
           ? await responseOf(handler, asked, context, broker)
           : handler.failed(asked, refusal, context);
-      // A response without entries carries a top-level error for the whole request.
+      // If a piece's response has no entries, it carries a top-level error that applies to the whole request.
       if (response !== null && !(each.responses[0]! in response)) return response;
       joined = joined === null || response === null ? response : join(joined, response, each, piece.depth);
     }
@@ -73,7 +76,10 @@ function refusalOf(handler: Pick<Handler, 'forwarding'>, elements: number, isDiv
   );
 }
 
-/** Handles one piece. A failure affects only this piece, because earlier ones may have taken effect. */
+/**
+ * Handles one piece of a split request. A failure is reported only for the entries of this piece, because earlier
+ * pieces may already have taken effect.
+ */
 async function responseOf<Context extends ServingContext>(
   handler: Handler<Message, Message, Context>,
   request: Request,
@@ -93,7 +99,10 @@ interface Piece {
   readonly entries: readonly unknown[];
   /** The number of entries, including those in inner arrays. */
   readonly size: number;
-  /** The nesting depth at which this piece continues the previous piece's last entry. */
+  /**
+   * If the previous piece ended partway through an entry, this is the number of nesting levels that this piece
+   * continues.
+   */
   readonly depth: number;
 }
 

@@ -54,7 +54,8 @@ const AS_NODE = { authorizer: null, quotas: null, audit: null };
 
 export async function controllerApis(node: NodeParts, parts: ApisParts): Promise<NodeApis> {
   const dispatcher = controllerDispatcher(node, parts);
-  // In-process requests were already counted when the client sent them.
+  // Do not count the local broker's requests to its own controller. They were already counted when the broker received
+  // them from the client.
   const uncounted = { ...parts, stats: new RequestStats(node.clock) };
   const ofBroker = controllerDispatcher({ ...node, ...AS_NODE }, uncounted, dispatcher);
   return withAuthentication(node, parts, { dispatcher, ofBroker }, 'controller');
@@ -106,7 +107,9 @@ export function brokerApis(
   return withAuthentication(broker, parts, { dispatcher, ofBroker }, 'broker');
 }
 
-/** @param forClients handles forwarded requests; defaults to the dispatcher itself */
+/**
+ * @param forClients the dispatcher for client requests that brokers forward; defaults to the dispatcher being created
+ */
 function controllerDispatcher(
   node: NodeParts,
   parts: ApisParts,

@@ -8,7 +8,10 @@ import type { RequestStats } from '../metrics/request-stats.ts';
 /** Kafka's value for unknown client software. */
 const UNKNOWN = 'unknown';
 
-/** State shared by all requests on a connection. A request keeps the principal that it started with. */
+/**
+ * The state shared by all requests on a connection. If the principal changes, requests that have already started keep
+ * the old one.
+ */
 interface Peer {
   readonly clientHost: string;
   principal: Principal;
@@ -28,7 +31,10 @@ function peerOf(connection: Connection, principalOf: PrincipalOf): Peer {
   return introduce(connection, principal, null);
 }
 
-/** Sets a connection's principal before its first request, when `PrincipalOf` cannot determine it. */
+/**
+ * Sets a connection's principal before its first request. Use this for connections whose principal cannot be determined
+ * by `PrincipalOf`.
+ */
 export function introduce(connection: Connection, principal: Principal, sasl: ClientSession['sasl']): Peer {
   const peer: Peer = {
     clientHost: `/${connection.clientHost}`,

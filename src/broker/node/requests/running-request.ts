@@ -21,10 +21,13 @@ export type Request = Parameters<Handler['handle']>[0];
 
 /** The initial buffer size for an API's first response. The buffer grows as needed. */
 const FIRST_RESPONSE_BYTES = 128;
-/** Caps the initial buffer size, which otherwise follows the size of the API's previous response. */
+/**
+ * An upper limit on the initial size of a response buffer. Below this limit, the buffer starts at the size of the API's
+ * previous response.
+ */
 const MAX_RESPONSE_BYTES = 1024;
 
-/** An API as served by a listener. */
+/** One API on a listener: its handler, supported versions, codecs and statistics. */
 export class Served<Context extends ServingContext> {
   readonly handler: Handler<Message, Message, Context>;
   readonly versions: VersionRange;
@@ -157,7 +160,7 @@ export class RunningRequest<Context extends ServingContext> {
     return handleLarge(handler, this.#request, this.#elements, this.#slices(), this.#context, this.#broker);
   }
 
-  /** Releases the frame, if the handler allows it, and encodes the response. */
+  /** Releases the request's buffer, if the handler no longer needs it, and encodes the response. */
   #handled(value: object | null): FrameResponse | Promise<FrameResponse> {
     if (this.#served.handler.releasesFrame) this.#broker.buffers.release(this.#frame);
     return this.encode(value);
@@ -195,7 +198,8 @@ export class RunningRequest<Context extends ServingContext> {
   /** Audits the request, asynchronously if it or its response is large. */
   #audit(response: object | null): Promise<void> | undefined {
     const { handler } = this.#served;
-    // Each change is audited only once: by the controller, or by the broker if the broker handles part of the request.
+    // Audit each metadata change only once. Normally the controller does this; if the broker handles part of the
+    // request itself, the broker does it instead.
     const isElsewhere =
       this.#broker.listenerType === 'broker'
         ? handler.forwarding === 'always'

@@ -83,8 +83,8 @@ export class SaslListener {
   readonly #sessions = new WeakMap<Connection, SaslSession>();
   readonly #countedFailures = new WeakSet<SaslSession>();
   /**
-   * The number of pending authentication failure delays per client network. A delay counts until it elapses, even if
-   * the client disconnects.
+   * The number of failed authentications that are currently being delayed, per client network. Each one is counted
+   * until its delay has elapsed, even if the client disconnects sooner.
    */
   readonly #delayedFailures = new FairPool(Number.POSITIVE_INFINITY);
 
@@ -166,9 +166,9 @@ export class SaslListener {
   }
 
   /**
-   * Postpones the credential check while the client's network has too many pending failures. Delaying only the response
-   * is not enough, because an attacker could infer failure from the wait. Rejecting the attempt would lock out
-   * legitimate clients at the same address.
+   * Postpones checking the credentials while the client's network has too many recent authentication failures. Delaying
+   * only the failure response would not slow down an attacker, who could treat any slow response as a failure.
+   * Rejecting the attempt outright would lock out legitimate clients at the same address.
    */
   async #postponed(
     session: SaslSession,
@@ -207,7 +207,10 @@ export class SaslListener {
     return session.failure === null ? response : this.#failed(session, connection, turn, response);
   }
 
-  /** Blocks the next frame until an asynchronous step, such as token validation or an injected fault, completes. */
+  /**
+   * Holds back the connection's next request until an asynchronous step, such as token validation or an injected fault,
+   * has completed.
+   */
   async #held(
     session: SaslSession,
     connection: Connection,
@@ -233,7 +236,8 @@ export class SaslListener {
     return new Promise((resolve, reject) => {
       clock.after(failureDelayMs, () => {
         this.#delayedFailures.release(network);
-        // If the connection is already closed, rejecting would not log the reason.
+        // Rejecting closes the connection and logs the reason. If the connection is already closed, nothing would be
+        // logged that way, so the reason is logged below instead.
         if (response === null && !connection.isClosed) {
           reject(new CloseConnection(reason));
           return;

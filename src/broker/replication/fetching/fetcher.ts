@@ -1,7 +1,7 @@
 /**
- * Replicates partitions from one leader broker: sends fetches back to back and appends the results. While there is
- * nothing new, the leader parks the fetch, so an append reaches the follower without any timer. Corresponds to Kafka's
- * `AbstractFetcherThread`.
+ * Replicates partitions from one leader broker by fetching continuously and appending the results. When there are no
+ * new records, the leader holds the fetch open, so new records reach the follower immediately without polling.
+ * Corresponds to Kafka's `AbstractFetcherThread`.
  */
 import { ErrorCode, type ErrorName, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { fetchRequest, fetchResponse } from '../../../../protocol/schema/01-fetch.ts';
@@ -49,8 +49,8 @@ export interface FetcherPorts {
   /** Sends a fetch to the leader. Responses must arrive in request order. */
   readonly fetch: (request: Encodable<typeof fetchRequest>) => Promise<FetchOutcome>;
   /**
-   * Releases a response's memory after all its records are appended. Called once per response, with any of its record
-   * buffers.
+   * Releases a response's memory after all of its records have been appended. The records share one underlying buffer,
+   * so this is called once per response, with the records of any one partition.
    */
   readonly release: (records: Buffer) => void;
   /** Queries the leader's log start offset and log end offset. */
@@ -139,7 +139,9 @@ export class Fetcher {
 
   // Requests
 
-  /** Partitions added in the same event loop turn share a request. */
+  /**
+   * Resumes fetching a partition. Partitions that resume in the same event loop turn are included in the same request.
+   */
   #resume(followed: FollowedPartition): void {
     followed.retry = undefined;
     if (this.#followed.get(followed.key) !== followed) return;
@@ -153,8 +155,9 @@ export class Fetcher {
   }
 
   /**
-   * Sends the next request, unless one is already parked at the leader. If partitions were added since that request, a
-   * second request is sent, which makes the leader complete the parked one.
+   * Sends the next fetch request, unless one is already waiting at the leader. The exception is when partitions have
+   * been added since that request was sent: a second request then makes the leader respond to the waiting one
+   * immediately.
    */
   #next(): void {
     const session = this.#session;
@@ -166,7 +169,8 @@ export class Fetcher {
     this.#pending++;
     const response = this.#ports.fetch({
       replicaState: { replicaId: localBrokerId, replicaEpoch: brokerEpoch() },
-      // Do not park the first request: its response carries the session ID that later requests need.
+      // Ask the leader to respond to a session's first request immediately, because later requests need the session ID
+      // from that response.
       maxWaitMs: session.isNew ? 0 : limits.maxWaitMs,
       minBytes,
       maxBytes,
@@ -260,7 +264,10 @@ export class Fetcher {
     else this.#session.update(followed);
   }
 
-  /** A lagging throttled partition is not fetched again until the quota allows it. */
+  /**
+   * Whether to pause fetching a partition because of the replication throttle. A throttled partition that is lagging is
+   * not fetched again until the quota allows it.
+   */
   #isHeldBack({ partition, follower }: FollowedPartition, bytes: number): boolean {
     const { throttle } = this.#ports;
     if (!throttle.concerns(partition)) return false;
@@ -290,7 +297,10 @@ export class Fetcher {
     if (await this.#change(followed, ({ follower }) => follower.outOfRange(leader))) this.#resume(followed);
   }
 
-  /** Skips records that the leader has only in remote storage, which are not replicated (KIP-405). */
+  /**
+   * Skips over records that the leader keeps only in remote storage. Followers do not replicate those records
+   * (KIP-405).
+   */
   async #skipTiered(followed: FollowedPartition): Promise<void> {
     const { partition, follower } = followed;
     let start: LocalStart;
@@ -349,11 +359,11 @@ export class Fetcher {
     const { name } = followed.partition;
     this.#ports.logger.error(
       { err, partition: name },
-      'replication of a partition stopped until its next leader election',
+      'stopped replicating a partition until its next leader election',
     );
   }
 
-  /** False once the leader epoch in which the partition was fetched has ended. */
+  /** Whether this fetcher is still replicating the partition in the same leader epoch. */
   #isCurrent(followed: FollowedPartition): boolean {
     return this.#followed.get(followed.key) === followed && !followed.follower.isOver;
   }

@@ -10,7 +10,10 @@ export class FollowedPartition {
   readonly follower: Follower;
   /** Identifies the partition in responses. */
   readonly key: string;
-  /** Whether `Follower.begin` has succeeded. Fetching earlier would append after records that must be truncated. */
+  /**
+   * Whether `Follower.begin` has succeeded. The partition must not be fetched before then, or new records could be
+   * appended after ones that need to be truncated.
+   */
   hasBegun = false;
   /** Errors since the last success. */
   failures = 0;
@@ -54,8 +57,8 @@ export class FollowedPartition {
   }
 
   /**
-   * The fetch offset that applied to the given request; undefined if the request did not cover this partition. At most
-   * two requests are in flight.
+   * Returns the fetch offset that was in effect for the request with the given number, or undefined if that request did
+   * not cover this partition. Remembering two offsets is enough, because at most two requests are in flight.
    */
   offsetIn(request: number): number | undefined {
     return request < this.#lastSentRequest ? this.#earlierOffset : this.#lastSent?.fetchOffset;

@@ -1,6 +1,7 @@
 /**
- * Finds the leaders that this broker cannot reach, for its heartbeats to report (ADR 0084). A leader whose fetches go
- * unanswered is probed, so that slow fetches do not count. Probing continues after its partitions have other leaders.
+ * Detects leaders that this broker cannot reach, so that it can report them in its heartbeats (ADR 0084). When a leader
+ * stops responding to fetches, it is sent a separate probe request, to distinguish an unreachable leader from a slow
+ * fetch. Probing continues even after that broker's partitions have moved to other leaders.
  */
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -8,7 +9,10 @@ import type { BrokerRegistration } from '../../metadata/image/image.ts';
 
 export interface LeaderReachabilityOptions {
   readonly clock: Clock;
-  /** `broker.session.timeout.ms`. Probing starts after a quarter of it, and may go unanswered for half of it. */
+  /**
+   * `broker.session.timeout.ms`. A leader is probed after it has been silent for a quarter of this time, and counts as
+   * unreachable once probes have gone unanswered for half of this time.
+   */
   readonly timeoutMs: number;
   readonly broker: (brokerId: number) => Pick<BrokerRegistration, 'epoch' | 'fenced'> | undefined;
   /** Sends a request that a broker can respond to immediately. */
@@ -18,7 +22,7 @@ export interface LeaderReachabilityOptions {
 interface Contact {
   readonly brokerEpoch: number | undefined;
   pendingFetches: number;
-  /** Since when a response is outstanding, in monotonic time. */
+  /** The monotonic time at which this broker started waiting for a response from the leader. */
   silentSinceMs?: number | undefined;
   probedSinceMs?: number | undefined;
   isProbing: boolean;
@@ -52,7 +56,10 @@ export class LeaderReachability {
     return response;
   }
 
-  /** Probes the silent brokers, and returns those that have not responded to earlier probes. Call it periodically. */
+  /**
+   * Probes the leaders that have stopped responding to fetches, and returns the IDs of those that have not responded to
+   * earlier probes either. Call this periodically.
+   */
   check(): number[] {
     const { clock, timeoutMs, broker } = this.#options;
     const nowMs = clock.monotonic();
@@ -76,7 +83,7 @@ export class LeaderReachability {
       await this.#options.probe(brokerId);
       this.#responded(contact);
     } catch {
-      // The broker is still silent, so the next check probes it again.
+      // The probe failed, so the next check will probe this broker again.
     }
     contact.isProbing = false;
   }

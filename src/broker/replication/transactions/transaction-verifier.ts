@@ -1,6 +1,6 @@
 /**
- * Verifies with the transaction coordinator that partitions belong to a transaction, or adds them, before the
- * transaction's first records are appended (KIP-890). Corresponds to Kafka's `AddPartitionsToTxnManager`.
+ * Asks the transaction coordinator to verify that partitions belong to a transaction, or to add them to it, before the
+ * transaction's first records are appended to them (KIP-890). Corresponds to Kafka's `AddPartitionsToTxnManager`.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';

@@ -1,6 +1,7 @@
 /**
- * Admits transactional batches to logs. The first batch on a partition waits until the transaction is verified, and the
- * same producer's later batches queue behind it in order. Other producers are not blocked.
+ * Decides when transactional batches may be appended. A transaction's first batch on a partition waits until the
+ * coordinator has verified the transaction, and later batches from the same producer queue behind it in order. Other
+ * producers are not blocked.
  */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import type { Clock } from '../../../common/platform/clock.ts';

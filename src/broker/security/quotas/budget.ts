@@ -45,7 +45,7 @@ export class Budget {
     return (this.limit * (windows - 1) * windowMs) / 1000;
   }
 
-  /** How long the clients must wait until their rate is within the limit. */
+  /** How long the clients that share this budget must wait before their rate is back within the limit. */
   throttleMs(nowMs: number): number {
     return this.rate.throttleMs(this.limit, nowMs);
   }
@@ -59,8 +59,8 @@ export class Budget {
   }
 
   /**
-   * Takes tokens from the bucket, whose balance may go negative (KIP-599). The bucket holds enough tokens for all quota
-   * windows. Returns the time until the balance is back at zero.
+   * Takes tokens from the token bucket, whose balance is allowed to go negative (KIP-599). Returns the time until the
+   * balance is back at zero. The bucket's capacity is the quota for all sample windows combined.
    */
   takeTokens(count: number, nowMs: number): number {
     const { windows, windowMs } = this.#windows;

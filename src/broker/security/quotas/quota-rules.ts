@@ -9,7 +9,10 @@ export type ClientQuotaKind =
   | 'controller_mutation_rate';
 export type QuotaKind = ClientQuotaKind | 'connection_creation_rate';
 
-/** The clients that share a budget. An empty string means all users, all client IDs or all addresses. */
+/**
+ * Identifies the clients that share a quota budget. A field that is an empty string matches any user, client ID or
+ * address.
+ */
 export interface BudgetOwner {
   readonly user: string;
   readonly clientId: string;

@@ -26,11 +26,14 @@ export interface QuotasOptions {
   readonly logger: Logger;
 }
 
-/** Clients choose their own IDs, so the least recently used budgets are evicted above this limit. */
+/**
+ * The maximum number of budgets. Clients choose their own client IDs and could create any number of budgets, so the
+ * least recently used ones are evicted.
+ */
 const MAX_BUDGETS = 10_000;
-/** The limit on the total size of the names in all budgets. */
+/** The maximum memory used by the user names and client IDs stored in all budgets. */
 const MAX_NAMES_BYTES = 16 * 1024 * 1024;
-/** Longer client IDs are truncated, so those with the same prefix share a budget. */
+/** Client IDs longer than this are truncated. Two IDs that differ only after this length therefore share a budget. */
 const MAX_NAME_CHARS = 255;
 /** Unused budgets expire after this time, as in Kafka. */
 const UNUSED_MS = 3_600_000;
@@ -66,9 +69,9 @@ export class Quotas implements Budgets {
   }
 
   /**
-   * Records a new connection and returns 0. If the address exceeds its `connection_creation_rate`, returns the delay in
-   * milliseconds after which the connection must be closed.
-   * @param ip in the format of `Connection.clientHost`
+   * Counts a new connection against its address's `connection_creation_rate`. Returns 0 if the connection is allowed.
+   * Otherwise, returns the number of milliseconds to wait before closing the connection.
+   * @param ip the address, in the format of `Connection.clientHost`
    */
   connectionThrottleMs(ip: string): number {
     const { connectionRates } = this.#currentRules();
@@ -124,7 +127,10 @@ export class Quotas implements Budgets {
     return this.#rules;
   }
 
-  /** A quota may name a host, or an address in any notation, so resolve each to canonical addresses. */
+  /**
+   * A connection quota may be configured for a host name or for an IP address in any notation, so resolve each entry to
+   * its canonical IP addresses.
+   */
   #addAddresses(rates: QuotaRules['connectionRates']): void {
     for (const [host, limit] of [...rates]) {
       if (host === null) continue;
@@ -150,7 +156,8 @@ export class Quotas implements Budgets {
       this.#forgetUnused(nowMs);
       const { windows, mutationWindows } = this.#options;
       budget = new Budget(kind, owner, limit, kind === 'controller_mutation_rate' ? mutationWindows : windows, nowMs);
-      // Count the full client ID, because a substring keeps the whole string in memory.
+      // Charge for the full client ID rather than the truncated one, because in V8 a substring keeps the whole original
+      // string in memory.
       this.#budgets.set(key, budget, { size: 2 * (key.length + user.length + clientId.length) });
     }
     budget.limit = limit;

@@ -19,7 +19,7 @@ export interface Budgets {
   throttled(budget: Budget, throttleMs: number): void;
 }
 
-/** `request_percentage` is measured in percent of one second. */
+/** Converts milliseconds of work to the unit of `request_percentage`, which is percent of one second. */
 const PERCENT_PER_MS = 0.1;
 /** `throttle_time_ms` is an INT32. */
 const MAX_THROTTLE_MS = 2 ** 31 - 1;
@@ -52,7 +52,7 @@ export class RequestQuota {
     this.#time = undefined;
   }
 
-  /** Charges the whole request to `producer_byte_rate`, once. */
+  /** Charges the size of the whole request to `producer_byte_rate`. Repeated calls do not charge it again. */
   produced(): void {
     const budget = this.#budgets.budgetOf('producer_byte_rate', this.#client);
     if (budget === undefined) return;
@@ -76,8 +76,8 @@ export class RequestQuota {
     const budget = this.#budgets.budgetOf('consumer_byte_rate', this.#client);
     if (budget === undefined) return this.#throttleMs === 0;
     const nowMs = this.#now();
-    // A batch larger than the burst size never fits the quota. Apache Kafka stalls the consumer; Samsa delivers the
-    // batch and throttles afterwards.
+    // A batch that is larger than the burst size can never be within the quota. Apache Kafka blocks such a consumer
+    // indefinitely; Samsa delivers the batch and throttles the consumer afterwards.
     const isOversized = bytes > budget.burst && budget.throttleMs(nowMs) === 0;
     const isAllowed = this.#throttleMs === 0 && isOversized;
     this.fetched(bytes);
@@ -95,7 +95,10 @@ export class RequestQuota {
     this.#throttle(budget, budget.throttleMs(nowMs));
   }
 
-  /** Charges created or deleted partitions to `controller_mutation_rate`, unless earlier mutations exhausted it. */
+  /**
+   * Charges created or deleted partitions to `controller_mutation_rate`. Returns false without charging if earlier
+   * mutations have already exhausted the quota.
+   */
   mayMutate(partitions: number): boolean {
     const budget = this.#budgets.budgetOf('controller_mutation_rate', this.#client);
     if (budget === undefined) return true;

@@ -29,8 +29,8 @@ interface Mechanism {
   /** Returns a function that starts an authentication exchange on a Kafka listener. */
   exchanges(config: SaslMechanismConfig, ports: MechanismPorts): () => SaslExchange;
   /**
-   * Creates the HTTP authenticator. Mechanisms with the same factory share one HTTP scheme, and the factory receives
-   * all their configs.
+   * Creates the authenticator for HTTP listeners. Mechanisms that use the same function here share one HTTP
+   * authentication scheme, and the function is called with the configs of all of them.
    */
   readonly overHttp: (configs: readonly SaslMechanismConfig[], ports: MechanismPorts) => HttpLogins;
 }

@@ -6,13 +6,18 @@ import {
   type SaslStep,
 } from '../../../common/security/sasl-mechanism.ts';
 
-/** A token was rejected. The message is for the log, and contains no part of the token. */
+/**
+ * Thrown when a token is rejected. The message is meant for the broker log and never includes any part of the token.
+ */
 export class InvalidToken extends Error {
   override readonly name = 'InvalidToken';
   /** The error status sent to the client. */
   readonly status: string;
 
-  /** @param requiredScopes set if the token lacks one of these scopes */
+  /**
+   * @param requiredScopes the scopes that a token must have; pass this only if the token was rejected for lacking one
+   * of them
+   */
   constructor(reason: string, requiredScopes?: readonly string[]) {
     super(`the token was rejected: ${reason}`);
     this.status =
@@ -39,7 +44,10 @@ export class OAuthServer implements SaslExchange {
     this.#check = check;
   }
 
-  /** A rejected token gets an error challenge. Authentication fails once the client has acknowledged it. */
+  /**
+   * Processes a client message. If the token is rejected, the server first sends an error challenge, and authentication
+   * fails only after the client has acknowledged that challenge.
+   */
   step(message: Buffer): Promise<SaslStep> {
     if (this.#refusal !== undefined) throw new SaslFailure(this.#refusal.message, { toClient: this.#refusal.status });
     const [header = '', ...pairs] = message.toString().split(SEPARATOR);

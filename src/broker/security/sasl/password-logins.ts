@@ -35,11 +35,14 @@ export class PasswordLogins implements HttpLogins {
   readonly #scram: readonly ScramMechanism[];
   readonly #credentials: MetadataCredentials;
   readonly #clock: Pick<Clock, 'now'>;
-  /** The key for the password digests below. It exists only in memory; without it the digests are useless. */
+  /**
+   * The secret key used to compute the password digests below. It is kept only in memory, and the digests cannot be
+   * checked against a password without it.
+   */
   readonly #key: Buffer;
   /**
-   * Digests of verified passwords, so that the expensive salting runs only once per password. An entry is dropped when
-   * its credential changes.
+   * Digests of passwords that have already been verified, so that the expensive SCRAM key derivation runs only once per
+   * password. An entry is dropped when its credential changes.
    */
   readonly #verified = new WeakMap<ScramVerifier, Buffer>();
   /** In-flight checks by name and digest, so that a client's concurrent connections share one check. */
@@ -55,13 +58,16 @@ export class PasswordLogins implements HttpLogins {
     this.#key = random.bytes(KEY_BYTES);
   }
 
-  /** Returns the login if it can be verified without salting the password, and otherwise undefined. */
+  /**
+   * Returns the authenticated user if the credentials can be verified without running the expensive SCRAM key
+   * derivation. Otherwise returns undefined.
+   */
   known(credentials: string): Login | undefined {
     const [name, password] = decoded(credentials);
     return this.#ofVerified(name, password) ?? this.#ofToken(name, password) ?? this.#ofPlain(name, password);
   }
 
-  /** Verifies the credentials. Passwords are salted one at a time, off the event loop. */
+  /** Verifies the credentials. SCRAM key derivations run one at a time, off the event loop. */
   async verify(credentials: string): Promise<Login> {
     const login = await this.#salted(...decoded(credentials));
     if (login === undefined)
@@ -93,7 +99,10 @@ export class PasswordLogins implements HttpLogins {
     }
   }
 
-  /** A token's HMAC is effectively random, so it needs no salting. */
+  /**
+   * Verifies a delegation token's ID and HMAC. The HMAC is effectively random, so it can be compared directly, without
+   * key derivation.
+   */
   #ofToken(name: string, password: string): Login | undefined {
     const shown = () => (this.#scram.length === 0 ? undefined : this.#credentials.verifyToken(name, password));
     const token = shown();
@@ -130,7 +139,10 @@ export class PasswordLogins implements HttpLogins {
     return undefined;
   }
 
-  /** Takes as long as checking an existing user, so that timing does not reveal which users exist. */
+  /**
+   * Runs a dummy key derivation for an unknown user. This takes as long as checking a real user, so response times do
+   * not reveal which users exist.
+   */
   async #saltDummyPassword(name: string, password: string): Promise<void> {
     if (this.#scram.length === 0) return;
     const salt = this.#digest(name);
@@ -150,7 +162,10 @@ export class PasswordLogins implements HttpLogins {
   }
 }
 
-/** Decodes HTTP Basic credentials (RFC 7617). Without a colon both parts are empty, which matches no user. */
+/**
+ * Decodes HTTP Basic credentials (RFC 7617). If they contain no colon, an empty name and password are returned, which
+ * match no user.
+ */
 function decoded(credentials: string): [name: string, password: string] {
   const text = Buffer.from(credentials, 'base64').toString();
   const colon = text.indexOf(':');

@@ -23,7 +23,10 @@ export interface MetadataCredentialsOptions {
 
 export class MetadataCredentials implements ScramCredentials {
   readonly #options: MetadataCredentialsOptions;
-  /** Salted keys by token and mechanism. Salting takes milliseconds, and many clients share a token. */
+  /**
+   * Caches the SCRAM keys derived for each token and mechanism. Deriving them takes several milliseconds, and many
+   * clients may use the same token.
+   */
   readonly #ofTokens = new WeakMap<DelegationToken, Map<ScramMechanism, TokenVerifier>>();
 
   constructor(options: MetadataCredentialsOptions) {
@@ -44,7 +47,10 @@ export class MetadataCredentials implements ScramCredentials {
     );
   }
 
-  /** The token with this ID, if `hmac` (base64) is correct. Also returns expired tokens. */
+  /**
+   * Returns the token with this ID if `hmac` (in base64) is correct for it. This does not check whether the token has
+   * expired.
+   */
   verifyToken(tokenId: string, hmac: string): Pick<TokenVerifier, 'owner' | 'expiresAtMs'> | undefined {
     const { tokenSecret } = this.#options;
     const token = this.#token(tokenId);
@@ -55,8 +61,8 @@ export class MetadataCredentials implements ScramCredentials {
   }
 
   /**
-   * Looks up a token. Ignores tokens whose owner is not a `User` principal, because the holder would otherwise be
-   * authenticated as the `User` with the owner's name.
+   * Looks up a delegation token. A token whose owner is not of type `User` is ignored, because its holder would
+   * otherwise be authenticated as a `User` principal with the same name as the owner.
    */
   #token(tokenId: string): DelegationToken | undefined {
     const { image, tokenSecret } = this.#options;

@@ -1,7 +1,8 @@
 /**
- * The server side of SCRAM (RFC 5802, RFC 7677), with Kafka's `tokenauth=true` extension: the client sends a delegation
- * token's ID as the username and its HMAC as the password. As in Kafka's `ScramSaslServer`, the authorization ID must
- * be empty or equal the username, and channel binding is signed but not compared.
+ * The server side of SCRAM (RFC 5802, RFC 7677). It supports Kafka's `tokenauth=true` extension, in which the client
+ * sends a delegation token's ID as the username and its HMAC as the password.
+ * As in Kafka's `ScramSaslServer`, the authorization ID must be empty or equal to the username, and the channel binding
+ * field is included in the signature but is not otherwise checked.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { type ScramMechanism, type ServerKeys, signature, storedKeyOf, xor } from '../../../../protocol/sasl/scram.ts';
@@ -45,7 +46,7 @@ const CLIENT_FINAL = new RegExp(
 /** Random bytes per nonce; more than RFC 5802 requires. */
 const NONCE_BYTES = 18;
 
-/** The state between the client's two messages. */
+/** The state that the server keeps between the client's first and final messages. */
 interface Begun {
   readonly verifier: ScramVerifier;
   readonly identity: SaslIdentity;

@@ -94,14 +94,20 @@ export class SaslSession {
     return this.#expiresAtMs !== null && this.#options.clock.monotonic() > this.#expiresAtMs;
   }
 
-  /** Decides how to handle a request. Any verdict other than `serve` fails the authentication. */
+  /**
+   * Decides how to handle a request in the current SASL state. Any result other than `serve` causes authentication to
+   * fail.
+   */
   judge(incoming: Incoming): Verdict {
     const verdict = saslVerdicts[this.#state][incoming];
     if (verdict !== 'serve' && this.#state !== 'FAILED') this.#fail(this.#unexpected(incoming));
     return verdict;
   }
 
-  /** Starts a re-authentication when a handshake arrives. Returns false if it is not allowed, or too early. */
+  /**
+   * Starts re-authentication when a handshake arrives on an authenticated connection. Returns false if the session does
+   * not allow re-authentication, or if the previous one was too recent.
+   */
   beginReauthentication(): boolean {
     if (this.#state !== 'COMPLETE' || this.#expiresAtMs === null) return false;
     const now = this.#options.clock.monotonic();
@@ -158,7 +164,10 @@ export class SaslSession {
     return this.#step(token, (outcome) => (outcome instanceof SaslFailure ? null : outcome.challenge));
   }
 
-  /** If this returns a promise, no other frame on the connection may be processed until it settles. */
+  /**
+   * Runs one step of the SASL exchange. If this returns a promise, the connection must not process another frame until
+   * the promise settles.
+   */
   #step<T>(
     token: Buffer,
     respond: (outcome: { challenge: Buffer; lifetimeMs: number } | SaslFailure) => T,
@@ -231,7 +240,10 @@ export class SaslSession {
   }
 }
 
-/** The session's expiry time. An already expired token yields an expired session. */
+/**
+ * Computes the time at which a session expires. If its token has already expired, the session is expired from the
+ * start.
+ */
 function endOf(lifetimeMs: number | null, nowMs: number): number | null {
   if (lifetimeMs === null) return null;
   return lifetimeMs === 0 ? Number.NEGATIVE_INFINITY : nowMs + lifetimeMs;

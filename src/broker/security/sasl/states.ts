@@ -24,7 +24,7 @@ export const saslTransitions: Readonly<Record<SaslState, readonly SaslState[]>> 
   REAUTH_BAD_MECHANISM: ['FAILED'],
 };
 
-/** The kinds of requests, by API key. */
+/** The kinds of request that the SASL state machine distinguishes. */
 export type Incoming = 'ApiVersions' | 'SaslHandshake' | 'SaslAuthenticate' | 'other';
 
 export type Verdict =
@@ -40,7 +40,10 @@ export type Verdict =
 const allOf = <V extends Verdict>(verdict: V) =>
   ({ ApiVersions: verdict, SaslHandshake: verdict, SaslAuthenticate: verdict, other: verdict }) as const;
 
-/** Raw tokens, which may follow a v0 handshake, are not requests and so are not listed here. */
+/**
+ * How each kind of request is handled in each SASL state. The raw SASL tokens that may follow a v0 handshake are not
+ * Kafka requests, so they are not listed here.
+ */
 export const saslVerdicts: Readonly<Record<SaslState, Readonly<Record<Incoming, Verdict>>>> = {
   HANDSHAKE_OR_VERSIONS_REQUEST: { ...allOf('close'), ApiVersions: 'serve', SaslHandshake: 'serve' },
   HANDSHAKE_REQUEST: { ...allOf('close'), SaslHandshake: 'serve' },

@@ -9,7 +9,10 @@ import { InvalidToken, type TokenCheck } from './oauth-server.ts';
 const MAX_KNOWN_BYTES = 1024 * 1024;
 /** The estimated size of a cache entry, excluding the username. */
 const ENTRY_BYTES = 500;
-/** A token's signature is verified again after this time, since its key may have been revoked. */
+/**
+ * How long a verified token is cached. After this time its signature is verified again, since the signing key may have
+ * been revoked.
+ */
 const KNOWN_MS = 60_000;
 
 export class TokenLogins implements HttpLogins {

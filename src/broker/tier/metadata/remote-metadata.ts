@@ -7,8 +7,8 @@ export class RemoteMetadata {
   readonly #partitions = new Map<string, RemoteSegments>();
 
   /**
-   * Returns false if the record was dropped, as in Kafka, because its segment is unknown or the state transition is
-   * invalid.
+   * Applies a record to the state. As in Kafka, the record is ignored if its segment is unknown or the state transition
+   * is invalid; in that case this returns false.
    */
   apply({ type, value }: RemoteRecord): boolean {
     if (type === 'update') return this.of(value)?.update(value) ?? false;

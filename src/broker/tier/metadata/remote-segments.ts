@@ -24,7 +24,9 @@ export class RemoteSegments {
     return this.#byId.get(id);
   }
 
-  /** The segments that may have objects in the store, in any state, by start offset. */
+  /**
+   * Returns the segments that may still have objects in remote storage, whatever their state, sorted by start offset.
+   */
   all(): RemoteSegment[] {
     return [...this.#byId.values()].sort((a, b) => a.startOffset - b.startOffset);
   }

@@ -1,7 +1,7 @@
 /**
- * Caches downloaded blocks on disk, in the slots of a single file. Apache Kafka refuses to start if a log directory
- * contains an unknown subdirectory, but it ignores files (ADR 0060). The slot index is kept only in memory, so the
- * cache is empty after a restart.
+ * Caches downloaded blocks on disk, in fixed-size slots within a single file. A file is used rather than a subdirectory
+ * because Apache Kafka refuses to start if a log directory contains an unknown subdirectory (ADR 0060). The index of
+ * the slots is kept only in memory, so the cache is empty after a restart.
  */
 import { join } from 'node:path';
 import { LRUCache } from 'lru-cache';
@@ -34,7 +34,10 @@ export class BlockCache {
   readonly #options: BlockCacheOptions;
   readonly #path: string;
   readonly #blockBytes: number;
-  /** The occupied slots, by block key. Only `#takeSlot` evicts, so that slots being read are skipped. */
+  /**
+   * The occupied slots, by block key. Eviction is done by `#takeSlot` rather than by the LRU cache itself, so that a
+   * slot is never evicted while it is being read.
+   */
   readonly #slots: LRUCache<string, Slot>;
   /** Slots that were freed after a failed write or read, or because their block was corrupt. */
   readonly #free: Slot[] = [];

@@ -10,7 +10,7 @@ export class Downloads<T> {
   /** Running and queued downloads. */
   readonly #byKey = new Map<string, { readonly result: Promise<T>; callers: number }>();
 
-  /** @param release called with a result when all of its callers have used it */
+  /** @param release called with a download's result once every caller that shared the download has finished using it */
   constructor(limit: number, release: (value: T) => void = () => {}) {
     this.#limit = limit;
     this.#slots = new Semaphore(() => limit);

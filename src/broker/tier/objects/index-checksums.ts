@@ -1,6 +1,7 @@
 /**
- * The CRC-32C of each index of a remote segment, kept in the segment's custom metadata. Aiven's plugin parses that as
- * Kafka's tagged fields and skips unknown tags, so the checksums are one field with a tag of their own (ADR 0088).
+ * Stores a CRC-32C for each index of a remote segment in the segment's custom metadata. Aiven's tiered storage plugin
+ * parses that metadata as Kafka tagged fields and skips unknown tags, so the checksums are encoded as one field with a
+ * Samsa-specific tag (ADR 0088).
  */
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { INDEX_TYPES, type IndexType, type SegmentIndexes } from '../../../common/storage/manifest.ts';
@@ -19,7 +20,10 @@ export function formatIndexChecksums(indexes: SegmentIndexes): Buffer {
   return Buffer.concat([HEADER, field]);
 }
 
-/** True also if the segment has no checksums, because Apache Kafka or an earlier version of Samsa uploaded it. */
+/**
+ * Whether an index matches its stored checksum. Also returns true if the segment has no checksums because it was
+ * uploaded by Apache Kafka or by an earlier version of Samsa.
+ */
 export function matchesChecksum(customMetadata: Buffer | null, type: IndexType, index: Buffer): boolean {
   if (customMetadata?.length !== HEADER.length + FIELD_BYTES) return true;
   if (!HEADER.equals(customMetadata.subarray(0, HEADER.length))) return true;

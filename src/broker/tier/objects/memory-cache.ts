@@ -24,7 +24,7 @@ export class MemoryCache<T extends object> {
     this.#values.delete(key);
   }
 
-  /** Failed downloads are not cached. */
+  /** Returns the cached value for `key`, downloading it first if necessary. A failed download is not cached. */
   async get(key: string, download: () => Promise<T>): Promise<T> {
     const add = async (): Promise<T> => {
       const value = await download();

@@ -35,7 +35,7 @@ import { MemoryCache } from './memory-cache.ts';
 
 export type { IndexType };
 
-/** The content of an object failed validation. */
+/** Thrown when the contents of an object in remote storage fail validation. */
 export class CorruptObject extends StoreError {
   constructor(store: Store, key: string, fault: string, options?: ErrorOptions) {
     super('invalid', `${key} in ${store.name} is corrupt: ${fault}. Restore the object`, options);
@@ -54,7 +54,7 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
    * milliseconds.
    */
   readonly buffers: BufferPool;
-  /** The size of a download. Default: 4 MiB. */
+  /** The size of each block that is downloaded. Defaults to 4 MiB. */
   readonly blockBytes?: number;
   /** Awaited before each block download, to limit bandwidth. */
   readonly pace?: (bytes: number) => Promise<void>;
@@ -63,7 +63,10 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
 const BLOCK_BYTES = 4 * 1024 ** 2;
 /** The maximum number of concurrent downloads. Each holds one block in memory. */
 const MAX_DOWNLOADS = 16;
-/** Download slots that read-ahead leaves free for waiting readers. */
+/**
+ * The number of download slots that read-ahead may not use, so that they stay available for blocks that a reader is
+ * waiting for.
+ */
 const RESERVED_DOWNLOADS = 4;
 const INDEX_CACHE_BYTES = 64 * 1024 ** 2;
 const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
@@ -71,7 +74,10 @@ const MANIFEST_CACHE_BYTES = 4 * 1024 ** 2;
 const REBUILT = '.rebuilt';
 
 export class SegmentStorage {
-  /** Hits and misses count only blocks requested by readers. */
+  /**
+   * Download and cache statistics. The hit and miss counts cover only blocks that a reader requested, not prefetched
+   * ones.
+   */
   readonly stats = { downloadedBytes: 0, hits: 0, misses: 0 };
   readonly #options: SegmentStorageOptions;
   readonly #store: Store;
@@ -97,7 +103,8 @@ export class SegmentStorage {
   }
 
   /**
-   * Writes the log, the indexes, and then the manifest. After a failure, `delete` removes the objects.
+   * Uploads a segment's log, its indexes and finally its manifest. If the upload fails, call `delete` to remove any
+   * objects that were written.
    * @returns the segment's custom metadata
    */
   async upload(segment: RemoteSegment, { log, indexes }: SegmentData, options?: PutOptions): Promise<Buffer> {
@@ -144,13 +151,16 @@ export class SegmentStorage {
         return range?.length ? this.#readExactly(keyOf(segment, 'indexes'), range) : Buffer.alloc(0);
       });
       if (matchesChecksum(segment.customMetadata, type, index)) return index;
-      throw this.rejectIndex(segment, type, 'has a wrong CRC');
+      throw this.rejectIndex(segment, type, 'has an incorrect CRC');
     };
     const key = `${segment.id}.${type}`;
     return this.#indexes.cached(key + REBUILT) ?? this.#indexes.get(key, download);
   }
 
-  /** Caches the result of `rebuild`, which `index` then returns instead of the stored offset index. */
+  /**
+   * Rebuilds a segment's offset index by calling `rebuild`, and caches the result. From then on, `index` returns the
+   * rebuilt index instead of the stored one.
+   */
   rebuildOffsetIndex(segment: RemoteSegment, rebuild: () => Promise<Buffer>): Promise<Buffer> {
     return this.#indexes.get(`${segment.id}.offset${REBUILT}`, async () => {
       const index = await rebuild();
@@ -160,7 +170,10 @@ export class SegmentStorage {
     });
   }
 
-  /** Evicts a corrupt index and the manifest that located it, and returns the error to report. */
+  /**
+   * Evicts a corrupt index from the cache, along with the manifest that was used to locate it. Returns the error to
+   * report.
+   */
   rejectIndex(segment: RemoteSegment, type: IndexType, fault: string): CorruptObject {
     this.#indexes.delete(`${segment.id}.${type}`);
     this.#manifests.delete(segment.id);
@@ -203,7 +216,8 @@ export class SegmentStorage {
     this.stats[isCached ? 'hits' : 'misses']++;
     if (isCached) return;
     await this.#download(segment, block, async (bytes) => {
-      // Prefer reading from the cache, which runs in another thread; a copy would block the event loop.
+      // Prefer reading the block back from the disk cache, which happens on another thread. Copying it in memory would
+      // block the event loop.
       if (!(await this.#blocks.read(key, start, into))) bytes.copy(into, 0, start);
     });
   }
@@ -276,7 +290,10 @@ export class SegmentStorage {
     );
   }
 
-  /** Evicts the manifest if the object that it describes does not match it, since either may be corrupt. */
+  /**
+   * Calls `read` with the segment's manifest. If the object being read does not match the manifest, the manifest is
+   * evicted from the cache, since either of them may be corrupt.
+   */
   async #withManifest(segment: SegmentName, read: (manifest: Manifest) => Promise<Buffer>): Promise<Buffer> {
     try {
       return await read(await this.#manifest(segment));
@@ -302,7 +319,7 @@ function blockKey(segment: SegmentName, block: number): string {
 }
 
 const MAX_BLOCKS_AHEAD = 8;
-/** A reader is forgotten if it stays idle while other readers perform this many reads. */
+/** A sequential reader stops being tracked once this many reads by other readers have happened since its last read. */
 const IDLE_READS = 256;
 
 interface Run {

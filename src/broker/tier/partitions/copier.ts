@@ -24,7 +24,10 @@ interface Copy {
 export class Copier {
   readonly #remote: RemoteLog;
   readonly #ports: TierPorts;
-  /** The copy in progress. Retries reuse its ID, so that a long remote storage outage leaves only one record. */
+  /**
+   * The copy in progress. Retries reuse the same segment ID, so that a long remote storage outage produces one metadata
+   * record rather than one per attempt.
+   */
   #current: Copy | undefined;
 
   constructor(remote: RemoteLog, ports: TierPorts) {
@@ -49,7 +52,9 @@ export class Copier {
     // corrupt offset is known, so later segments are not copied either.
     const { damagedFrom = Number.POSITIVE_INFINITY } = log;
     if (damagedFrom < local.nextOffset && this.#remote.partition.hasOtherReplicas) {
-      throw new Error(`the log is damaged at offset ${damagedFrom}, so another replica must copy it: start its broker`);
+      throw new Error(
+        `the log is damaged at offset ${damagedFrom}, so another replica must upload it; start the broker that hosts that replica`,
+      );
     }
     if (!(await this.#isDue(log, local, tiering))) return false;
     const { counts } = this.#remote;
@@ -64,9 +69,9 @@ export class Copier {
   }
 
   /**
-   * Seals the active segment if it has records that an earlier leader started copying but did not finish. The
-   * unfinished copy is deleted only after those records are copied again, and an idle segment would otherwise never
-   * roll.
+   * Seals the active segment if it contains records that a previous leader started to upload but did not finish. That
+   * unfinished upload can be deleted only after the records have been uploaded again, which would never happen if the
+   * partition stayed idle and its active segment never rolled.
    */
   async #sealUnfinished(log: Log): Promise<void> {
     const { all, lineage } = this.#remote;
@@ -76,7 +81,7 @@ export class Copier {
     }
   }
 
-  /** Whether the segment has reached the configured copy lag (KIP-1241). */
+  /** Whether the segment should be uploaded now, according to the topic's copy lag settings (KIP-1241). */
   async #isDue(log: Log, { segment, nextOffset }: SealedSegment, config: TieringConfig): Promise<boolean> {
     const { copyLagMs, copyLagBytes } = config;
     if (copyLagMs === 0 || copyLagBytes === 0 || (copyLagMs < 0 && copyLagBytes < 0)) return true;
@@ -88,7 +93,8 @@ export class Copier {
 
   async #copy(log: Log, local: SealedSegment, signal: AbortSignal): Promise<void> {
     const { metadata, storage, paceUpload, logger, repair } = this.#ports;
-    // A retry verifies after its upload instead, so that an outage of the store does not cause repeated scans.
+    // On a retry, verify the segment after the upload rather than before it, so that a remote storage outage does not
+    // cause the segment to be scanned on every attempt.
     const isRetry = this.#current?.local.segment === local.segment;
     if (!isRetry || repair.isCorrupt(local.segment)) await this.#verify(local, signal);
     const { repairs } = repair;
@@ -108,7 +114,8 @@ export class Copier {
     await metadata.record({ ...remote, customMetadata }, 'copyFinished');
     this.#current = undefined;
     if (metadata.find(remote)?.state !== 'copyFinished') {
-      // Another broker has marked this copy as abandoned, possibly long ago.
+      // Another broker has marked this upload as abandoned and may have cleaned it up long ago, so delete the objects
+      // that were just written.
       await storage.delete(remote);
       return;
     }
@@ -118,7 +125,10 @@ export class Copier {
     logger.debug({ partition, startOffset, endOffset, sizeBytes }, 'copied a segment to remote storage');
   }
 
-  /** Throws unless the segment is intact now. Once a copy has finished, all replicas delete their own. */
+  /**
+   * Throws if the segment is corrupt. This must be checked before the upload is marked as finished, because all
+   * replicas then delete their local copies.
+   */
   async #verify(local: SealedSegment, signal: AbortSignal): Promise<void> {
     const { repair } = this.#ports;
     const { partition } = this.#remote;

@@ -18,8 +18,8 @@ export class Lineage {
   /** The matching segments, sorted by both start and end offset. Redundant segments are omitted. */
   readonly spans: readonly Span[];
   /**
-   * Like `spans`, but excludes segments that diverge from the log before their end. A follower cannot start after such
-   * a segment.
+   * Like `spans`, but only the segments that match the log all the way to their end. A follower cannot start its local
+   * log after a segment that diverges partway through.
    */
   readonly #whole: readonly Span[];
   /** The end offset of each of the log's epochs. */
@@ -41,7 +41,10 @@ export class Lineage {
     this.#whole = ascending(matching.filter(({ segment, end }) => end > segment.endOffset));
   }
 
-  /** The offset at which the segment ends or diverges from the log. Returns its start offset if no records match. */
+  /**
+   * Returns the offset at which the segment stops matching the log, either because it ends or because it diverges.
+   * Returns the segment's start offset if none of its records match.
+   */
   endOf({ leaderEpochs, startOffset, endOffset }: RemoteSegment): number {
     for (const [at, { leaderEpoch, offset }] of leaderEpochs.entries()) {
       const next = leaderEpochs[at + 1]?.offset ?? endOffset + 1;
@@ -58,8 +61,9 @@ export class Lineage {
   }
 
   /**
-   * The first offset at or after `from` that is not in a fully matching segment.
-   * @param logEndOffset segments that end above it are ignored, since this replica's epochs there are not known yet
+   * Returns the first offset at or after `from` that is not covered by a remote segment that fully matches the log.
+   * @param logEndOffset segments that end after this offset are ignored, because this replica does not know the leader
+   * epochs of those records yet
    */
   copiedUntil(from: number, logEndOffset: number): number {
     let offset = from;

@@ -12,7 +12,7 @@ import type { ReadSource } from '../remote-reads.ts';
 import { Lineage } from './lineage.ts';
 import { StoredSegment } from './stored-segment.ts';
 
-/** A read failure is no longer reported once the read has not been retried for this long. */
+/** How long a read failure continues to be reported after the last failed attempt. */
 const FAILURE_KEPT_MS = 60_000;
 
 /** The last error, and the monotonic time at which the errors started. */
@@ -58,7 +58,8 @@ export class RemoteLog implements RemotePart, ReadSource {
   }
 
   copiedUntil(from: number): number {
-    // During the initial metadata load, the state includes segments that were deleted long ago.
+    // Do not trust the remote metadata until it has been fully loaded. Partway through the load, it can include
+    // segments that were deleted long ago.
     return this.#isLoaded ? this.lineage.copiedUntil(from, this.partition.log.logEndOffset) : from;
   }
 
@@ -148,7 +149,8 @@ export class RemoteLog implements RemotePart, ReadSource {
   async #read(from: number, limits: ReadLimits): Promise<FetchData> {
     const bound = this.partition.endOffset(limits.isolation);
     if (from >= bound) return nothing(from, limits);
-    // The local log start offset may advance during the read; the log then reads those records from remote storage.
+    // Capture the local log start offset now. If it advances during this read, the log itself will read the affected
+    // records from remote storage.
     const { localStartOffset } = this;
     for (const segment of this.#segmentsFrom(from)) {
       const read = await segment.read(from, bound, limits.maxBytes);
@@ -158,8 +160,8 @@ export class RemoteLog implements RemotePart, ReadSource {
       const abortedTransactions = limits.isolation === 'lastStable' ? await this.#aborted(from, nextOffset) : null;
       return { records: [records], sizeInBytes: records.length, nextOffset, abortedTransactions };
     }
-    // The records up to the local log start offset were lost in an unclean election. Readers skip the gap, as they do
-    // after compaction.
+    // No remote segment covers the offsets up to the local log start offset, because those records were lost in an
+    // unclean election. Continue with the local log; readers skip the gap as they do after compaction.
     const local = await this.partition.log.read(localStartOffset, { ...limits, mayStayInFile: false });
     return local.records.length < 2 ? local : { ...local, records: [Buffer.concat(local.records)] };
   }
@@ -191,8 +193,8 @@ export class RemoteLog implements RemotePart, ReadSource {
   }
 
   /**
-   * The first remote segment that reaches the start of the leader's local log and whose last record is also in the
-   * leader's log.
+   * Finds the first remote segment that extends at least to the start of the leader's local log, and whose last record
+   * matches the leader's log.
    */
   async #lastSegmentBefore({ firstOffset, endOfEpoch }: TieredLeader): Promise<RemoteSegment> {
     const candidates = this.all.filter(

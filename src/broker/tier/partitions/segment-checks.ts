@@ -21,8 +21,9 @@ export interface Checked extends Boundary {
 }
 
 /**
- * Checks the batches in `buffer`, which was read at `start`. The CRC does not cover the base offset, and gaps are valid
- * in a topic that was once compacted. So a batch after a gap is accepted only if it ends before its successor.
+ * Validates the batches in `buffer`, which was read from the segment at `start`. A corrupt base offset is hard to
+ * detect, because the CRC does not cover it and offset gaps are legitimate in a topic that has ever been compacted. A
+ * batch that follows a gap is therefore accepted only if it ends before the next batch begins.
  */
 export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOffset }: RemoteSegment): Checked {
   let { position, nextOffset } = start;
@@ -42,7 +43,7 @@ export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOf
     const neededBytes = checksSuccessor ? size + MIN_BATCH_BYTES : size;
     if (at + neededBytes > buffer.length) return needs(neededBytes);
     const batch = new BatchView(buffer, at);
-    if (!batch.isValid()) return corrupt('a wrong CRC');
+    if (!batch.isValid()) return corrupt('an incorrect CRC');
     const { lastOffset } = batch;
     if (baseOffset < nextOffset || lastOffset > endOffset) {
       return corrupt(`offsets ${baseOffset} to ${lastOffset}, expected ${nextOffset} to at most ${endOffset}`);
@@ -56,20 +57,24 @@ export function checkBatches(buffer: Buffer, start: Boundary, { sizeBytes, endOf
   return needs(0);
 }
 
-/** Whether the abort markers ascend within the segment, and none precedes the first record of its transaction. */
+/**
+ * Whether a transaction index is plausible: its abort markers are in ascending order and within the segment, and no
+ * marker comes before the first record of its transaction.
+ */
 export function isValidTransactionIndex(index: TransactionIndex, { startOffset, endOffset }: RemoteSegment): boolean {
   let previous = -1;
   for (let entry = 0; entry < index.count; entry++) {
     const { producerId, firstOffset, lastOffset, lastStableOffset } = index.at(entry);
     if (Math.min(producerId, firstOffset, lastStableOffset) < 0) return false;
-    // Older Kafka releases index an empty transaction with equal offsets. At offset 0, that is a zeroed entry.
+    // Allow equal first and last offsets, which older Kafka releases write for an empty transaction. If both are 0,
+    // however, the entry is treated as zero-filled and invalid.
     if (lastOffset <= Math.max(previous, firstOffset - 1, 0) || lastOffset > endOffset) return false;
     previous = lastOffset;
   }
   return index.isSane(startOffset);
 }
 
-/** Whether the entries ascend within the segment. */
+/** Whether a time index is plausible: its entries are in ascending order and lie within the segment. */
 export function isValidTimeIndex(index: TimeIndex, { startOffset, endOffset }: RemoteSegment): boolean {
   let previous = { timestamp: -1, offset: startOffset };
   for (let entry = 0; entry < index.count; entry++) {

@@ -1,6 +1,7 @@
 /**
- * A remote segment, read like a local one: by offset, by timestamp, and for its aborted transactions. Everything is
- * validated before it is used, and corrupt data is evicted from the caches, so a retry downloads it again (ADR 0088).
+ * A remote segment that supports the same lookups as a local one: by offset, by timestamp, and for aborted
+ * transactions. All downloaded data is validated before use. Corrupt data is evicted from the caches, so that a retry
+ * downloads it again (ADR 0088).
  */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -22,11 +23,15 @@ import type { Span } from './lineage.ts';
 import { type Boundary, checkBatches, isValidTimeIndex, isValidTransactionIndex } from './segment-checks.ts';
 
 /**
- * Reads start at the index entry before the requested offset, so this many extra bytes are read to cover the distance.
+ * The number of extra bytes to read. A read starts at the nearest index entry before the requested offset, so it has to
+ * cover some earlier batches as well.
  */
 const READ_SLACK_BYTES = 8192;
 const SCAN_BYTES = 1024 ** 2;
-/** How many index entries may disagree with the log before a read starts at the beginning of the segment. */
+/**
+ * The number of index entries to try. If none of them matches the log, the read falls back to scanning from the
+ * beginning of the segment.
+ */
 const MAX_ENTRIES_TRIED = 2;
 
 /** One or more complete, valid batches. */
@@ -42,7 +47,7 @@ export class StoredSegment implements SearchedSegment {
   readonly #end: number;
   readonly #next: RemoteSegment | undefined;
 
-  /** @param next the segment that read-ahead continues into */
+  /** @param next the following segment, into which read-ahead continues when it reaches the end of this one */
   constructor(storage: SegmentStorage, { segment, end }: Span, next?: RemoteSegment) {
     this.#storage = storage;
     this.#segment = segment;
@@ -51,8 +56,8 @@ export class StoredSegment implements SearchedSegment {
   }
 
   /**
-   * Returns at least one complete batch below `bound`, starting with the one that contains `from`. Undefined at the end
-   * of the segment.
+   * Reads one or more complete batches, starting with the one that contains `from` and stopping before offset `bound`.
+   * Returns undefined if the segment has no such batches.
    */
   async read(from: number, bound: number, maxBytes: number): Promise<SegmentRead | undefined> {
     for await (const { bytes } of this.#chunksBefore(from, maxBytes + READ_SLACK_BYTES)) {
@@ -112,7 +117,10 @@ export class StoredSegment implements SearchedSegment {
     });
   }
 
-  /** A corrupt index is rebuilt from the log, because each fetch would otherwise scan the segment. */
+  /**
+   * Loads the offset index. If it is corrupt, it is rebuilt from the log, because every fetch would otherwise have to
+   * scan the segment.
+   */
   async #offsets(): Promise<OffsetIndex> {
     const { startOffset, sizeBytes } = this.#segment;
     const stored = await this.#index('offset', (bytes) => {
@@ -124,7 +132,7 @@ export class StoredSegment implements SearchedSegment {
     return new OffsetIndex(startOffset, await this.#storage.rebuildOffsetIndex(this.#segment, rebuild));
   }
 
-  /** A corrupt index is ignored. */
+  /** Loads the time index, or returns an empty one if the stored index is corrupt. */
   async #times(): Promise<TimeIndex> {
     const stored = await this.#index('timestamp', (bytes) => {
       const index = new TimeIndex(this.#segment.startOffset, bytes);
@@ -141,8 +149,9 @@ export class StoredSegment implements SearchedSegment {
   }
 
   /**
-   * Yields the batches from an index entry below `offset`. The entry is used only if its batch is valid and ends no
-   * later than the entry claims, so neither a corrupt entry nor a corrupt base offset can skip records.
+   * Yields batches starting from an index entry before `offset`. The entry is trusted only if the batch that it points
+   * to is valid and ends no later than the entry says. This prevents a corrupt index entry or a corrupt base offset
+   * from causing records to be skipped.
    */
   async *#chunksBefore(offset: number, chunkBytes: number): AsyncGenerator<Chunk> {
     const offsets = await this.#offsets();
@@ -159,7 +168,10 @@ export class StoredSegment implements SearchedSegment {
     yield* this.#chunks(0, chunkBytes);
   }
 
-  /** Yields the batches from `position`. Throws only after all those before a corrupt one have been consumed. */
+  /**
+   * Yields the batches starting at `position`. If a batch is corrupt, all batches before it are yielded before the
+   * error is thrown.
+   */
   async *#chunks(position: number, chunkBytes: number): AsyncGenerator<Chunk> {
     const segment = this.#segment;
     let start: Boundary = { position, nextOffset: segment.startOffset };

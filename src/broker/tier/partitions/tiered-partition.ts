@@ -9,7 +9,10 @@ import { Rounds } from '../rounds.ts';
 import { Copier } from './copier.ts';
 import { type Failure, RemoteLog } from './remote-log.ts';
 
-/** Limits deletions per round, so that copying continues while a large part of a log is deleted. */
+/**
+ * The maximum number of segments deleted per round, so that uploads are not held up while a large part of a log is
+ * being deleted.
+ */
 const DELETIONS_PER_ROUND = 16;
 
 /** A partition's tiering status, for metrics and diagnostics. As in Kafka, all values are 0 on followers. */
@@ -87,8 +90,8 @@ export class TieredPartition {
   }
 
   /**
-   * Runs one round. Each step runs even if the previous one failed, so that retention can still free space in a full
-   * store.
+   * Runs one round of background work. Each step runs even if the previous one failed, so that retention can still free
+   * up space when remote storage is full.
    */
   async #round(): Promise<void> {
     const { signal } = this.#term;
@@ -100,7 +103,7 @@ export class TieredPartition {
         if (signal.aborted) return;
         failures.push(err);
         const details = { err, partition: this.#partition.name };
-        // The first failure is usually caused by an election or by startup.
+        // Log the first failure only at debug level, because it is usually caused by a leader election or by startup.
         if (this.failure === undefined) this.#ports.logger.debug(details, `${what} failed; retrying`);
         else warn(what, details, `${what} failed; retrying. Local segments stay until they are copied`);
       });
@@ -154,8 +157,8 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
   const { log } = remote.partition;
   const { lineage } = remote;
   const spans = lineage.spans.slice(lineage.indexOf(log.logStartOffset));
-  // Remote storage may start above the log start offset if an earlier leader deleted records, or if the offset was not
-  // checkpointed before a crash.
+  // The earliest remote segment may start after the log start offset. This happens if a previous leader deleted
+  // records, or if the broker crashed before it checkpointed the log start offset.
   const available = Math.min(spans[0]?.segment.startOffset ?? log.localStartOffset, log.localStartOffset);
   let start = Math.max(log.logStartOffset, available);
   const { cleanupPolicy, retentionBytes } = log.config;
@@ -176,8 +179,9 @@ function retainedFrom(remote: RemoteLog, nowMs: number): number {
 }
 
 /**
- * The segments to delete, oldest first. A zombie leader must not delete a copy that the real leader is uploading, so an
- * unfinished copy is deleted only once finished copies cover its records (ADR 0059).
+ * Returns the remote segments to delete, oldest first. An unfinished upload is included only once finished uploads
+ * cover all of its records. This prevents a deposed leader from deleting a segment that the current leader is still
+ * uploading (ADR 0059).
  */
 function unneededSegments(remote: RemoteLog, nowMs: number): RemoteSegment[] {
   const { log, leaderEpoch } = remote.partition;
@@ -188,7 +192,8 @@ function unneededSegments(remote: RemoteLog, nowMs: number): RemoteSegment[] {
     if (leaderEpochs.some((each) => each.leaderEpoch > leaderEpoch)) return false;
     const from = Math.max(startOffset, log.logStartOffset);
     const end = lineage.endOf(segment);
-    // Keep a fully divergent segment until it expires: another unclean election could bring its records back.
+    // Keep a segment that does not match the log at all until it expires, because another unclean election could make
+    // its records part of the log again.
     if (state === 'copyFinished') return end <= from && isExpired(remote, segment, nowMs);
     return log.config.tiering?.isCopying === false || remote.copiedUntil(from) >= end;
   });

@@ -45,7 +45,7 @@ function showVoters({ output }: Session, change: VoterChange, dryRun: boolean, o
   output.finding({
     status: 'warning',
     text: 'a quorum of two voters cannot tolerate a failure',
-    advice: 'Run one voter, or three.',
+    advice: 'Use either one voter or three.',
   });
 }
 

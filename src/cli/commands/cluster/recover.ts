@@ -101,7 +101,10 @@ export async function recover(
   }
 }
 
-/** The configured node, or the nodes of `samsa start --brokers` in its subdirectories. */
+/**
+ * Returns the directories of the nodes on this machine: either the configured node, or the nodes that `samsa start
+ * --brokers` created in subdirectories of the data directory.
+ */
 function localNodes(fs: FileSystem, { logDirs, metadataLogDir }: BrokerConfig): NodeDirectories[] {
   const isFormatted = (node: NodeDirectories): boolean => namesIn(fs, node.metadataLogDir).includes(META_PROPERTIES);
   if (isFormatted({ logDirs, metadataLogDir })) return [{ logDirs, metadataLogDir }];
@@ -114,7 +117,9 @@ function localNodes(fs: FileSystem, { logDirs, metadataLogDir }: BrokerConfig): 
     }))
     .filter(isFormatted);
   if (nodes.length > 0) return nodes;
-  throw new DirectoryError(`${metadataLogDir} holds no node's data. Use the same configuration as for samsa start`);
+  throw new DirectoryError(
+    `${metadataLogDir} does not contain data for any node. Use the same configuration that you use with samsa start`,
+  );
 }
 
 async function recoverQuorum(run: Run): Promise<number> {
@@ -133,18 +138,21 @@ async function recoverQuorum(run: Run): Promise<number> {
   progress.clear();
   if (plan === undefined) {
     output.json({ changed: false });
-    output.line('nothing to recover: the surviving nodes are a majority of the voters. Start them');
+    output.line(
+      'nothing to recover: the surviving nodes include a majority of the voters, so you can simply start them',
+    );
     return ExitCode.OK;
   }
   const { report, isResumed } = plan;
-  // The old cluster cannot be continued once its files are partly replaced.
+  // Skip the check for running nodes when resuming an interrupted recovery. Some files have already been replaced, so
+  // there is no going back to the old cluster.
   if (!isResumed) await refuseRunningPeers(run, plan);
   showPlan(output, report);
   const changed = flags.dryRun !== true;
   if (changed) {
     const action = `that nodes ${report.lostNodes.join(', ')} are permanently lost`;
     if (flags.yes !== true && !(await isConfirmed(run, action))) return ExitCode.FAILED;
-    // A node may have come back during the prompt.
+    // Check again, because a node may have come back online while the confirmation prompt was waiting.
     if (flags.yes !== true && !isResumed) await refuseRunningPeers(run, plan);
     await plan.apply(run.clock.now());
     progress.clear();
@@ -174,7 +182,7 @@ async function refuseRunningPeers({ clock, network }: Ports, { peers }: Recovery
   if (names.length === 0) return;
   throw new Error(
     `other nodes are reachable: ${names.join(', ')}. If a majority of the voters can run, start them instead. ` +
-      'Otherwise stop all nodes, and name those that still have their data with --keep',
+      'Otherwise, stop all nodes and use --keep to list the ones that still have their data',
   );
 }
 
@@ -184,7 +192,7 @@ const LOSSES = {
   offline: [
     'problem',
     'with tiered storage had no surviving replica',
-    'They stay offline. Copy the bucket before a new node reuses a lost ID. Then restore the topic under another name.',
+    'They will stay offline. Make a copy of the bucket before any new node reuses the ID of a lost node, then restore the topic under another name.',
   ],
 } as const;
 
@@ -195,7 +203,8 @@ function showPlan(output: Output, report: RecoveryReport): void {
   output.finding({
     status: 'warning',
     text: `the metadata ends at ${metadata.time} (epoch ${metadata.epoch}, offset ${metadata.offset})`,
-    advice: 'If the lost nodes kept running without this one, their later topics, ACLs and records are lost.',
+    advice:
+      'If the lost nodes kept running without this one, any topics, ACLs and records created after that time are lost.',
   });
   const inState = (wanted: string) => partitions.filter(({ state }) => state === wanted);
   output.finding({
@@ -216,7 +225,9 @@ function nextSteps({ clusterId, survivors, lostNodes }: RecoveryReport, config: 
     ...(config.clusterId === null ? [] : [`Set CLUSTER_ID to ${clusterId}.`]),
     ...(config.quorumVoters.length === 0
       ? []
-      : ['The voters are dynamic now. Replace controller.quorum.voters with controller.quorum.bootstrap.servers.']),
+      : [
+          'The cluster now uses a dynamic quorum. Replace controller.quorum.voters with controller.quorum.bootstrap.servers.',
+        ]),
     ...(kept.length === 0 ? [] : [`For nodes ${kept.join(', ')}, run: samsa cluster recover --rejoin ${clusterId}`]),
     'Start the surviving nodes, and restart the clients.',
     "Add new machines with empty directories, and restore the replicas: samsa topic alter '*' -r 3",

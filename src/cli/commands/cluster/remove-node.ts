@@ -52,5 +52,5 @@ async function showReplacement({ cluster, output }: Session, id: number): Promis
   for (const finding of findings) output.finding(finding);
   if (!isRunning) output.line(`node ${id} would have to be started with an empty disk`);
   if (needsVote) output.line(`it would rejoin the quorum with its new directory ID`);
-  output.line(`it would copy ${count(replicas, 'replica')} with ${count(bytes, 'byte')}`);
+  output.line(`it would copy ${count(replicas, 'replica')}, ${count(bytes, 'byte')} in total`);
 }

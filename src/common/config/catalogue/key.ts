@@ -10,7 +10,9 @@ export interface ConfigKey {
   readonly nonEmpty?: true;
   /** Not part of Kafka's public interface: accepted, but hidden from DescribeConfigs. */
   readonly internal?: true;
-  /** The dynamic update mode (`DynamicBrokerConfig`); absent if a change requires a restart. */
+  /**
+   * How the key can be updated at runtime (Kafka's `DynamicBrokerConfig`). Absent if changing it requires a restart.
+   */
   readonly update?: 'per-broker' | 'cluster-wide';
 }
 

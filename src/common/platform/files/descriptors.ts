@@ -1,7 +1,7 @@
 /**
- * File descriptor management. `ulimit -n` limits the total number of open files and sockets. When descriptors run out,
- * file operations wait instead of failing, since the disk itself is healthy. The last few descriptors are reserved for
- * files, so connections cannot use them.
+ * Manages file descriptors. `ulimit -n` limits the total number of open files and sockets. When descriptors run out,
+ * file operations wait instead of failing, because there is nothing wrong with the disk. The last few descriptors are
+ * reserved for files and cannot be used for connections.
  */
 import { readFileSync } from 'node:fs';
 import { sleep } from '../../async/sleep.ts';

@@ -2,7 +2,7 @@
 import { sep } from 'node:path';
 
 export type NameChange<F> =
-  /** `file` is null for a directory. The parent exists already. */
+  /** Adds a file, or a directory if `file` is null. The parent directory must already exist. */
   | { readonly kind: 'add'; readonly path: string; readonly file: F | null }
   /** Moves a file or a whole directory, replacing any existing target. */
   | { readonly kind: 'rename'; readonly from: string; readonly to: string }
@@ -25,7 +25,7 @@ export class DirectoryTree<F extends object> {
     return this.#find(path) !== undefined;
   }
 
-  /** Null for a directory, undefined if the path does not exist. */
+  /** Returns the file at `path`, null if the path is a directory, or undefined if it does not exist. */
   get(path: string): F | null | undefined {
     const entry = this.#find(path);
     if (entry === undefined) return undefined;

@@ -30,7 +30,7 @@ export function diskAdvice(failure: unknown, directory?: string): string | undef
   return adviceFor(cause.code, directory ?? refused, factsOf(refused));
 }
 
-/** Why a file cannot be read, phrased to complete a message that names the file. */
+/** Describes why a file cannot be read. The text is meant to be appended to a message that names the file. */
 export function whyUnreadable(failure: unknown): string {
   const code = codeOf(failure);
   if (code === 'ENOENT') return 'there is no such file';
@@ -38,7 +38,7 @@ export function whyUnreadable(failure: unknown): string {
   return diskAdvice(failure) ?? String(failure);
 }
 
-/** Exported for tests. */
+/** Returns the advice for an error code, given the facts about the path. Exported for tests. */
 export function adviceFor(code: string, path: string, facts: DiskFacts): string | undefined {
   const { nearest, container, userId = 0 } = facts;
   const directory = nearest.path.startsWith(path) ? path : nearest.path;
@@ -49,7 +49,7 @@ export function adviceFor(code: string, path: string, facts: DiskFacts): string 
     case 'EROFS':
       if (container === 'kubernetes') return `${path} is read-only: mount a volume there, without readOnly: true`;
       if (container === 'docker') return `${path} is read-only: mount a volume there, without :ro`;
-      return `the file system of ${path} is read-only; Linux does that after errors: check dmesg, then run mount -o remount,rw for it`;
+      return `the file system of ${path} is read-only, which can happen after disk errors: check dmesg, then remount it with mount -o remount,rw`;
     case 'ENOSPC':
       return facts.hasFreeInodes
         ? `the disk is full: enlarge it, or remove files that do not belong to the broker; check with df -h ${directory}`
@@ -79,7 +79,7 @@ export function adviceFor(code: string, path: string, facts: DiskFacts): string 
 function aboutPermission(path: string, { userId, nearest, container }: DiskFacts): string {
   if (userId === undefined) return `grant the user that runs the broker write access to ${path}`;
   if (userId === 0) {
-    return `even root has no access: mount the volume with :z for SELinux, without root_squash for NFS, or run chattr -R -i ${path}`;
+    return `access is denied even to root: with SELinux, mount the volume with :z; with NFS, export it without root_squash; otherwise run chattr -R -i ${path}`;
   }
   if (nearest.ownerId === userId) {
     return `user ${userId} owns ${nearest.path}, but may not write to it: run chmod -R u+rwX ${path}`;
@@ -129,7 +129,7 @@ function mayEnter(path: string): boolean {
 function hasFreeInodes(path: string): boolean {
   try {
     const { files, ffree } = fs.statfsSync(path);
-    // Some file systems have no fixed number of files and report 0.
+    // A file system without a fixed number of inodes reports a total of 0.
     return files === 0 || ffree > 0;
   } catch {
     return true;

@@ -18,7 +18,10 @@ const SUPPORTED: ReadonlySet<number> = new Set([0xef53, 0x58465342, 0x9123683e, 
 /** The first Linux version in which `syncfs` reports disk errors. */
 const FIRST_RELEASE = [5, 8] as const;
 
-/** Returns `undefined` if the directory's disk cannot be flushed safely or koffi's binary is missing. */
+/**
+ * Loads the `syncfs` binding. Returns `undefined` if `syncfs` is not reliable for the directory's file system, or if
+ * koffi's native binary is missing.
+ */
 export async function loadSyncFileSystem(directory: string): Promise<SyncFileSystem | undefined> {
   if (process.platform !== 'linux' || !reportsErrors(release())) return undefined;
   const { type } = await promises.statfs(directory);

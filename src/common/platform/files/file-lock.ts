@@ -1,9 +1,10 @@
 /**
- * Acquires the same lock as Java's `FileChannel.tryLock`: an fcntl write lock on the whole file, released on process
- * exit. Node has no API for this, so fcntl is called through koffi.
+ * Acquires the same kind of lock as Java's `FileChannel.tryLock`: an fcntl write lock on the whole file, which is
+ * released when the process exits. Node has no API for this, so fcntl is called through koffi.
  *
- * POSIX locks belong to the process and are released when it closes any descriptor for the file. An in-process registry
- * therefore enforces the lock between brokers in one process, and no other code may open the file.
+ * A POSIX lock belongs to the whole process, so brokers in the same process are kept apart by an in-memory registry
+ * instead. The lock is also released as soon as the process closes any descriptor for the file, so no other code may
+ * open the file.
  */
 import * as fs from 'node:fs';
 import { promises } from 'node:fs';
@@ -16,7 +17,10 @@ import { FILE_MODE } from './file-modes.ts';
 export interface FileLock {
   /** Releases the lock without deleting the file. */
   release(): Promise<void>;
-  /** Why the lock does not exclude other processes; undefined if it does. */
+  /**
+   * If the lock could not be enforced against other processes, the reason why. Undefined if the lock is fully
+   * effective.
+   */
   readonly weakness: string | undefined;
 }
 
@@ -74,7 +78,8 @@ export async function lockFile(path: string): Promise<FileLock> {
     else await release(realPath, descriptor);
     throw error;
   }
-  // The previous holder deleted the file after it was opened here. Another process would lock a new file, so retry.
+  // The previous holder deleted the file after this process opened it. A lock on the deleted file is useless, because
+  // another process would create and lock a new one, so start again.
   await release(realPath, descriptor);
   return lockFile(path);
 }
@@ -84,7 +89,10 @@ async function release(realPath: string, descriptor: number): Promise<void> {
   lockedHere.delete(realPath);
 }
 
-/** Returns why the lock does not exclude other processes; undefined if it does. */
+/**
+ * Locks an open file. Returns undefined on success, or the reason why the lock cannot be enforced against other
+ * processes.
+ */
 function lockDescriptor(path: string, descriptor: number): string | undefined {
   const layout = LAYOUTS[process.platform];
   if (layout === undefined) return `file locks are not supported on ${process.platform}`;

@@ -11,7 +11,10 @@ export interface OpenOptions {
   readonly create?: boolean;
   /** Opens the file read-only, which works without write permission. */
   readonly readOnly?: boolean;
-  /** Makes `File.write` resolve only once its bytes are flushed. Not for `writeSync`. */
+  /**
+   * Makes `File.write` resolve only after its bytes have been flushed to disk. This option does not apply to
+   * `writeSync`.
+   */
   readonly durable?: boolean;
 }
 
@@ -50,8 +53,9 @@ export interface FileSystem {
   /** Locks a file against other processes and other brokers in this process. Rejects with a `LockHeldError`. */
   lock(path: string): Promise<FileLock>;
   /**
-   * Returns an ID for the current OS boot and the directory's mounted disk. While the ID is unchanged, no write can
-   * have been lost. Undefined if the platform cannot provide one.
+   * Returns an ID that identifies the current boot of the operating system and the disk that is mounted at the
+   * directory. As long as the ID stays the same, no unflushed write can have been lost. Returns undefined if the
+   * platform cannot provide such an ID.
    */
   session(directory: string): string | undefined;
   /** Whether `session` also changes when the same disk is mounted again, which discards its page cache. */
@@ -68,8 +72,8 @@ export interface FileSystem {
 }
 
 /**
- * Reads that block the event loop. Startup reads thousands of small files while no other work is waiting, and the
- * thread pool would take three times as long.
+ * File reads that block the event loop. They are meant for startup, which reads thousands of small files while there is
+ * no other work to do. Going through the thread pool would take three times as long.
  */
 export interface StartupReads {
   list(path: string): DirectoryEntry[];
@@ -109,7 +113,7 @@ export interface FileStat {
  */
 export interface SealedFile {
   readonly bytes: Buffer;
-  /** Whether the bytes are mapped, and so do not use this process's memory. */
+  /** Whether the file is memory-mapped, in which case its bytes do not count towards this process's own memory. */
   readonly isMapped: boolean;
   close(): void;
 }

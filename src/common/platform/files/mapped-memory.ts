@@ -1,6 +1,7 @@
 /**
- * Read-only memory-mapped files, through koffi. Reading a mapping crashes the process if the file was truncated or its
- * disk fails (SIGBUS), or after `unmap` (SIGSEGV). So map only immutable files, and do not let the bytes escape.
+ * Maps files into memory read-only, through koffi. Reading a mapping crashes the process if the file was truncated or
+ * its disk has failed (SIGBUS), or if `unmap` has been called (SIGSEGV). Therefore, map only immutable files, and do
+ * not keep references to the mapped bytes.
  */
 import { loadKoffi } from '../native.ts';
 

@@ -1,7 +1,10 @@
 /**
- * An in-memory file system for memory mode, tests and simulations. Tests can inject crashes, and faults by path and
- * operation. A crash preserves everything that was flushed. A seed determines the rest: each write is kept, torn at a
- * sector boundary, or lost. Only a prefix of the directory changes survives, as in a journaling file system.
+ * An in-memory file system for in-memory brokers, tests and simulations. Tests can inject crashes, and can make chosen
+ * operations fail on chosen paths.
+ *
+ * A crash preserves everything that was flushed. A random seed determines what happens to each unflushed write: it is
+ * kept, torn at a sector boundary, or lost. Unflushed directory changes survive in order up to some point, as in a
+ * journaling file system.
  */
 
 import { dirname } from 'node:path';
@@ -47,7 +50,7 @@ export interface Fault {
 }
 
 export interface MemoryFileSystemOptions {
-  /** Tracks what was flushed, at the cost of extra memory. Without it `crash` loses nothing. */
+  /** Whether to track which data has been flushed, which takes extra memory. If this is off, `crash` loses no data. */
   readonly tracksDurability?: boolean;
   readonly random?: Random;
   readonly now?: () => number;
@@ -93,7 +96,7 @@ export class MemoryFileSystem implements FileSystem {
   /** The size of the disk. Writes that would exceed it fail with ENOSPC. Can be changed at any time. */
   capacityBytes = Number.MAX_SAFE_INTEGER;
   readonly maxDescriptors = Number.POSITIVE_INFINITY;
-  /** Descriptors never run out in memory. */
+  /** Does nothing, because an in-memory file system never runs out of descriptors. */
   onShortage(): void {}
 
   readonly startup: StartupReads = {
@@ -167,7 +170,7 @@ export class MemoryFileSystem implements FileSystem {
     for (const node of this.#names.files()) node.crash(this.#random);
   }
 
-  // The file system
+  // FileSystem methods
 
   async open(path: string, options: OpenOptions = {}): Promise<File> {
     await this.#begin('open', path);
@@ -183,7 +186,10 @@ export class MemoryFileSystem implements FileSystem {
     return this.#node(path).content();
   }
 
-  /** Returns a copy that is overwritten on close, so that tests detect use after close. */
+  /**
+   * Returns a copy of the file's content. The copy is overwritten on close, so that tests notice any code that uses it
+   * afterwards.
+   */
   async openSealed(path: string): Promise<SealedFile> {
     const bytes = await this.readFile(path);
     return { bytes, isMapped: false, close: () => void bytes.fill(0xff) };
@@ -256,7 +262,7 @@ export class MemoryFileSystem implements FileSystem {
     const missing: string[] = [];
     for (let at = path; !this.#names.has(at); at = dirname(at)) {
       missing.unshift(at);
-      if (dirname(at) === at) break; // a Windows drive root
+      if (dirname(at) === at) break; // Stop at the root of a Windows drive, which is its own parent.
     }
     for (const each of missing) this.#change({ kind: 'add', path: each, file: null });
   }

@@ -15,10 +15,10 @@ export class MemoryFile {
   /** The flushed content, which always survives a crash. */
   #flushed = new Content();
   #changes: Change[] = [];
-  /** The number of changes that were flushed. */
+  /** The number of changes that have been flushed so far. */
   #flushedChanges = 0;
 
-  /** @param tracksDurability tracks what was flushed, at the cost of extra memory */
+  /** @param tracksDurability whether to track which changes have been flushed, which takes extra memory */
   constructor(tracksDurability: boolean, modifiedMs: number) {
     this.#tracksDurability = tracksDurability;
     this.modifiedMs = modifiedMs;
@@ -40,7 +40,7 @@ export class MemoryFile {
     return file;
   }
 
-  /** Returns the number of bytes read. */
+  /** Reads up to `length` bytes at `position` into `buffer`, and returns the number of bytes read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): number {
     const end = Math.min(position + length, this.size);
     return end <= position ? 0 : this.#current.bytes.copy(buffer, bufferOffset, position, end);
@@ -76,7 +76,7 @@ export class MemoryFile {
     }
   }
 
-  /** Decides which unflushed changes survive. */
+  /** Simulates a crash by deciding at random which unflushed changes survive. */
   crash(random: Random): void {
     this.#current = this.#flushed.copy();
     for (const change of this.#changes) {

@@ -28,8 +28,8 @@ import { type Device, PageCache } from './page-cache.ts';
 /** The maximum number of buffers for one writev (IOV_MAX on Linux and macOS). */
 const MAX_BUFFERS_PER_WRITE = 1024;
 /**
- * Single-page files are read instead of mapped. A mapping would use as much memory, plus an entry in the kernel's
- * mapping table.
+ * The minimum size of a file that is memory-mapped. A file that fits in one page is read instead, because mapping it
+ * would use just as much memory, plus an entry in the kernel's mapping table.
  */
 const MIN_MAP_BYTES = 4097;
 /** A scratch buffer for reads that only load a file into the page cache. */
@@ -56,7 +56,8 @@ export class NodeFileSystem implements FileSystem {
   async open(path: string, { create = false, readOnly = false, durable = false }: OpenOptions = {}): Promise<File> {
     const { O_RDONLY, O_RDWR, O_CREAT, O_DSYNC } = fs.constants;
     const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0);
-    // O_DSYNC is a write and an fdatasync in one trip to the thread pool. On macOS it would not flush the drive's cache.
+    // With O_DSYNC, a write and its fdatasync take only one trip to the thread pool. It is used only on Linux, because
+    // on macOS it does not flush the drive's cache.
     if (durable && process.platform === 'linux') return this.#openFile(path, flags | O_DSYNC);
     return this.#openFile(path, flags, durable);
   }
@@ -142,7 +143,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async setModifiedMs(path: string, modifiedMs: number): Promise<void> {
-    // Seconds are passed as a double and later truncated to µs. Adding 0.5 ms keeps the millisecond exact.
+    // `utimes` takes the time in seconds as a double and truncates it to microseconds. Adding 0.5 ms keeps
+    // floating-point error from changing the millisecond.
     const seconds = (modifiedMs + 0.5) / 1000;
     await promises.utimes(path, seconds, seconds);
   }
@@ -175,7 +177,8 @@ export class NodeFileSystem implements FileSystem {
       await promises.mkdir(path, { recursive: true, mode: DIRECTORY_MODE });
     } catch (failure) {
       if (codeOf(failure) !== 'ENOENT') throw failure;
-      // Node's recursive mkdir reports unexpected errors, such as a read-only file system, as ENOENT.
+      // Node's recursive mkdir reports unexpected errors, such as a read-only file system, as ENOENT. Try a
+      // non-recursive mkdir to find the real reason.
       const reason = await promises.mkdir(firstMissing(path)).catch((error: unknown) => error);
       // EEXIST means a dangling symlink, for example to an unmounted disk.
       throw reason === undefined || codeOf(reason) === 'EEXIST' ? failure : reason;
@@ -200,7 +203,7 @@ export class NodeFileSystem implements FileSystem {
   async diskFlusher(path: string): Promise<DiskFlusher | undefined> {
     const sync = await loadSyncFileSystem(path);
     if (sync === undefined) return undefined;
-    // `syncfs` only reports errors that occurred after the descriptor was opened.
+    // Open the descriptor now, because `syncfs` reports only the errors that occur after its descriptor was opened.
     const directory = await this.#openFile(path, fs.constants.O_RDONLY);
     return {
       flush: () => sync(directory.descriptor).catch((error) => rethrowWithPath(path, error)),
@@ -295,7 +298,10 @@ class NodeFile implements File {
     return device === null ? 0 : this.#pageCache.send(device, socket, this.descriptor, position, bytes);
   }
 
-  /** Null until the device lookup has completed. */
+  /**
+   * Returns the device that holds the file, starting the lookup if necessary. Returns null until the lookup has
+   * completed.
+   */
   #knownDevice(): Device | null {
     if (this.#device === undefined) this.#findDevice();
     return this.#device ?? null;
@@ -413,9 +419,9 @@ function firstMissing(path: string): string {
 }
 
 /**
- * Identifies one mount of the directory's ext4 or XFS file system. Linux creates `/sys/fs/TYPE/DEVICE` with a new inode
- * number each time it reads the file system from disk. Mount IDs would not do: they are reused after an unmount, and
- * differ between containers.
+ * Identifies the current mount of the directory's ext4 or XFS file system. Linux creates `/sys/fs/TYPE/DEVICE` with a
+ * new inode number each time it loads the file system from disk. Mount IDs are not suitable for this, because they are
+ * reused after an unmount and differ between containers.
  */
 function mountInstance(directory: string): string | undefined {
   try {

@@ -10,7 +10,7 @@ import { loadKoffi } from '../native.ts';
 import { type FileSender, loadFileSender } from '../network/send-file.ts';
 import { setImmediate } from '../real-time.ts';
 
-/** The read budget per event loop turn, so that other work can run. */
+/** The maximum number of bytes to read per event loop turn, so that other work gets a chance to run. */
 const MAX_BYTES_PER_TURN = 2 * 1024 * 1024;
 /** From linux/magic.h: tmpfs and ramfs. They do not support RWF_NOWAIT, but never wait for a disk. */
 const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
@@ -19,8 +19,8 @@ const RWF_NOWAIT = 8;
 const EAGAIN = 11;
 
 /**
- * Whether a file system is in memory, has a page cache that can be queried, or is unknown, in which case all reads use
- * the thread pool.
+ * The kind of a file system: `memory` if it is held in memory, `cached` if its page cache can be queried, or `unknown`,
+ * in which case all reads go through the thread pool.
  */
 type Kind = 'memory' | 'cached' | 'unknown';
 

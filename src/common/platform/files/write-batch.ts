@@ -10,7 +10,10 @@ export class WriteBatch {
   /** The paths of files with a pending replacement. */
   readonly #replaced: string[] = [];
 
-  /** Returns `undefined` if files must be flushed individually. Otherwise the caller must call `flush`. */
+  /**
+   * Starts a batch, which the caller must end with `flush`. Returns `undefined` if the disk cannot be flushed as a
+   * whole, in which case each file must be flushed individually.
+   */
   static async begin(fs: FileSystem, directory: string): Promise<WriteBatch | undefined> {
     const disk = await fs.diskFlusher(directory);
     return disk === undefined ? undefined : new WriteBatch(fs, disk);
@@ -31,7 +34,7 @@ export class WriteBatch {
     try {
       await this.#disk.flush();
       if (this.#replaced.length === 0) return;
-      // A file must be durable before it replaces another one.
+      // Rename only after flushing, because a new file must be durable before it replaces the old one.
       await Promise.all(this.#replaced.map((path) => this.#fs.rename(temporaryOf(path), path)));
       await this.#disk.flush();
     } finally {

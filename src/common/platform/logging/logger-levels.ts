@@ -23,7 +23,7 @@ export class LoggerLevels {
   readonly #own = new Map<string, LogLevelName>();
   readonly #thresholds = new Map<string, Threshold>();
 
-  /** @param base must not filter by level */
+  /** @param base the underlying logger, which must not filter messages by level itself */
   constructor(base: Logger, rootLevel: LogLevelName) {
     this.#base = base;
     this.#rootLevel = rootLevel;

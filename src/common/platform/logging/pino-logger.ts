@@ -9,8 +9,8 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
 export interface LogOutputOptions {
   /**
-   * Whether to format for humans. pino-pretty is loaded only in that case, as it accounts for a tenth of the startup
-   * time.
+   * Whether to print human-readable lines instead of JSON. pino-pretty is loaded only if so, because loading it takes a
+   * tenth of the startup time.
    */
   readonly pretty: boolean;
   readonly colors?: boolean;

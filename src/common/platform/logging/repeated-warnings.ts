@@ -16,7 +16,8 @@ export class RepeatedWarnings {
   readonly #clock: Clock;
   readonly #subjects = new LRUCache<string, Subject>({
     maxSize: MAX_SUBJECTS_BYTES,
-    // Cap the size: an oversized entry would not be cached, so its warning would never be suppressed.
+    // Cap the reported size. The cache would refuse to store an oversized entry, and that warning would then never be
+    // suppressed.
     sizeCalculation: (_, subject) => Math.min(SUBJECT_BYTES + 2 * subject.length, MAX_SUBJECTS_BYTES),
   });
 

@@ -9,12 +9,12 @@ export interface AddressRange {
   readonly prefixBits: number;
 }
 
-/** Returns Apache Kafka's error message if the text is not a valid range. */
+/** Parses a range in CIDR notation. If the text is invalid, returns the error message that Apache Kafka would give. */
 export function parseAddressRange(text: string): AddressRange | string {
   return text.includes(':') ? parseV6(text) : parseV4(text);
 }
 
-/** Expects an address formatted by `javaAddress`. */
+/** Whether the address is within the range. The address must be in the format that `javaAddress` returns. */
 export function isInRange(address: string, range: AddressRange): boolean {
   const bytes = addressBytes(address);
   if (range.address.length !== bytes.length) return false;

@@ -1,7 +1,8 @@
 /**
- * Accepts the same certificates as Java, and therefore Apache Kafka. OpenSSL's default security level rejects SHA-1
- * signatures, and since Node 24 also RSA keys below 2048 bits. So TLS runs at level 0, and this module applies Java's
- * limits (`jdk.certpath.disabledAlgorithms`) instead. TLS versions and cipher suites do not depend on the level.
+ * Makes TLS accept the same certificates as Java, and therefore as Apache Kafka. OpenSSL's default security level
+ * rejects SHA-1 signatures and, since Node 24, RSA keys shorter than 2048 bits. Samsa therefore sets the security level
+ * to 0, and this module applies Java's limits (`jdk.certpath.disabledAlgorithms`) instead. The security level does not
+ * affect which TLS versions and cipher suites are enabled.
  */
 import { X509Certificate } from 'node:crypto';
 import { elements, objectIdentifier } from '../der.ts';
@@ -34,13 +35,14 @@ interface TlsRange {
 export function withJavaSecurityLevel<T extends TlsRange>(tls: T, defaultCiphers: string): T {
   const { ciphers = defaultCiphers } = tls;
   if (ciphers.split(':').some((name) => !name.startsWith('TLS_'))) return { ...tls, ciphers: `${ciphers}:${LEVEL}` };
-  // OpenSSL requires a TLS 1.2 suite alongside the level, even if only TLS 1.3 suites are enabled.
+  // OpenSSL accepts a security level only in a cipher list that includes a TLS 1.2 suite. Add one, and set `minVersion`
+  // so that only the TLS 1.3 suites can be used.
   return { ...tls, ciphers: `${ciphers}:HIGH:${LEVEL}`, minVersion: 'TLSv1.3' };
 }
 
 /**
- * Why Java would reject the peer's certificate; undefined if it would accept it. SHA-1 is also rejected for the public
- * CAs that ship with Node and Java.
+ * Returns the reason why Java would reject the peer's certificate, or undefined if Java would accept it. A SHA-1
+ * signature is rejected only if the certificate comes from one of the public CAs that ship with Node and Java.
  */
 export function rejectedByJava(leaf: PresentedCertificate, isPublicAuthority: boolean): string | undefined {
   for (let at: PresentedCertificate | undefined = leaf; at !== undefined; at = issuerOf(at)) {

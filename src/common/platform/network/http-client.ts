@@ -24,7 +24,10 @@ export interface HttpRequest {
   readonly headers?: HttpHeaders | undefined;
   /** Produces the request body. Called again if the request is retried. */
   readonly body?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
-  /** The server inactivity timeout. Time spent in `body` does not count. */
+  /**
+   * How long the server may be inactive before the request fails. Time spent producing the request `body` does not
+   * count.
+   */
   readonly timeoutMs: number;
   readonly maxBytes: number;
   /** A buffer to receive the response body, if it fits. */
@@ -52,8 +55,9 @@ const { port1: nowhere } = new MessageChannel();
 nowhere.close();
 
 /**
- * Frees a buffer immediately by transferring it to a closed port. Node allocates memory twice for each received byte,
- * and that garbage would trigger a full GC for every 13 MB downloaded (ADR 0060).
+ * Frees a buffer immediately by transferring it to a closed message port. Node allocates two bytes of memory for every
+ * byte received, and leaving that to the garbage collector would trigger a full collection for every 13 MB downloaded
+ * (ADR 0060).
  */
 function discard({ buffer, length }: Buffer): void {
   if (buffer instanceof ArrayBuffer && buffer.byteLength === length) nowhere.postMessage(null, [buffer]);
@@ -63,7 +67,7 @@ function proxyFor(url: URL): URL | undefined {
   const proxy = getProxyForUrl(url.href);
   if (proxy === '') return undefined;
   if (/^https?:/i.test(proxy) && URL.canParse(proxy)) return new URL(proxy);
-  // Omit the value, which may contain a password.
+  // Do not include the proxy URL in the error, because it may contain a password.
   throw new HttpFailure('HTTP_PROXY, HTTPS_PROXY and ALL_PROXY must have the form http://host:port');
 }
 
@@ -79,8 +83,9 @@ export class HttpClient {
   }
 
   /**
-   * Does not follow redirects. Rejects with an `HttpFailure`, the error thrown by `body`, or the signal's reason. The
-   * request must be idempotent, because it is retried if the server has just closed an idle connection.
+   * Sends a request, without following redirects. Rejects with an `HttpFailure`, the error thrown by `body`, or the
+   * signal's reason. The request must be idempotent, because it is retried if the server had just closed the idle
+   * connection that it was sent on.
    */
   async send(request: HttpRequest): Promise<HttpResponse> {
     for (let attempt = 1; ; attempt++) {
@@ -113,7 +118,8 @@ export class HttpClient {
       this.#tunnel ??= new HttpsProxyAgent({ proxy, keepAlive: true, timeout: IDLE_MS });
       return https.request(url, { method, headers, agent: this.#tunnel });
     }
-    // Plain HTTP is forwarded, because proxies usually allow tunnels only to port 443.
+    // Send plain HTTP requests to the proxy for forwarding instead of through a tunnel, because proxies usually allow
+    // tunnels only to port 443.
     const forwarded: HttpHeaders = { host: url.host, ...headers };
     if (proxy.username !== '') {
       const user = Buffer.from(decodeURIComponent(`${proxy.username}:${proxy.password}`));
@@ -172,7 +178,8 @@ export class HttpClient {
       };
       signal?.addEventListener('abort', () => reject(signal.reason), { signal: ended.signal });
       outgoing.on('error', fail).on('response', receive);
-      // Node's parser sees the data first and copies what it passes on, so the original can be discarded.
+      // The socket's chunks can be freed here, because Node's HTTP parser has already seen them and has copied any data
+      // that it passes on.
       outgoing.once('socket', (socket) => {
         socket.on('data', discard);
         outgoing.once('close', () => socket.off('data', discard));

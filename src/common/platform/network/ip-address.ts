@@ -31,8 +31,8 @@ export function addressBytes(address: string): Buffer {
 }
 
 /**
- * Returns the network that a single client may control: the address itself for IPv4, or its /64 for IPv6. Expects an
- * address formatted by `javaAddress`.
+ * Returns the block of addresses that a single client could control: the address itself for IPv4, or its /64 network
+ * for IPv6. The address must be in the format that `javaAddress` returns.
  */
 export function networkOf(address: string): string {
   return address.includes(':') ? address.split(':', GROUPS / 2).join(':') : address;

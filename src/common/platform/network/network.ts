@@ -4,7 +4,7 @@
  */
 import type { Duplex } from 'node:stream';
 
-/** One end of a connection. Node's sockets are used directly, so this interface adds no overhead. */
+/** One end of a connection. Node's sockets satisfy this interface without a wrapper, so it adds no overhead. */
 export interface Socket extends Duplex {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
@@ -69,11 +69,11 @@ export interface ListeningPort {
 }
 
 export interface Network {
-  /** All addresses of a host. Rejects with ENOTFOUND. */
+  /** Resolves a host name to all of its addresses. Rejects with ENOTFOUND if the name is unknown. */
   lookup(host: string): Promise<string[]>;
   /** Whether the name or address resolves only to this machine. False for unknown names. */
   isOwnHost(host: string): Promise<boolean>;
-  /** Rejects with EADDRINUSE, EADDRNOTAVAIL and the like. */
+  /** Starts listening on a port. Rejects with a system error such as EADDRINUSE or EADDRNOTAVAIL. */
   listen(options: ListenOptions): Promise<ListeningPort>;
   /**
    * Returns the socket immediately. It emits `error` if the connection fails. `onConnect` is called after the TLS

@@ -1,8 +1,10 @@
 /**
- * The only module that uses undocumented Node internals, all present in Node 20 to 26. If one is missing, the broker
- * degrades gracefully: records are read from files instead of sent zero-copy, Node allocates a buffer per socket read,
- * requests on a closed HTTP connection are still parsed, and a pipelined WebSocket upgrade stays open until it is
- * evicted.
+ * The only module that uses undocumented Node internals. All of them exist in Node 20 to 26. If one is missing, the
+ * broker still works, with the corresponding limitation:
+ * - Records are read from files instead of being sent with zero-copy.
+ * - Node allocates a new buffer for each socket read.
+ * - Requests on a closed HTTP connection are still parsed.
+ * - A pipelined WebSocket upgrade stays open until it is evicted.
  */
 import * as net from 'node:net';
 import type { Socket } from './network.ts';
@@ -27,7 +29,8 @@ export function reopen(accepted: WithHandle<Socket>, onread: net.OnReadOpts): ne
   accepted._handle = null;
   const options = { handle, allowHalfOpen: true, onread };
   const socket = new net.Socket(options);
-  // The server's connection count tracks the original socket.
+  // Destroy the original socket when the new one closes, because the server's connection count is based on the
+  // original.
   socket.once('close', () => accepted.destroy());
   return socket;
 }

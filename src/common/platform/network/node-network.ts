@@ -21,7 +21,8 @@ export const nodeNetwork: Network = {
     const own = Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
     // Linux treats all of 127.0.0.0/8 as local but lists only one address.
     const isOwn = (address: string) => own.includes(address) || address.startsWith('127.') || address === '::1';
-    // A name may resolve to several machines, as with a headless service.
+    // Require every address to be local, because a name may resolve to several machines, as a Kubernetes headless
+    // service does.
     return nodeNetwork.lookup(host).then(
       (addresses) => addresses.every(isOwn),
       () => false,

@@ -15,7 +15,7 @@ export interface FileSender {
   isRefused(): boolean;
 }
 
-/** A multiple of the page size on all platforms. */
+/** The alignment for memory mappings. It is a multiple of the page size on all platforms. */
 const ALIGNMENT = 64 * 1024;
 const EINVAL = 22;
 const ENOSYS = 38;

@@ -22,8 +22,8 @@ const HANDSHAKE_MS = 10_000;
 const MAX_HANDSHAKES = 1024;
 const HUNG_UP = 'the client closed the connection';
 /**
- * An untrusted certificate looks like a hang-up, because Node simply closes the connection if a certificate is
- * required.
+ * When a client certificate is required and the client presents an untrusted one, Node simply closes the connection.
+ * This is indistinguishable from the client closing it.
  */
 const HUNG_UP_OR_UNTRUSTED = `${HUNG_UP}, or its certificate is not signed by a CA in ssl.truststore.*`;
 
@@ -38,7 +38,10 @@ export interface ListenerTls {
   readonly ciphers?: string;
   readonly minVersion: TlsVersion;
   readonly maxVersion: TlsVersion;
-  /** `requested`: a client certificate is optional, but an untrusted one is rejected. */
+  /**
+   * Whether clients must present a certificate. With `requested`, a certificate is optional, but an untrusted one is
+   * rejected.
+   */
   readonly clientAuth: 'none' | 'requested' | 'required';
 }
 

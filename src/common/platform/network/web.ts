@@ -10,17 +10,18 @@ export interface WebRequest {
   readonly timeoutMs: number;
   /** If set, the request is a POST with this form as its body. */
   readonly form?: URLSearchParams;
-  /** `accept` defaults to all media types, as in Java. */
+  /** The request headers. The `accept` header defaults to all media types, as in Java. */
   readonly headers?: Readonly<Record<string, string>>;
   /** TLS settings for `https:` URLs. By default, Node's certificate authorities are trusted. */
   readonly tls?: ClientTls | undefined;
 }
 
 const MAX_BYTES = 1024 * 1024;
-/** How much of the error response to a GET is included in the message. */
+/** The number of characters from a failed GET's response body that are included in the error message. */
 const SHOWN_CHARS = 200;
 /**
- * Only these OAuth error codes (RFC 6749, section 5.2) are quoted from a failed POST, whose URL may come from a client.
+ * The standard OAuth error codes (RFC 6749, section 5.2). When a POST fails, only these codes are quoted from the
+ * response, because the URL may have been supplied by a client.
  */
 const OAUTH_ERROR = /\b(?:invalid_(?:request|client|grant|scope)|unauthorized_client|unsupported_grant_type)\b/;
 /** Java's `http.maxRedirects`. */
@@ -37,7 +38,8 @@ export async function readUrl(url: string, request: WebRequest): Promise<string>
     // An aborted request has its reason in `cause`. If a host has several addresses, the error has a code but no
     // message.
     const message = Object(Object(error).cause ?? error).message || codeOf(error);
-    // The message is logged, and the URL may contain a password, or a key in its query string.
+    // Remove any credentials and the query string from the URL, because the message is logged and they may contain a
+    // password or an API key.
     const shown = url.replace(/\/\/[^/]*@/, '//').replace(/\?.*/, '');
     throw new Error(`${shown} cannot be read: ${String(message).replaceAll(url, shown)}`);
   }

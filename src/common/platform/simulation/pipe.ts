@@ -4,8 +4,8 @@ export type Segment = Buffer | 'open' | 'end' | 'reset';
 /** The path from one host to another. */
 export interface Route {
   /**
-   * False while the link is cut or the peer is powered off. Segments are then held until it reopens, which simulates
-   * TCP retransmission.
+   * Whether segments can get through. It is false while the link is cut or the peer is powered off. Segments are then
+   * held until the route reopens, which simulates TCP retransmission.
    */
   readonly isOpen: boolean;
   /** Calls `arrive` after the segment's transit delay. */
@@ -28,7 +28,10 @@ export class Pipe {
   readonly #route: Route;
   readonly #receiver: Receiver;
   readonly #segments: Segment[] = [];
-  /** The number of segments whose delay has elapsed. A closed route may still hold them back. */
+  /**
+   * The number of segments whose transit delay has elapsed but that have not arrived yet, possibly because the route is
+   * closed.
+   */
   #due = 0;
   /** The number of `#segments` that have reached the receiving host. */
   #arrived = 0;

@@ -28,15 +28,18 @@ export interface SimulatedMachineOptions {
 const FLUSHES: ReadonlySet<FileOperation> = new Set(['sync', 'syncDirectory']);
 
 /**
- * Killing the machine's process stops all of its code: its timers never fire, and its disk and network calls never
- * return. A kill must be triggered by the simulation, not from inside the process.
+ * A simulated machine. Killing its process stops all of that process's code: its timers never fire, and its disk and
+ * network calls never return. Only the simulation may kill the process; the process must not kill itself.
  */
 export class SimulatedMachine {
   readonly name: string;
   readonly disk: MemoryFileSystem;
   /** A multiplier for disk latency. */
   diskSlowness = 1;
-  /** How far this machine's wall clock is ahead. Timers and the monotonic time are not affected. */
+  /**
+   * How far this machine's wall clock is ahead of the simulation's clock. Timers and the monotonic time are not
+   * affected.
+   */
   clockSkewMs = 0;
   readonly #options: SimulatedMachineOptions;
   readonly #host: SimulatedHost;

@@ -45,7 +45,10 @@ export class SimulatedNetwork {
     this.#options = options;
   }
 
-  /** Returns the named host, creating it if necessary, by default with a unique address. */
+  /**
+   * Returns the host with this name, creating it if necessary. A new host gets a unique address unless `address` is
+   * given.
+   */
   host(name: string, address?: string): SimulatedHost {
     let host = this.#hosts.get(name);
     if (host === undefined) {
@@ -216,7 +219,7 @@ export class SimulatedHost implements Network {
     this.#network.flow();
   }
 
-  // The network interface
+  // Network interface methods
 
   async lookup(host: string): Promise<string[]> {
     if (LOCAL_HOSTS.has(host)) return ['127.0.0.1'];
@@ -278,7 +281,7 @@ export class SimulatedHost implements Network {
     });
   }
 
-  /** Returns false if nothing is listening on the port. */
+  /** Accepts an incoming connection. Returns false if nothing is listening on the port. */
   #accept(client: SimulatedSocket, from: SimulatedHost): boolean {
     const listening = this.#ports.get(client.remotePort);
     if (listening === undefined) return false;

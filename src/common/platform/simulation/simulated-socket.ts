@@ -10,7 +10,10 @@ export interface Endpoint {
 export interface SimulatedSocketOptions {
   readonly local: Endpoint;
   readonly remote: Endpoint;
-  /** As in Node's sockets: if false, this side closes when the peer ends the stream. */
+  /**
+   * Same as the option of Node's sockets: if false, this side of the connection closes automatically when the peer ends
+   * the stream.
+   */
   readonly allowHalfOpen: boolean;
 }
 
@@ -29,7 +32,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
   #isReading = false;
   /** A write or end that is deferred until the connection opens. */
   #whenOpen: (() => void) | undefined;
-  /** The callback of the current write. */
+  /** The callback of the write that is in progress. */
   #written: ((error?: Error | null) => void) | undefined;
 
   constructor({ local, remote, allowHalfOpen }: SimulatedSocketOptions) {
@@ -166,8 +169,8 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
 }
 
 /**
- * Mimics a system error, but without a stack trace, which streams would otherwise format for every error at a high
- * cost.
+ * Creates an error that looks like a Node system error. It has no stack trace, because streams would format the trace
+ * of every error, which is slow.
  */
 export function networkError(code: string, call: string, address: string, port: number): NodeJS.ErrnoException {
   const error = new Error(`${call} ${code} ${address}:${port}`);

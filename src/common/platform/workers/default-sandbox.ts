@@ -7,8 +7,8 @@ import { WorkerSandbox } from './worker-sandbox.ts';
 const SANDBOX_FILE = 'dist/samsa-sandbox.js';
 
 /**
- * Uses worker threads, or the event loop if an application has bundled Samsa without the worker file. The choice is
- * made on the first task.
+ * The default sandbox. It runs tasks in worker threads, or on the event loop if an application has bundled Samsa
+ * without the worker file. It decides which when the first task is run.
  */
 export class DefaultSandbox implements Sandbox {
   readonly #logger: Logger;

@@ -23,8 +23,8 @@ export interface Job<Input, Output> {
    */
   readonly run: (input: Input) => Generator<Wait | undefined, Output>;
   /**
-   * Copies a large input into dedicated memory, which is transferred to the thread instead of cloned. Called when the
-   * job starts, so that queued jobs hold no copies.
+   * Copies a large input into memory of its own, which can then be transferred to the thread instead of being cloned.
+   * It is not called until the job starts, so queued jobs do not hold copies.
    */
   readonly copy?: (input: Input) => { readonly input: Input; readonly transfer: readonly ArrayBuffer[] };
 }
@@ -43,7 +43,10 @@ export interface RunOptions {
   readonly client?: string | undefined;
   /** Cancels a queued job, or discards the result of a running job. */
   readonly signal?: AbortSignal | undefined;
-  /** Whether the job takes seconds. Long jobs get a separate thread, so that short jobs do not wait. */
+  /**
+   * Whether the job is expected to take seconds. A long job gets a thread of its own, so that it does not hold up short
+   * jobs.
+   */
   readonly isLong?: boolean;
   /**
    * Whether the job needs hundreds of megabytes. Large jobs run one at a time, each in a thread that exits afterwards

@@ -5,7 +5,10 @@ import type { ErrorClass, Task } from './sandbox.ts';
 import { TaskCache } from './task-cache.ts';
 import type { JobMessage, OutcomeMessage } from './worker-messages.ts';
 
-/** The message that loads a task's module, so that loading does not count towards the timeout. */
+/**
+ * The type of the message that loads a task's module. Loading is a separate step, so that it does not count towards the
+ * task's timeout.
+ */
 export const LOAD = 'load';
 
 export interface LoadInput {
@@ -29,7 +32,10 @@ export function errorClasses(task: Pick<AnyTask, 'errors'> | undefined): readonl
   return [...(task?.errors ?? []), SyntaxError, RangeError, TypeError, Error];
 }
 
-/** Call it once, in the thread's entry point. Each module is loaded on first use. */
+/**
+ * Runs the tasks that are sent to this thread. Call it once, in the thread's entry point. Each module is loaded on
+ * first use.
+ */
 export function serveTasks(modules: Readonly<Record<string, () => Promise<object>>>): void {
   if (parentPort === null) throw new Error('serveTasks() must run in a worker thread');
   const port = parentPort;
@@ -41,7 +47,8 @@ export function serveTasks(modules: Readonly<Record<string, () => Promise<object
     usedMb = shared;
     const exported = await modules[name.slice(0, name.indexOf('/'))]?.();
     const task = Object.values(exported ?? {}).find((each) => each?.name === name);
-    if (task === undefined) throw new Error(`unknown task ${name}: export it from a module of the sandbox's entry`);
+    if (task === undefined)
+      throw new Error(`unknown task ${name}: export it from one of the modules listed in the sandbox's entry point`);
     tasks.set(name, task);
   }
 

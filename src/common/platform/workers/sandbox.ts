@@ -1,6 +1,7 @@
 /**
- * Runs code whose cost a client controls, such as compiling its regular expression or schema (ADR 0076). In production a
- * task runs in a worker thread that is terminated when it takes too much time or memory (`worker-sandbox.ts`).
+ * Runs code whose cost depends on client input, such as compiling a client's regular expression or schema (ADR 0076).
+ * In production, each task runs in a worker thread, which is terminated if the task takes too much time or memory
+ * (`worker-sandbox.ts`).
  */
 import { closed } from './executor.ts';
 import { TaskCache } from './task-cache.ts';
@@ -13,7 +14,10 @@ export interface Task<Input, Output> {
   readonly name: `${string}/${string}`;
   /** Input and output are structured clones, so a `Buffer` arrives as a `Uint8Array`. */
   readonly run: (input: Input, cache: TaskCache) => Output;
-  /** Errors of these classes reach the caller with their class and enumerable properties. List subclasses first. */
+  /**
+   * The error classes that the task may throw. Such errors keep their class and enumerable properties when they reach
+   * the caller. List a subclass before its base class.
+   */
   readonly errors?: readonly ErrorClass[];
 }
 
@@ -36,7 +40,10 @@ export interface Sandbox {
 /** `QUEUE_FULL` is retriable. The other codes mean that the input is too expensive to process. */
 export type SandboxErrorCode = 'TIMEOUT' | 'OUT_OF_MEMORY' | 'QUEUE_FULL';
 
-/** The message is a fragment for a client-facing error, such as "it takes more than 5000 ms". */
+/**
+ * Thrown when the sandbox refuses or terminates a task. The message is meant to be embedded in an error for the client,
+ * for example "it takes more than 5000 ms".
+ */
 export class SandboxError extends Error {
   override readonly name = 'SandboxError';
   readonly code: SandboxErrorCode;

@@ -15,8 +15,9 @@ export interface WorkerExecutorOptions {
   readonly file: string;
   readonly errors: ErrorCodec;
   /**
-   * The number of threads for short jobs. Default: one per core, at most four. No core is reserved for the event loop,
-   * because threads sit idle while they wait for it to dispatch jobs. Each long job gets an additional thread.
+   * The number of threads for short jobs. Default: one per core, up to four. No core is reserved for the event loop,
+   * because these threads are idle whenever they are waiting for the event loop to give them jobs. Each long job gets
+   * an additional thread.
    */
   readonly threads?: number;
   /** How long an idle thread is kept. */
@@ -27,7 +28,10 @@ export interface WorkerExecutorOptions {
 
 const MAX_THREADS = 4;
 const IDLE_MS = 10_000;
-/** A 256 MiB batch is an off-heap buffer, but its decoded records are heap objects. */
+/**
+ * The default heap limit per job. It must be large because, although a 256 MiB batch is stored outside the heap, the
+ * records decoded from it are heap objects.
+ */
 const MAX_HEAP_MB = 1024;
 
 interface Waiting {
@@ -45,7 +49,7 @@ export class WorkerExecutor implements Executor {
   readonly #waiting = new Map<string, Set<Waiting>>();
   #running = 0;
   readonly #largeJobs = new Mutex();
-  /** Allows only one large job per client in the shared queue. */
+  /** Ensures that each client has at most one job at a time in the shared queue of large jobs. */
   readonly #largeJobsByClient = new KeyedMutex();
   #isClosed = false;
 

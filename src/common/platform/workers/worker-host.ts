@@ -6,7 +6,7 @@ import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.t
 // biome-ignore lint/suspicious/noExplicitAny: each job knows its own input, which its caller was held to.
 type AnyJob = Job<any, unknown>;
 
-/** Call it once, in the worker's entry point. */
+/** Runs the jobs that are sent to this thread. Call it once, in the worker's entry point. */
 export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
   if (parentPort === null) throw new Error('serveJobs() must run in a worker thread');
   const port = parentPort;
@@ -24,7 +24,10 @@ export function serveJobs(jobs: readonly AnyJob[], errors: ErrorCodec): void {
   });
 }
 
-/** A view that spans its whole ArrayBuffer is transferred instead of copied. */
+/**
+ * Returns the memory to transfer with a job's output. If the output is a view that spans its whole ArrayBuffer, that
+ * buffer is transferred instead of being copied.
+ */
 function memoryOf(output: unknown): ArrayBuffer[] {
   if (!ArrayBuffer.isView(output) || !(output.buffer instanceof ArrayBuffer)) return [];
   return output.byteLength === output.buffer.byteLength ? [output.buffer] : [];

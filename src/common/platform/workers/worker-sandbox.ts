@@ -128,7 +128,8 @@ export class WorkerSandbox implements Sandbox {
       return await thread.worker.run<unknown, never>({ name: task.name }, input);
     } finally {
       stopWatching?.();
-      // The sizes of cache entries are estimates: a short schema can compile to many megabytes.
+      // End the thread if it retains too much memory. The cache's size limit is not enough, because entry sizes are
+      // only estimates and a short schema can compile to many megabytes.
       if (Atomics.load(thread.usedMb, 0) > this.#options.maxMemoryMb) void this.#end(thread, closed('a task'));
       if (this.#threads.has(thread)) {
         this.#idle.push(thread);
@@ -162,10 +163,12 @@ export class WorkerSandbox implements Sandbox {
 }
 
 /**
- * Calls `terminate` when a running task exceeds a limit. Returns a function that stops watching.
+ * Watches a running task and calls `terminate` if it exceeds its time or memory limit. Returns a function that stops
+ * watching.
  *
- * Node 20 cannot measure another thread, so both values are process-wide. Time is measured as CPU time, capped at one
- * tick length per tick, so stalls do not count. Memory is measured as the process's growth outside the main thread.
+ * Node 20 cannot measure another thread, so both measurements cover the whole process. Time is measured as CPU time,
+ * and each check adds at most one check interval, so that time during which the process is stalled does not count.
+ * Memory is measured as the growth of the process's memory outside the main thread.
  */
 function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: SandboxError) => void): () => void {
   let start = memoryUsage();
@@ -187,8 +190,8 @@ function watch(timeoutMs: number, maxMemoryMb: number, terminate: (error: Sandbo
 }
 
 /**
- * Memory usage in bytes. Undefined if the process has run out of file descriptors, since Linux reports the RSS in a
- * file.
+ * Returns the memory usage in bytes. Returns undefined if the process has run out of file descriptors, because on Linux
+ * the RSS has to be read from a file.
  */
 function memoryUsage(): { readonly rss: number; readonly mainThread: number } | undefined {
   try {

@@ -6,7 +6,10 @@ import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.t
 export interface WorkerThreadOptions {
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
-  /** A job that exceeds this limit kills its thread, not the process. Buffers and typed arrays do not count. */
+  /**
+   * The thread's heap limit. A job that exceeds it kills only its thread, not the process. Buffers and typed arrays do
+   * not count towards it.
+   */
   readonly maxHeapMb: number;
   /** Called when the thread has exited for any reason, after its job has been rejected. */
   readonly onGone: (thread: WorkerThread) => void;
@@ -42,7 +45,7 @@ export class WorkerThread {
     });
   }
 
-  /** Rejects with the job's error or WORKER_DIED. */
+  /** Runs a job. Rejects with the job's error, or with WORKER_DIED if the thread exits first. */
   run<Input, Output>(job: Partial<Job<Input, Output>> & { name: string }, input: Input): Promise<Output> {
     if (this.#job !== undefined) throw new Error(`the worker is busy with ${this.#job.name}`);
     return new Promise((resolve, reject) => {

@@ -82,7 +82,7 @@ export class HttpMetrics {
     ];
   }
 
-  /** Started lazily on first access. */
+  /** The process monitor, which is started on first access. */
   get process(): ProcessWatch {
     this.#process ??= new ProcessWatch();
     return this.#process;

@@ -1,6 +1,6 @@
 /**
- * Process metrics, named as in prom-client. Its collectors are not used because they cannot be stopped, and would leak
- * in tests that start many brokers.
+ * Process metrics with the same names as in prom-client. The prom-client collectors are not used, because they cannot
+ * be stopped and would leak in tests that start many brokers.
  */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8';
 import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';

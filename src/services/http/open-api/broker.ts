@@ -41,6 +41,6 @@ export const history = objectOf({
   bytesOut: { ...numbers, description: 'Bytes read by consumers per second' },
   produceMs: times,
   fetchMs: { ...times, description: `${times.description}. Excludes time spent waiting for new messages` },
-  residentBytes: { ...numbers, description: 'The memory of the process' },
+  residentBytes: { ...numbers, description: 'The resident memory of the process, in bytes' },
   cpu: { ...numbers, description: 'The number of cores that the process used' },
 });

@@ -19,10 +19,11 @@ export const cluster = objectOf({
       enum: ['up', 'down', 'unreachable'],
       description: 'An `unreachable` broker does not respond, although the controller has not fenced it',
     },
-    leads: { ...count, description: 'The number of partitions that it leads' },
+    leads: { ...count, description: 'The number of partitions that this broker leads' },
     couldLead: {
       ...count,
-      description: 'The number of partitions whose leadership `POST /cluster/elections` would restore to it',
+      description:
+        'The number of partitions for which `POST /cluster/elections` would make this broker the leader again',
     },
     replicas: count,
     behind: { ...count, description: 'The replicas that are not in sync' },
@@ -76,7 +77,10 @@ export const throttledList = objectOf({
   clients: listOf({ broker: { type: 'integer' }, ...throttledClient.properties }),
 });
 
-const lag = { type: ['integer', 'null'], description: 'Offsets not yet committed here; null while unknown' } as const;
+const lag = {
+  type: ['integer', 'null'],
+  description: 'The number of source offsets not yet committed on this cluster, or null if unknown',
+} as const;
 
 export const mirrorList = objectOf({
   mirrors: listOf({

@@ -11,14 +11,21 @@ export const configList = objectOf({
     name: { type: 'string' },
     value: { ...text, description: 'The effective value, null if unset or sensitive' },
     source: { type: 'string', enum: ['topic', 'broker', 'all brokers', 'file', 'default'] },
-    isSet: { type: 'boolean', description: 'Whether it is set on this resource and can be removed' },
-    inherited: { ...text, description: 'The inherited value, used if it is not set on this resource' },
+    isSet: {
+      type: 'boolean',
+      description: 'Whether the config is set directly on this resource, and can therefore be removed',
+    },
+    inherited: { ...text, description: 'The value that applies if the config is not set on this resource' },
     isReadOnly: { type: 'boolean' },
     isSecret: { type: 'boolean' },
     hasEffect: { type: 'boolean', description: 'False if Samsa stores the value but ignores it' },
     unit: { enum: ['ms', 'bytes', null] },
     allowed: { ...text, description: 'A description of the valid values' },
-    choices: { type: 'array', items: { type: 'string' }, description: 'The valid values, if there are few' },
+    choices: {
+      type: 'array',
+      items: { type: 'string' },
+      description: 'The list of valid values, for configs that accept only a fixed set',
+    },
     explanation: text,
   }),
 });
@@ -40,7 +47,7 @@ export const changedConfigs = objectOf({
   configs: listOf({
     name: { type: 'string' },
     from: text,
-    to: { ...text, description: 'Also null if the value is sensitive' },
+    to: { ...text, description: 'The new value. Null if the config is unset or sensitive' },
   }),
   changed: { type: 'boolean', description: 'False for a preview' },
 });

@@ -24,7 +24,7 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
     },
     offset: {
       ...startOffset,
-      description: `${startOffset.description}. Default: earliest, or latest with newest`,
+      description: `${startOffset.description}. Default: earliest, or latest if order is newest`,
     },
     since: {
       type: 'string',
@@ -47,7 +47,7 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
     group: {
       ...groupId,
       description:
-        'Starts at the offsets committed by this group. `offset` is `earliest` or `latest`, for partitions without a commit',
+        'Starts at the offsets committed by this group. Partitions without a committed offset start at `offset`, which must be `earliest` or `latest`',
     },
     max: {
       type: 'integer',
@@ -79,7 +79,7 @@ export const page = {
       properties: { partition, offset: { type: ['integer', 'string'] } },
       required: ['offset'],
     },
-    more: { type: 'boolean', description: 'Whether there are more messages now' },
+    more: { type: 'boolean', description: 'Whether more messages are available right now' },
     searched: { type: 'integer', description: 'With `search`, the number of messages that were read' },
   },
   required: ['messages', 'next', 'more'],

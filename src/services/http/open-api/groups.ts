@@ -37,7 +37,10 @@ export const groupDetailsQuery = {
 export const groupListQuery = {
   type: 'object',
   properties: {
-    topic: { ...topicName, description: 'Only the groups that read this topic, and their lag in it' },
+    topic: {
+      ...topicName,
+      description: 'Lists only the groups that consume this topic, and reports their lag for this topic only',
+    },
   },
 } as const;
 
@@ -58,7 +61,11 @@ const position = {
     ...place,
     offset: { ...knownOffset, description: 'The committed offset, null if there is none' },
     latest: { ...knownOffset, description: 'The end offset of the partition' },
-    lag: { ...knownCount, description: 'From the start of the partition if nothing is committed. Null if unknown' },
+    lag: {
+      ...knownCount,
+      description:
+        'The consumer lag, counted from the start of the partition if no offset is committed. Null if unknown',
+    },
     member: { type: ['string', 'null'], description: 'The member that reads the partition' },
     timeLagMs: {
       ...knownCount,
@@ -73,7 +80,7 @@ const position = {
 export const groupDetails = objectOf({
   ...summary,
   epoch: { ...knownCount, description: 'Incremented when the group needs a new assignment. Null in classic groups' },
-  assignor: { type: 'string', description: 'Empty if the group has none' },
+  assignor: { type: 'string', description: 'The name of the partition assignor. Empty if the group has none' },
   coordinator: { type: 'integer', description: 'A broker ID' },
   members: listOf({
     member: { type: 'string', description: 'The member ID' },
@@ -81,8 +88,12 @@ export const groupDetails = objectOf({
     clientId: { type: 'string' },
     host: { type: 'string' },
     epoch: { ...knownCount, description: 'The group epoch that the member has reached' },
-    topics: { type: 'array', items: { type: 'string' }, description: 'The topics that it subscribes to by name' },
-    pattern: { type: ['string', 'null'], description: 'The regular expression that it subscribes to' },
+    topics: {
+      type: 'array',
+      items: { type: 'string' },
+      description: 'The topics that the member subscribes to by name',
+    },
+    pattern: { type: ['string', 'null'], description: 'The regular expression that the member subscribes to' },
     partitions: { ...listOf(place), description: 'The current assignment' },
     target: {
       ...listOf(place),
@@ -101,7 +112,8 @@ export const groupDetails = objectOf({
 export const offsetReset = requestBody(['to'], [{ to: 'earliest', preview: true }], {
   to: {
     type: ['string', 'integer'],
-    description: 'earliest, latest, an offset, -N for the last N, a date, or 5m for five minutes ago',
+    description:
+      'The new position: earliest, latest, an offset, -N for the last N messages, a date, or a duration such as 5m for five minutes ago',
   },
   topic: { ...topicName, description: 'Only this topic. Default: the topics in which the group has offsets' },
   partition: { ...partition, description: 'Only this partition of `topic`' },

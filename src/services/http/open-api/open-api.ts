@@ -12,7 +12,7 @@ const BEARER = {
   type: 'http',
   scheme: 'bearer',
   bearerFormat: 'JWT',
-  description: 'If OAUTHBEARER is enabled',
+  description: 'Available if OAUTHBEARER is enabled',
 } as const;
 
 /**
@@ -41,8 +41,8 @@ export function openApi(app: FastifyInstance, config: Pick<ServiceConfig, 'roles
 }
 
 /**
- * The OpenAPI generator sees only routes added after it is loaded, so re-register them on a separate app that never
- * listens.
+ * The OpenAPI generator sees only routes that are added after it is loaded, so the routes are registered again on a
+ * separate Fastify instance that never listens.
  */
 async function documentOf(
   routes: readonly RouteOptions[],

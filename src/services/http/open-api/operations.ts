@@ -26,7 +26,7 @@ const patterns = { type: 'array', items: pattern, maxItems: 1000 } as const;
 
 const rate = {
   type: ['string', 'integer'],
-  description: 'The maximum replication rate per broker per second: bytes, or a size such as `20MB`',
+  description: 'The maximum replication rate per broker, in bytes per second. Either a number or a size such as `20MB`',
 } as const;
 const throttle = { ...rate, default: '50MB' } as const;
 
@@ -34,7 +34,7 @@ const address = {
   type: 'string',
   pattern: '^(\\[[0-9a-fA-F:.]+\\]|[a-zA-Z0-9._-]+):[0-9]{1,5}$',
   maxLength: 300,
-  description: '`host:port` of its controller listener. Required only if the node is not a broker',
+  description: 'The `host:port` of the controller listener of the node. Required only if the node is not a broker',
 } as const;
 
 function bodyOf<const Properties extends object, const Required extends readonly string[]>(
@@ -57,7 +57,7 @@ export const balancing = bodyOf(
       minimum: 0,
       maximum: 30_000,
       default: 0,
-      description: 'How long to sample traffic. 0 ignores traffic',
+      description: 'How long to measure traffic before planning. With 0, traffic is not taken into account',
     },
   },
   [],
@@ -108,7 +108,7 @@ const move = { topic: topicName, partition, from: ids, to: ids } as const;
 const share = objectOf({ replicas: count, leads: count, bytes: count });
 const numberChange = { anyOf: [objectOf({ from: count, to: count }), { type: 'null' }] } as const;
 
-/** Lists that do not apply to an operation are omitted. */
+/** The plan of an operation. Lists that do not apply to the operation are omitted. */
 export const plan = {
   type: 'object',
   properties: {
@@ -140,7 +140,7 @@ export const operation = objectOf({
   state: { type: 'string', enum: ['running', 'stopping', 'done', 'stopped', 'failed'] },
   startedMs: count,
   moves: { ...count, description: 'The number of reassignments in the current plan' },
-  done: { ...count, description: 'How many of them are complete' },
+  done: { ...count, description: 'The number of completed reassignments in the current plan' },
   bytes: { ...count, description: 'Bytes that these reassignments must copy' },
   copiedBytes: count,
   steps: { type: 'array', items: text, description: 'The most recent steps, completed or pending' },
@@ -153,7 +153,8 @@ const moving = listOf({
   ...move,
   bytes: {
     ...countOrNull,
-    description: 'Bytes that the new replicas need. Null if the leader does not report its size',
+    description:
+      'The number of bytes that the new replicas must copy. Null if the leader does not report the partition size',
   },
   copied: countOrNull,
 });
@@ -161,13 +162,19 @@ export const moveList = objectOf({ moves: moving });
 export const cancellation = bodyOf({ topics: { ...patterns, description: 'Default: all' }, partition }, [], {});
 export const cancelled = objectOf({
   moves: moving,
-  spared: { ...moving, description: 'Not cancelled, because their partitions would lose a replica that is in sync' },
+  spared: {
+    ...moving,
+    description: 'Reassignments that were not cancelled, because cancelling them would remove an in-sync replica',
+  },
   changed,
 });
 
 export const election = bodyOf(
   {
-    topic: { ...pattern, description: 'Only this topic, or the topics of a pattern such as `orders*`' },
+    topic: {
+      ...pattern,
+      description: 'Limits the election to this topic, or to the topics that match a pattern such as `orders*`',
+    },
     partition: { ...partition, description: 'Only this partition of `topic`' },
     unclean: {
       type: 'boolean',
@@ -243,7 +250,7 @@ export const throttleSet = objectOf({
   bytesPerSecond: count,
   brokers: ids,
   topics: { type: 'array', items: topicName },
-  moves: { ...count, description: 'The number of ongoing reassignments that it applies to' },
+  moves: { ...count, description: 'The number of ongoing reassignments that the throttle applies to' },
   changed,
 });
 export const throttleRemoval = bodyOf(

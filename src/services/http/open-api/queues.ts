@@ -1,4 +1,4 @@
-/** Schemas of queues, which are share groups. */
+/** JSON Schemas for the queue API. A queue is a Kafka share group. */
 import {
   closedObject,
   listOf,
@@ -28,7 +28,7 @@ export const workerQuery = closedObject([], {
     type: 'string',
     maxLength: 4096,
     pattern: '^[a-zA-Z0-9._-]+(,[a-zA-Z0-9._-]+)*$',
-    description: 'The topics, separated by commas. Default: the topic with the name of the queue',
+    description: 'A comma-separated list of topics. Default: the topic that has the same name as the queue',
   },
   format: valueFormat,
 });
@@ -81,7 +81,7 @@ export const releaseDelayMs = {
 
 export const handlerError = {
   type: 'string',
-  description: 'Why the message failed. Its dead letter gets the first 1,000 characters',
+  description: 'Why processing failed. If the message is dead-lettered, the first 1,000 characters are stored with it',
 } as const;
 
 export const acknowledgement = requestBody(['receipts'], [{ receipts: ['1.hXm0a2V5c3RvcmUtZGVtbw'] }], {
@@ -130,13 +130,17 @@ export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'd
   deadLetterTopic: {
     type: 'string',
     maxLength: 249,
-    description: 'Must start with `dlq.`. Created if necessary. Empty for none',
+    description:
+      'The dead-letter topic, which is created if necessary. The name must start with `dlq.`, or be empty for no dead-letter topic',
   },
   isolation: { type: 'string', enum: ['read_uncommitted', 'read_committed'] },
 });
 
 const counts = {
-  waiting: { ...knownCount, description: 'Unfinished messages that no worker holds. Null if unknown' },
+  waiting: {
+    ...knownCount,
+    description: 'The number of unfinished messages that are not locked by any worker. Null if unknown',
+  },
   inFlight: { ...knownCount, description: 'Messages currently held by workers' },
   retrying: { ...knownCount, description: 'Waiting or in-flight messages with a failed delivery attempt' },
 } as const;
@@ -149,7 +153,7 @@ export const queueDetails = objectOf({
   attempts: { ...knownCount, description: 'Null if the user may not read the configs of the group' },
   lockMs: knownCount,
   deadLetterTopic: { type: ['string', 'null'] },
-  deadLetters: { ...knownCount, description: 'Dead letters that are neither retried nor discarded' },
+  deadLetters: { ...knownCount, description: 'The number of dead letters that have not been retried or discarded' },
   workers: listOf({
     member: { type: 'string', description: 'The member ID' },
     clientId: { type: 'string' },
@@ -169,7 +173,7 @@ export const queueDetails = objectOf({
       state: { type: 'string', enum: ['waiting', 'delayed', 'inFlight'] },
       dueMs: { ...knownCount, description: 'Milliseconds until the delay ends or the lock expires' },
     }),
-    description: 'The retrying messages with the most deliveries, at most 20',
+    description: 'Up to 20 of the messages being retried: those with the most delivery attempts',
   },
 });
 
@@ -177,12 +181,16 @@ const deadLetterId = { type: 'string', pattern: '^\\d{1,9}:\\d{1,15}$', examples
 
 export const deadLetterQuery = closedObject([], {
   limit: { type: 'integer', minimum: 1, maximum: 1000, default: 100 },
-  after: { ...deadLetterId, description: 'The `next` of the previous page' },
+  after: { ...deadLetterId, description: 'The `next` value returned with the previous page' },
   format: valueFormat,
 });
 
 export const deadLetterList = objectOf({
-  next: { type: ['string', 'null'], description: 'Null on the last page. Other pages can be short or empty' },
+  next: {
+    type: ['string', 'null'],
+    description:
+      'The cursor for the next page, or null on the last page. A page can be short or empty even if it is not the last',
+  },
   deadLetters: listOf({
     id: deadLetterId,
     error: { type: ['string', 'null'], description: 'The last error that a worker reported' },

@@ -59,7 +59,8 @@ export const startOffset = {
   // Clients send this back in the Last-Event-ID header, whose size is limited.
   maxLength: 12_288,
   pattern: '^(earliest|latest|[0-9]{1,16}|[0-9]{1,10}:[0-9]{1,16}(,[0-9]{1,10}:[0-9]{1,16})*)$',
-  description: 'earliest, latest, an offset if there is one partition, or partition:offset,…',
+  description:
+    'earliest, latest, a single offset (if there is only one partition), or comma-separated partition:offset pairs',
 } as const;
 
 export const isolation = {
@@ -183,7 +184,10 @@ export const plainMessage = objectOf({
   timestamp,
   key: bytes,
   value: bytes,
-  headers: { ...headersByKey, description: 'Values by key; a list if a key has several' },
+  headers: {
+    ...headersByKey,
+    description: 'Header values by key. The value is a list if the key occurs more than once',
+  },
 });
 
 export const message = {

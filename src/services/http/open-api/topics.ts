@@ -14,7 +14,7 @@ const summary = {
   offline: { type: 'integer', description: 'The number of partitions without a leader' },
   underReplicated: {
     type: 'integer',
-    description: 'The number of other partitions with replicas that are not in sync',
+    description: 'The number of partitions that have a leader but also have out-of-sync replicas',
   },
 } as const;
 const summaryNames = [
@@ -40,9 +40,21 @@ export const topicList = objectOf({
       type: 'object',
       properties: {
         ...summary,
-        messages: { ...size, description: 'With `sizes`: the offsets from `earliest` to `latest`, null if unknown' },
-        written: { ...size, description: 'With `sizes`: the sum of the latest offsets, null if unknown' },
-        bytes: { ...size, description: 'With `sizes`: the size on disk of one copy, null if unknown or not permitted' },
+        messages: {
+          ...size,
+          description:
+            'The number of offsets between `earliest` and `latest`, or null if unknown. Returned only with `sizes`',
+        },
+        written: {
+          ...size,
+          description:
+            'The sum of the latest offsets of all partitions, or null if unknown. Returned only with `sizes`',
+        },
+        bytes: {
+          ...size,
+          description:
+            'The size on disk of one replica of the topic, or null if unknown or the user is not authorized. Returned only with `sizes`',
+        },
       },
       required: summaryNames,
     },
@@ -53,11 +65,11 @@ const details = {
   ...summary,
   partitions: listOf({
     partition: { type: 'integer' },
-    leader: { type: 'integer', description: 'A broker ID, −1 for none' },
+    leader: { type: 'integer', description: 'The broker ID of the leader, or -1 if there is no leader' },
     replicas: { type: 'array', items: { type: 'integer' } },
     inSyncReplicas: { type: 'array', items: { type: 'integer' } },
-    earliest: { ...knownOffset, description: 'The first offset, null without a leader' },
-    latest: { ...knownOffset, description: 'The offset of the next message, null without a leader' },
+    earliest: { ...knownOffset, description: 'The first offset, or null if the partition has no leader' },
+    latest: { ...knownOffset, description: 'The offset of the next message, or null if the partition has no leader' },
   }),
   configs: {
     type: ['object', 'null'],
@@ -73,7 +85,10 @@ const tiers = {
     failure: { type: ['string', 'null'], description: 'Why uploads or deletions are failing, null if they are not' },
     partitions: listOf({
       partition: { type: 'integer' },
-      localStart: { ...knownOffset, description: "The first offset on the leader's disk, null without a leader" },
+      localStart: {
+        ...knownOffset,
+        description: "The first offset on the leader's disk, or null if the partition has no leader",
+      },
       remoteEnd: { ...knownOffset, description: 'The offset after the last message in remote storage, null for none' },
     }),
   }),
@@ -119,7 +134,7 @@ export const topicGrowth = requestBody(['partitions'], [{ partitions: 6 }], {
 
 export const messageDeletion = closedObject([], {
   partition: { ...partition, description: 'Only this partition' },
-  before: { ...offset, description: 'Only the messages of `partition` before this offset' },
+  before: { ...offset, description: 'Deletes only the messages in `partition` that precede this offset' },
 });
 
 export const deletedMessages = objectOf({ partitions: listOf({ partition, earliest: offset }) });

@@ -21,7 +21,10 @@ import { abortSignalOf } from '../server/lifecycle.ts';
 import { listAsJson } from '../sliced-json.ts';
 import { workerRoutes } from './worker-routes.ts';
 
-/** The estimated peak memory of a dead letter request: one bounded read of letters and their originals, plus a copy. */
+/**
+ * The estimated peak memory use of a dead-letter request: one size-limited read of dead letters and their original
+ * messages, plus a copy of that data.
+ */
 const DEAD_LETTER_BYTES = 16 * 1024 * 1024;
 
 interface QueueRoute {
@@ -31,7 +34,10 @@ interface QueueRoute {
 export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
   workerRoutes(app, context);
 
-  /** Reserves at most a quarter of the limit, so that a low limit does not refuse every request. */
+  /**
+   * Reserves at most a quarter of `http.max.in.flight.bytes`, so that a low limit does not cause every request to be
+   * rejected.
+   */
   const reserveMemory = (request: FastifyRequest): void => {
     if (
       context.admitted(request).grow(Math.min(DEAD_LETTER_BYTES, Math.floor(context.config.httpMaxInFlightBytes / 4)))
@@ -57,7 +63,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     '/queues/:queue/settings',
     documented({
       operationId: 'configureQueue',
-      summary: 'Change settings of a queue, which need not exist yet',
+      summary: 'Change the settings of a queue, even if the queue does not exist yet',
       description: 'Settings are share group configs, so they apply to workers in every language.',
       params: queueParams,
       body: queueSettings,
@@ -75,7 +81,7 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
     '/queues/:queue/dead-letters',
     documented({
       operationId: 'listDeadLetters',
-      summary: 'List the dead letters that are neither retried nor discarded',
+      summary: 'List the dead letters that have not been retried or discarded',
       params: queueParams,
       querystring: deadLetterQuery,
       response: { 200: { description: 'The original messages, oldest first in each partition', ...deadLetterList } },
@@ -99,11 +105,13 @@ export function queueRoutes(app: FastifyInstance, context: HttpContext): void {
       `/queues/:queue/dead-letters/${action}`,
       documented({
         operationId: `${action}DeadLetters`,
-        summary: action === 'retry' ? 'Deliver dead letters again, only to this queue' : 'Discard dead letters',
-        description: 'Each dead letter is resolved once, so the request is safe to repeat.',
+        summary: action === 'retry' ? 'Redeliver dead letters to this queue only' : 'Discard dead letters',
+        description: 'A dead letter can be retried or discarded only once, so the request is safe to repeat.',
         params: queueParams,
         body: deadLetterSelection,
-        response: { 200: { description: 'How many were resolved', ...resolvedCount } },
+        response: {
+          200: { description: 'The number of dead letters that were retried or discarded', ...resolvedCount },
+        },
       }),
       async (request, reply): Promise<FromSchema<typeof resolvedCount>> => {
         const { ids, all = false } = request.body;

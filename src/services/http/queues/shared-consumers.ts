@@ -11,8 +11,8 @@ import type { Admitted } from '../server/admission.ts';
 /** A consumer with no requests or locks leaves its group after this time. Until then, it keeps its assignment. */
 const IDLE_MS = 10_000;
 /**
- * The maximum number of consumers across all clients. A client may add one only if it holds fewer than the number of
- * free slots.
+ * The maximum number of consumers across all clients. For fairness, a client may create another consumer only if it
+ * owns fewer consumers than there are free slots.
  */
 const MAX_CONSUMERS = 1000;
 /** Estimated ratio of JSON size to record size, allowing for property names and base64 overhead. */
@@ -27,7 +27,7 @@ export interface Subscription {
 export interface Caller {
   readonly user: string;
   readonly address: string;
-  /** The client whose consumer limit applies. */
+  /** The client whose consumer limit a new consumer counts towards. */
   readonly holder: string;
   /** The request's share of `http.max.in.flight.bytes`. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
@@ -41,13 +41,13 @@ interface Kept {
   /** The number of in-flight requests and held locks. */
   uses: number;
   idle: Timer | undefined;
-  /** The size of the last response, if memory could not be reserved for it. */
+  /** The size of the last response if it was dropped because no memory could be reserved for it. */
   neededBytes: number;
 }
 
 /**
- * The share consumers behind `receive`. Requests from the same user and address reuse a consumer, so no session is
- * needed.
+ * The share consumers that serve `receive` requests. Requests from the same user and address reuse a consumer, so HTTP
+ * clients do not need a session.
  */
 export class SharedConsumers {
   readonly #clock: Clock;

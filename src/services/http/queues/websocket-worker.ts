@@ -18,7 +18,7 @@ import { endWith, MAX_PERMITS, send } from '../websocket/wire.ts';
 import { Receipts } from './receipts.ts';
 import type { Subscription } from './shared-consumers.ts';
 
-/** The maximum number of messages per fetch, regardless of the worker's permits. */
+/** The maximum number of messages per fetch, even if the worker has granted permits for more. */
 const MAX_MESSAGES_PER_FETCH = 500;
 /** Backpressure: stop reading frames while this many responses are pending. */
 const MAX_PENDING_RESPONSES = 1000;
@@ -47,7 +47,7 @@ const readFrame = frameReader<WorkerFrame>({
 });
 
 export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
-  /** Must already be paused. */
+  /** The caller must pause the socket before passing it in. */
   readonly socket: WebSocket;
   readonly client: LocalClient;
   readonly subscription: Subscription;
@@ -101,7 +101,8 @@ export class WebSocketWorker {
           sent = send(socket, await converted(messageText, { before, message: each.message, format }, executor));
         };
         await mapInSlices(deliveries, deliver, scheduler);
-        // Frames are sent in order, so awaiting the last one pauses fetching if the client stops reading.
+        // Frames are sent in order, so waiting for the last one provides backpressure: fetching pauses if the client
+        // stops reading.
         await sent;
       }
     } finally {

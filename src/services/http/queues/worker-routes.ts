@@ -103,7 +103,10 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   );
 
   const results = {
-    200: { description: 'A result for each receipt, unless all failed', ...receiptResults },
+    200: {
+      description: 'One result per receipt. If every receipt fails, an error is returned instead',
+      ...receiptResults,
+    },
     ...failures,
   };
 
@@ -186,8 +189,8 @@ function callerOf(request: FastifyRequest, context: HttpContext): Caller {
 }
 
 /**
- * Rejects with UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED up front, since a consumer would just wait for
- * a missing topic.
+ * Checks the queue's topics up front, because a consumer would silently wait for a missing topic. Rejects with
+ * UNKNOWN_TOPIC_OR_PARTITION or TOPIC_AUTHORIZATION_FAILED.
  * @param named the `topic` query parameter
  */
 async function subscriptionOf(

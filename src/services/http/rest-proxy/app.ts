@@ -12,7 +12,7 @@ import { recordRoutes } from './v3/records.ts';
 import { restV3Error } from './v3/rest-error.ts';
 import { topicRoutes } from './v3/topics.ts';
 
-/** The app does not listen on a port; dispatch requests to it with `routing`. */
+/** Creates the REST Proxy app. It does not listen on a port; pass requests to its `routing` method instead. */
 export async function restProxyApp(options: BaseAppOptions): Promise<FastifyInstance> {
   const app = newApp({ ...options, https: null });
   addRules(app, options);

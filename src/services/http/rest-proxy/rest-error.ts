@@ -5,7 +5,7 @@ import { EncodeError } from '../../../../protocol/wire/decode-error.ts';
 import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { RETRY_AFTER_S } from '../problem.ts';
 
-/** `errorCode` is an HTTP status code, optionally followed by two more digits. */
+/** A REST Proxy error. Its `errorCode` is an HTTP status code, optionally followed by two more digits, as in 40401. */
 export class RestError extends Error {
   override readonly name = 'RestError';
   readonly errorCode: number;

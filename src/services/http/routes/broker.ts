@@ -30,7 +30,7 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
     '/broker',
     documented({
       operationId: 'describeBroker',
-      summary: 'This broker with its addresses and disks',
+      summary: 'Describe this broker, including its addresses and disks',
       description: 'Needs DESCRIBE on the cluster if ACLs are enforced.',
       response: { 200: { description: 'The broker that handled the request', ...brokerSchema } },
     }),

@@ -25,7 +25,7 @@ const POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** Files are read on demand and cached by the browser. */
+/** The console's files are read from disk on demand. The server does not cache them, but the browser does. */
 export function consoleRoutes(app: FastifyInstance, { config: { httpConsole } }: HttpContext): void {
   if (httpConsole === 'off') return;
 

@@ -53,7 +53,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     '/groups/:group',
     documented({
       operationId: 'describeGroup',
-      summary: 'A group with its members and offsets',
+      summary: 'Describe a group, including its members and offsets',
       params: groupParams,
       querystring: groupDetailsQuery,
       response: { 200: { description: 'The group', ...groupDetails } },
@@ -93,7 +93,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       params: groupParams,
       querystring: groupQuery,
       body: offsetReset,
-      response: { 200: { description: 'The offsets before and after', ...movedOffsets } },
+      response: { 200: { description: 'The old and new offset of each partition', ...movedOffsets } },
     }),
     async (request): Promise<FromSchema<typeof movedOffsets>> => {
       const { to, topic, partition, preview = false } = request.body;

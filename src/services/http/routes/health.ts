@@ -4,7 +4,7 @@ import type { NodeFacade } from '../../../broker/node/facade.ts';
 import type { HttpContext } from '../context.ts';
 import { failures } from '../open-api/schemas.ts';
 
-/** Probes require no authentication; `Authentication` exempts them. */
+/** An empty OpenAPI security requirement: health probes are exempt from authentication (see `Authentication`). */
 const NOBODY = [] as const;
 
 function statusSchema(description: string) {

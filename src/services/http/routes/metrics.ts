@@ -13,7 +13,9 @@ export interface MetricsRouteOptions {
   readonly http: HttpMetrics;
 }
 
-/** Requires Describe on the cluster. Concurrent scrapes share one result. */
+/**
+ * Registers the Prometheus metrics route, which requires Describe on the cluster. Concurrent scrapes share one result.
+ */
 export function metricsRoutes(app: FastifyInstance, context: HttpContext, { broker, http }: MetricsRouteOptions): void {
   let inFlight: Promise<Buffer> | undefined;
   const slices = context.scheduler.slices();

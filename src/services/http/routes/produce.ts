@@ -34,8 +34,8 @@ export function produceRoutes(app: FastifyInstance, context: HttpContext): void 
       operationId: 'produce',
       summary: 'Append records to a topic',
       description:
-        'One record, or several as `records`. The response has one entry for each record, in the same order: 200 ' +
-        'if all were written, 207 if some were (the others have an error), and a problem if none was.',
+        'Send one record, or several in `records`. The response has one entry per record, in the same order. The status is 200 ' +
+        'if all records were written, or 207 if only some were (the other entries contain an error). If none were written, the response is an error.',
       body: bodySchema(context.config.httpProduceMaxRecords),
       headers: idempotencyHeaders,
       response: {

@@ -51,8 +51,8 @@ const MAX_MESSAGES_PER_READ = 1000;
 /** Event IDs can be much larger than the messages, so output is written in chunks of this size. */
 const PIECE_CHARS = 65_536;
 /**
- * The reconnect delay for browsers rejected by a limit. Delays are staggered so that browsers do not all reconnect
- * together.
+ * The base reconnect delay for a browser whose stream was rejected because of a limit. Delays are staggered so that
+ * browsers do not all reconnect at once.
  */
 const RETRY_MS = 1000;
 const RETRY_STEP_MS = 125;
@@ -79,8 +79,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: 'streamTopic',
         summary: 'The messages of a topic as server-sent events',
         description:
-          'Each event’s data is a message, and its ID is the next offsets. Last-Event-ID resumes after that event. Without messages, ' +
-          'a comment is sent every `http.stream.heartbeat.ms`. If the stream fails, it sends an event named error with a problem, and ends.',
+          'The data of each event is a message, and the event ID contains the next offsets to read. Send that ID as Last-Event-ID to resume after the event. While there are no messages, ' +
+          'a comment is sent every `http.stream.heartbeat.ms`. If the stream fails, it sends an `error` event with problem details, and ends.',
         params: topicParams,
         querystring,
         response: {
@@ -119,7 +119,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
           ? converted(messageText, { message, format }, context.executor)
           : null;
       refuseTooMany(reader);
-      // Errors before the first event are returned as a problem response.
+      // Do the first read before sending the headers, so that a failure can still be returned as a normal error
+      // response.
       let messages = await read(0);
 
       reply.hijack();

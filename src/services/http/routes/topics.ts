@@ -160,7 +160,7 @@ function configsOf(client: LocalClient, name: string) {
 
 /** Topic totals. A field is null if any partition has no leader or the user is not authorized. */
 interface TopicSize {
-  /** Latest minus earliest offset. Compacted topics contain fewer messages than this. */
+  /** The latest offset minus the earliest offset. A compacted topic can contain fewer messages than this. */
   readonly messages: number | null;
   /** The sum of the latest offsets, which only grows. */
   readonly written: number | null;

@@ -44,7 +44,7 @@ export function transactionRoutes(app: FastifyInstance, context: HttpContext): v
       summary: 'Append records to several topics atomically',
       description:
         'Also commits the group offsets in `consumed`, if any. The response has the offset of each record, in the same ' +
-        'order. If anything fails, the response is a problem, and consumers see none of the records.',
+        'order. If anything fails, the response is an error, and consumers see none of the records.',
       body: bodySchema(maxItems),
       headers: idempotencyHeaders,
       response: { 200: { description: 'The transaction is committed', ...writtenOffsets } },
@@ -90,18 +90,19 @@ function bodySchema(maxItems: number) {
       consumed: {
         type: 'array',
         maxItems,
-        description: 'The group offsets to commit: `next` of `/consume`, with `group` and `topic`',
+        description:
+          'The group offsets to commit. Each entry is the `next` object from a `/consume` response, plus `group` and `topic`',
         items: closedObject(['group', 'topic', 'offset'], {
           group: groupId,
           topic: topicName,
           partition,
           offset: {
-            description: 'The offset in `partition`, or partition:offset,…',
+            description: 'Either an offset in `partition`, or comma-separated partition:offset pairs',
             anyOf: [offset, { type: 'string' }],
           },
           member: {
             description:
-              'From the latest `assigned` frame of a WebSocket in this group. If another member now owns the partitions, the transaction fails',
+              'The member token from the latest `assigned` frame of a WebSocket consumer in this group. If another member now owns the partitions, the transaction fails',
             type: 'string',
           },
         }),
@@ -122,8 +123,8 @@ function bodySchema(maxItems: number) {
 }
 
 /**
- * Fails fast on a missing topic, which the transaction would wait for until it times out. All other errors are left to
- * the transaction to retry or report.
+ * Fails fast if a topic is missing, because the transaction would otherwise wait for that topic until it timed out.
+ * Other errors are ignored here; the transaction retries or reports them.
  */
 async function refuseMissingTopics(client: LocalClient, records: readonly { readonly topic: string }[]): Promise<void> {
   try {

@@ -27,7 +27,7 @@ const JSON_TEXT = 'samsa.json.v1';
 /** Options missing from the `ws` type definitions. `closeTimeout` limits the close handshake, in milliseconds. */
 const UNTYPED_OPTIONS = { closeTimeout: 2000 };
 
-/** Must be called before routes are registered. */
+/** Enables WebSocket support on the app. Must be called before any routes are registered. */
 export async function acceptWebSockets(app: FastifyInstance, { config }: HttpContext): Promise<void> {
   await app.register(websocket, {
     options: {
@@ -87,7 +87,8 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
         }
         const reader = await TopicReader.open({ client: context.clientOf(request), clock }, topic, query.offset, query);
         const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
-        // Send the initial position, so that a client that reconnects before its first message misses nothing.
+        // Send the starting offsets right away, so that a client that reconnects before it has received a message does
+        // not miss any.
         void consumer.send(wire.assigned(reader.offsets));
         consumer.assign(reader);
         socket.resume();
@@ -104,19 +105,19 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
 const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
 
 /**
- * Separates WebSocket upgrades from other upgrades, which should be ignored (RFC 9110, 7.8). Once there is an `upgrade`
- * listener, Node bypasses normal handling for every request with an `Upgrade` header. Since Node 24.9,
- * `shouldUpgradeCallback` prevents that; on earlier versions, the request is reparsed without the header.
- *
- * Returns the server that WebSocket libraries should listen on instead of `server`.
+ * Separates WebSocket upgrade requests from other upgrade requests, which are served as plain HTTP (RFC 9110, 7.8).
+ * Once a server has an `upgrade` listener, Node bypasses normal handling for every request with an `Upgrade` header.
+ * Since Node 24.9, `shouldUpgradeCallback` prevents that; on earlier versions, the request is parsed again without the
+ * header. Returns a server to which WebSocket libraries should attach instead of `server`.
  */
 function webSocketUpgrades(server: Server): Server {
   const upgrades = createServer();
   Object.assign(server, { shouldUpgradeCallback: isWebSocket });
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     if (isWebSocket(request)) {
-      // Close the socket if the upgrade is pipelined behind an unfinished response, since the WebSocket library would
-      // ignore it and no timeout applies. Also close it during shutdown, when there is no listener.
+      // Close the socket if the upgrade request is pipelined behind an unfinished response: the WebSocket library would
+      // ignore the request, and no timeout would close the connection. Also close it during shutdown, when the
+      // `upgrade` listener has been removed.
       if (hasUnfinishedResponse(socket) || !upgrades.emit('upgrade', request, socket, head)) socket.destroy();
       return;
     }

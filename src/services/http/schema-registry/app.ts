@@ -30,13 +30,13 @@ const CODES: RestCodes = {
   },
 };
 
-/** The app does not listen on a port; dispatch requests to it with `routing`. */
+/** Creates the schema registry app. It does not listen on a port; pass requests to its `routing` method instead. */
 export async function schemaRegistryApp(options: BaseAppOptions): Promise<FastifyInstance> {
   const { context } = options;
   const app = newApp({ ...options, https: null });
   addRules(app, options);
-  // Accept any content type: registry clients vary, and curl defaults to form encoding. `Origins` rejects cross-origin
-  // requests that need no preflight.
+  // Accept any content type, because registry clients use various ones and curl defaults to form encoding. This is safe
+  // because `Origins` rejects cross-origin requests that browsers send without a CORS preflight.
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', { parseAs: 'buffer' }, jsonParser(context.scheduler));
   const registry = await context.schemaRegistry();
@@ -64,11 +64,12 @@ export async function schemaRegistryApp(options: BaseAppOptions): Promise<Fastif
 function toError(failure: unknown): RestError {
   if (failure instanceof RegistryError) return new RestError(failure.errorCode, failure.message, { cause: failure });
   const error = toRestError(failure, CODES);
-  // The REST Proxy's codes for Kafka errors have a different meaning in the registry API.
+  // Error code 50003 means "retriable Kafka error" in the REST Proxy but has another meaning in the registry API, so
+  // use 50001 instead.
   return error.errorCode === 50_003 ? new RestError(50_001, error.message, { cause: failure }) : error;
 }
 
-/** `/config` and `/mode`, for a context or a subject. */
+/** Registers the `/config` and `/mode` routes, which apply to either a schema context or a subject. */
 function settingRoutes(routes: Routes): void {
   for (const path of ['', '/:subject']) {
     routes.add(`GET /config${path}`, async (call) =>

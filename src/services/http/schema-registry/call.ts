@@ -184,7 +184,7 @@ export class Call {
       references: (list ?? []).map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
       metadata: checkedMetadata(body.metadata ?? undefined),
       ruleSet: checkedRuleSet(body.ruleSet ?? undefined),
-      // Clients send -1 or 0 for no ID.
+      // Clients send -1 or 0 to indicate that they are not specifying an ID.
       id: id > 0 ? id : undefined,
       guid: id > 0 && body.guid !== '' ? given('guid', isGuid, 'a UUID')?.toLowerCase() : undefined,
       version: version > 0 || version === LATEST ? version : undefined,

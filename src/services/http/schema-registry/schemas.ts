@@ -34,7 +34,10 @@ export function schemaRoutes(routes: Routes): void {
   routes.add('DELETE /contexts/:context', (call) => call.change((state) => deleteContext(state, call.context)));
 }
 
-/** Unlike `/subjects`, lists only the default context unless the prefix selects other contexts. */
+/**
+ * Lists schemas. Unlike `/subjects`, this covers only the default context, unless the subject prefix selects other
+ * contexts.
+ */
 async function listSchemas(call: Call) {
   const state = await call.read();
   const prefix = prefixOf(call, '');
@@ -61,8 +64,8 @@ function found(call: Call, state: RegistryState): SchemaVersion[] {
 }
 
 async function schemaOf(call: Call) {
-  // A schema ID never changes its meaning, so stale state is acceptable. This keeps consumers working while `_schemas`
-  // has no leader.
+  // A schema ID always refers to the same schema, so stale state is acceptable. This keeps consumers working while the
+  // `_schemas` topic has no leader.
   const state = await call.read((older) => matching(call, older).length > 0);
   const all = found(call, state);
   const subject = call.query('subject');

@@ -70,7 +70,10 @@ function subjectsOf(call: Call, state: RegistryState): string[] {
   return state.subjects().filter(prefixMatcher(prefixOf(call, ':*:')));
 }
 
-/** @param fallback used if the request has neither a prefix nor a context */
+/**
+ * Returns the subject prefix that the request filters by.
+ * @param fallback the prefix to use if the request specifies neither a prefix nor a context
+ */
 export function prefixOf(call: Call, fallback: string): string {
   return call.qualified(call.query('subjectPrefix') ?? (call.hasContext ? '' : fallback));
 }

@@ -4,7 +4,7 @@ import { type Content, type Scalar, SearchedMessage } from './searched-message.t
 import { parseTerms, type Term, type Wanted } from './terms.ts';
 
 const MAX_TERMS = 20;
-/** Limits the regular expressions per search, since each needs a cache of several megabytes. */
+/** The maximum number of regular expressions per search. Each one needs a cache of several megabytes. */
 const MAX_PATTERNS = 4;
 const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 
@@ -47,13 +47,14 @@ function termsOf(search: string): Term[] {
 }
 
 /**
- * A substring that every matching batch must contain. Limited to ASCII letters and digits, because JSON may escape
- * other characters.
+ * Returns a substring that must occur in every batch that matches the term. It contains only ASCII letters and digits,
+ * because other characters may be escaped in JSON.
  */
 function clueOf({ isExcluded, field, wanted }: Term): string {
   if (isExcluded || wanted.kind !== 'text') return '';
   const text = wanted.text.toLowerCase();
-  // These values may not appear literally: `null` matches a missing key, and a number has several notations.
+  // These values can match without appearing literally in the batch: `null` matches a missing key, and the same number
+  // can be written in several ways.
   if (field !== undefined && (text === 'null' || isNumber(text))) return '';
   return text.split(/[^a-z0-9]+/).reduce((longest, run) => (run.length > longest.length ? run : longest));
 }
@@ -73,7 +74,8 @@ function testOf({ field, wanted, written }: Term): Test {
     return (message) => message.lowerTexts.some((each) => each.includes(text));
   }
   const testFor = scalarTest(wanted);
-  // Also match the term literally: `urn:order:7` and `https://…` are not fields, and messages need not be JSON.
+  // Also match the whole term as plain text, because terms such as `urn:order:7` and `https://…` only look like field
+  // filters, and messages are not always JSON.
   const literal = written.toLowerCase();
   return (message) => {
     const isWanted = testFor(message);

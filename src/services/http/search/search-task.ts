@@ -1,4 +1,7 @@
-/** The part of a search that runs in the sandbox: its cost depends on the client's terms and on the messages (ADR 0076). */
+/**
+ * The matching step of a search. It runs in the sandbox, because clients control its cost through their search terms
+ * and messages (ADR 0076).
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { SystemClock } from '../../../common/platform/clock.ts';
 import type { Task } from '../../../common/platform/workers/sandbox.ts';

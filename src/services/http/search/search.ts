@@ -11,10 +11,16 @@ import { batchFilterOf } from './filter.ts';
 import { matchMessages } from './search-task.ts';
 import { type Content, contentOf } from './searched-message.ts';
 
-/** Scan limits per request. The client resumes from `next`. */
+/**
+ * The maximum time and number of bytes that one request may scan. The client continues the search from the `next`
+ * position in the response.
+ */
 const MAX_MS = 500;
 const MAX_BYTES = 64 * 1024 * 1024;
-/** The time budget of one task, after which other tasks can run and the request may complete. */
+/**
+ * The time budget of one sandbox task. Between tasks, other clients' tasks can run and the request can return its
+ * response.
+ */
 const TASK_MS = 100;
 /** A task cannot yield in the middle of a message, so it fails if it runs for longer than this. */
 const TASK_TIMEOUT_MS = 10_000;
@@ -64,7 +70,8 @@ export async function search(
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
-    // The reader keeps fetching until it has messages, so stop filtering once the budget is exhausted.
+    // The reader keeps fetching until it has a message to return, so once the budget is exhausted, accept every batch
+    // to make the read end.
     return isOver() || mayBeIn(batches);
   };
   do {
@@ -88,7 +95,7 @@ export async function search(
   return { messages: found, searched: searched + reader.leftOut };
 }
 
-/** The contents of as many leading messages as fit in one task. */
+/** Returns the contents of the first messages in the list, stopping at the `TASK_STRINGS` limit for one task. */
 function firstContents(messages: readonly ConsumedMessage[]): Content[] {
   const contents: Content[] = [];
   for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {

@@ -33,7 +33,7 @@ export class SearchedMessage {
     if (this.#texts !== undefined) return this.#texts;
     const [key, value, ...headers] = this.#content;
     this.#texts = [...[value, key].filter((each) => each !== null), ...headers.map((each) => each ?? '')];
-    // Many JSON serializers escape all non-ASCII characters.
+    // Also search the unescaped text, because many JSON serializers escape all non-ASCII characters.
     for (const text of this.#texts.filter(hasEscapes)) this.#texts.push(text.replace(ESCAPE, letterOf));
     return this.#texts;
   }
@@ -69,7 +69,7 @@ function letterOf(_escape: string, code: string): string {
   return String.fromCharCode(Number.parseInt(code, 16));
 }
 
-/** Undefined unless the text is a JSON object or array. */
+/** Parses the text if it is a JSON object or array. Otherwise returns undefined. */
 function jsonOf(text: string | null): unknown {
   if (text === null || text.length > MAX_JSON_LENGTH) return undefined;
   if (!/^\s*[[{]/.test(text)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * The search query language (docs/http.md). The console uses it to highlight matches, so this module must import
- * nothing.
+ * The search query language (docs/http.md). The web console also uses it to highlight matches, so this module must not
+ * import any other module.
  */
 
 export type Wanted =
@@ -11,7 +11,7 @@ export type Wanted =
 export interface Term {
   /** Whether the term is negated, so that matching messages are excluded. */
   readonly isExcluded: boolean;
-  /** A dotted path. Undefined to match the whole message. */
+  /** The dotted path of the field to search, or undefined to search the whole message. */
   readonly field: string | undefined;
   readonly wanted: Wanted;
   /** The term as it was written, without a leading minus. */

@@ -12,13 +12,13 @@ import { FairPool } from '../../../common/collections/fair-pool.ts';
 const SMALL_BODY_BYTES = 4096;
 
 export interface AdmissionLimits {
-  /** `http.max.in.flight.requests` */
+  /** The maximum number of in-flight requests (`http.max.in.flight.requests`). */
   readonly requests: number;
-  /** `http.max.in.flight.bytes` */
+  /** The maximum total size of in-flight request and response bodies (`http.max.in.flight.bytes`). */
   readonly bytes: number;
 }
 
-/** One request's share of the limits. Releasing it is idempotent. */
+/** The capacity that one request has reserved under the in-flight limits. Releasing it more than once has no effect. */
 export interface Admitted {
   /** Reserves more bytes. Returns false and reserves nothing if there is not enough capacity. */
   grow(bytes: number): boolean;
@@ -26,7 +26,7 @@ export interface Admitted {
   shrink(bytes: number): void;
   /** Marks the request as long-lived, releasing its request slot and bytes. It can still call `grow`. */
   last(): void;
-  /** Keeps the share until `work` has resolved. */
+  /** Keeps the reservation until `work` has resolved, even if the request ends earlier. */
   keepFor(work: Promise<void>): void;
   release(): void;
 }
@@ -108,6 +108,6 @@ function limitReached(unit: keyof AdmissionLimits, pool: FairPool, client: strin
   const use = `${pool.used} are in use, ${pool.heldBy(client)} of them by ${client}`;
   return new KafkaError(
     'BROKER_NOT_AVAILABLE',
-    `http.max.in.flight.${unit} of ${pool.capacity} (or the client's share of it) is reached: ${use}`,
+    `reached the limit http.max.in.flight.${unit}=${pool.capacity} (or this client's share of it): ${use}`,
   );
 }

@@ -59,7 +59,7 @@ export async function httpApp(options: AppOptions): Promise<FastifyInstance> {
   }
   const isResponding = watchPipelined(app.server, context.scheduler);
   if (options.isOnlyRegistry) return app;
-  // Register this first: its hook closes the connection if a later hook rejects the WebSocket.
+  // Register WebSocket support first, because its hook must close the connection if a later hook rejects the upgrade.
   await acceptWebSockets(app, context);
   addRules(app, base);
   const describeApi = openApi(app, config);
@@ -98,7 +98,9 @@ function adminApis(app: FastifyInstance, context: HttpContext, brokerOptions: Br
   quotaRoutes(app, context);
 }
 
-/** Handles input that is invalid HTTP, too long or too slow: sends a problem response and closes the connection. */
+/**
+ * Handles a request that is malformed, too long or sent too slowly: sends an error response and closes the connection.
+ */
 const refuseBytes: BaseAppOptions['refuse'] = (failure, socket) => {
   if (failure.code === 'ECONNRESET' || !socket.writable) return;
   const status = STATUS_OF_FAILURE[failure.code ?? ''] ?? 400;
@@ -126,8 +128,8 @@ interface OtherApp {
 
 const OF_REST_PROXY = /^\/(v3|consumers|brokers|topics\/[^/?]+\/partitions)([/?]|$)/;
 /**
- * Requests that both APIs serve. They go to the REST Proxy only if they use its media types, and otherwise to the
- * native API.
+ * Matches requests that are valid in both the native API and the REST Proxy API. They are routed to the REST Proxy only
+ * if they use its media types.
  */
 const COMMON_REQUESTS = /^(GET \/topics|(GET|POST) \/topics\/[^/?]+)(\?|$)/;
 const OF_SCHEMA_REGISTRY = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1\/metadata)([/?]|$)/;
@@ -166,7 +168,8 @@ function serveOtherApp(app: FastifyInstance, options: BaseAppOptions, { name, wa
     loading ??= load(options);
     loading.then(
       (other) => {
-        // The app's hooks wait for the connection's close event, which they would miss if it has already closed.
+        // Skip the request if the connection has already closed, because the app's hooks would wait forever for its
+        // close event.
         if (!request.socket.destroyed) other.routing(request, response);
       },
       (err) => {

@@ -1,7 +1,8 @@
 /**
- * Authenticates the broker's users by password or bearer token. Uncached credentials are verified off the event loop,
- * before admission control, and failures are delayed as on the Kafka listeners. A network with too many pending logins
- * is rejected without a credential check (ADR 0079).
+ * Authenticates the broker's users by password or bearer token. Credentials that are not cached are verified off the
+ * event loop, before admission control. Failure responses are delayed, as on the Kafka listeners. If too many logins
+ * from one client network are pending, further attempts from it are rejected without checking the credentials (ADR
+ * 0079).
  */
 
 import type { FastifyReply, FastifyRequest, onRequestHookHandler } from 'fastify';
@@ -38,8 +39,8 @@ const PROBED: ReadonlySet<string | undefined> = new Set(['/health', '/ready']);
 /** A scheme and its credentials (RFC 9110, `token68`). */
 const AUTHORIZATION = /^(\w+) +([-\w.~+/]+=*) *$/;
 /**
- * The maximum number of logins being verified or delayed at once. A network with no pending logins is always allowed
- * one.
+ * The maximum number of pending logins, meaning logins that are being verified or whose failure response is being
+ * delayed. A client network with no pending logins may always start one.
  */
 const MAX_PENDING_LOGINS = 512;
 
@@ -65,7 +66,7 @@ export class Authentication {
   readonly #https: AuthenticationOptions['https'];
   readonly #clock: Clock;
   readonly #logger: Logger;
-  /** `connection.failed.authentication.delay.ms` */
+  /** How long to delay the response to a failed login (`connection.failed.authentication.delay.ms`). */
   readonly #failureDelayMs: number;
   readonly #known = new WeakMap<FastifyRequest, Login>();
   /** Pending logins by network. A failed login stays pending for the whole delay, even if the client disconnects. */
@@ -131,14 +132,14 @@ export class Authentication {
       return done();
     }
     this.#verify(logins, given, request, reply).then(() => {
-      // Later hooks wait for the connection's close event, which they would miss if it has already closed.
+      // Stop here if the connection has already closed, because later hooks would wait forever for its close event.
       if (!request.socket.destroyed) done();
     }, done);
   };
 
   /**
-   * Whether the login limit allows a credential check. The result must not depend on the credentials' validity, or an
-   * attacker could test guesses without delay.
+   * Whether the limit on pending logins allows these credentials to be checked. The result must not depend on whether
+   * they are valid; otherwise an attacker could test passwords without incurring the failure delay.
    */
   #mayCheck(credentials: string, socket: FastifyRequest['socket']): boolean {
     if (this.#pendingLogins.used === 0) return true;

@@ -29,12 +29,12 @@ export interface BaseAppOptions {
 
 /** An idle connection is closed after this time. */
 const KEEP_ALIVE_MS = 72_000;
-/** Longer path parameters cannot be topic names. */
+/** The maximum length of a path parameter, which is enough for any valid topic name. */
 const MAX_PARAM_BYTES = 512;
 /** The format of client-supplied request IDs. Requests without a valid ID get a generated one. */
 const REQUEST_ID = /^[\w.:/+=@-]{1,128}$/;
 
-/** This host's names according to the configuration. */
+/** Returns the host names that the configuration uses for this machine. */
 function ownNames(config: HttpContext['config']): string[] {
   const addresses = [...config.httpListeners, ...config.schemaRegistryListeners, ...config.advertisedListeners];
   return [...config.httpAllowedHosts, ...addresses.map(({ host }) => host)];
@@ -86,8 +86,8 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
   const { config, logger, origins } = context;
   app.addHook('onRequest', (request, reply, done) => {
     reply.header('x-request-id', request.id);
-    // If the connection has been unauthenticated for too long, close it after this response. A timer could close it
-    // just as a health probe arrives.
+    // If the connection has been unauthenticated for too long, close it after this response. Closing it from a timer
+    // instead could interrupt a health probe that is just arriving.
     if (config.httpAuthentication !== null && slots.isOverdue(request.socket)) reply.header('connection', 'close');
     if (!context.stopping.aborted) return done();
     reply.header('connection', 'close');
@@ -188,8 +188,8 @@ function refuseOtherMethods(app: FastifyInstance): void {
 }
 
 /**
- * Rejects an invalid path. Fastify runs no hooks in this case, so a rejected WebSocket's connection must be closed
- * here.
+ * Rejects a request with an invalid URL path. Fastify runs no hooks in this case, so if the request was a WebSocket
+ * upgrade, its connection must be closed here.
  */
 function refusePath(failure: Error, { headers, socket }: FastifyRequest, reply: FastifyReply): void {
   if (headers.upgrade !== undefined) reply.raw.once('finish', () => socket.destroySoon());
@@ -240,12 +240,12 @@ declare module 'fastify' {
   }
 }
 
-/** The timeout for the request headers, and separately for the body. */
+/** The time allowed for receiving the request headers. The same time is then allowed for the body. */
 const TIMEOUT_MS = 30_000;
 
 /**
- * Calls `onLate` for each request whose body times out. Node's own timeout applies to all routes and would interrupt
- * streams that clients keep open.
+ * Calls `onLate` for each request whose body does not arrive in time. Node's own request timeout is not used, because
+ * it applies to all routes and would interrupt request streams that clients keep open.
  */
 function watchBodies(app: FastifyInstance, clock: Clock, onLate: (socket: FastifyRequest['socket']) => void) {
   app.server.requestTimeout = 0;

@@ -87,7 +87,8 @@ export class ConnectionSlots {
     };
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
-      // A connection is emitted twice if it requested an unsupported upgrade (`routes/websocket.ts`).
+      // The server emits 'connection' a second time for a socket that requested an unsupported upgrade (see
+      // `routes/websocket.ts`).
       if (this.#slots.has(socket)) return serve(socket);
       socket.on('error', () => socket.destroy());
       if (socket.remoteAddress === undefined) return void socket.destroy();
@@ -150,7 +151,7 @@ export class ConnectionSlots {
     return slot?.isAuthenticated === false && this.#clock.monotonic() - slot.openedMs >= UNAUTHENTICATED_TIMEOUT_MS;
   }
 
-  /** Closes connections that are delayed by a rate limit. */
+  /** Closes the connections that are still waiting to be admitted because of a connection rate limit. */
   stop(): void {
     this.#quotas.stop(QUOTA_LISTENER.name);
   }

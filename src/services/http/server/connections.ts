@@ -8,8 +8,8 @@ import { MAX_UNFINISHED } from './pipelined.ts';
 type Socket = FastifyRequest['socket'];
 
 /**
- * The number of local clients cached per connection, since a proxy may send many users' requests over one connection.
- * Large enough that the client of an in-flight request is never evicted.
+ * The maximum number of local clients cached per connection. A connection can have several, because a proxy may use it
+ * for requests from many users. The cache is large enough that the client of an in-flight request is never evicted.
  */
 const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 
@@ -22,8 +22,8 @@ export class Connections {
   readonly #outliving = new Set<LocalClient>();
 
   /**
-   * @param maxRecordBytes `http.consume.max.record.bytes`; limited because serializing a record to JSON blocks the
-   * event loop
+   * @param maxRecordBytes the size of the largest record that may be consumed (`http.consume.max.record.bytes`). A
+   * limit is needed because serializing a record to JSON blocks the event loop.
    */
   constructor(broker: Pick<BrokerFacade, 'localClient'> | undefined, maxRecordBytes: number) {
     this.#maxRecordBytes = maxRecordBytes;
@@ -45,7 +45,7 @@ export class Connections {
     }
   }
 
-  /** Available only on brokers. The caller must close the client. */
+  /** Creates a local client, which the caller must close. Not available on controller-only nodes. */
   open({ remoteAddress = '127.0.0.1', remotePort = 0 }: Socket, principal: Principal): LocalClient {
     const client = { clientId: 'http', clientHost: remoteAddress, clientPort: remotePort };
     return this.#broker!.localClient({ ...client, principal, maxRecordBytes: this.#maxRecordBytes });

@@ -88,7 +88,7 @@ export class HttpServer {
     return this.#parts.schemaRegistryListeners;
   }
 
-  /** Serves a paused connection from another port as if it had arrived on the first listener. */
+  /** Serves a paused connection that was accepted on another port, as if it had arrived on the first listener. */
   accept(socket: Socket): void {
     this.#parts.apps[0]!.server.emit('connection', socket);
   }
@@ -105,7 +105,7 @@ export class HttpServer {
     tracing,
   }: HttpServerOptions): Promise<HttpServer> {
     const stopping = new AbortController();
-    // Each stream and WebSocket adds an abort listener.
+    // Disable the listener leak warning, because every stream and WebSocket adds an abort listener.
     setMaxListeners(0, stopping.signal);
     const admission = new Admission({ requests: config.httpMaxInFlightRequests, bytes: config.httpMaxInFlightBytes });
     const metrics = new HttpMetrics(admission);
@@ -303,5 +303,5 @@ export class HttpServer {
   }
 }
 
-/** Swallows a result or failure that the caller of `outliving` already handles. */
+/** Discards a result or error that the caller of `outliving` already handles. */
 function ignore(): void {}

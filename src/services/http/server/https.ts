@@ -62,7 +62,10 @@ export class Https {
     return this.#principals.get(socket);
   }
 
-  /** Maps client certificates to principals. Must be called before the server listens. */
+  /**
+   * Sets up the server to derive a principal from each connection's client certificate. Must be called before the
+   * server starts listening.
+   */
   watch(server: FastifyInstance['server']): void {
     if (this.#current.clientAuth === 'none') return;
     server.on('secureConnection', (socket: Secured) => {
@@ -80,15 +83,17 @@ export class Https {
   }
 
   /**
-   * Updates the servers whenever the certificate changes, until the returned function is called. Config changes with
-   * unusable certificates are rejected. If a file becomes unusable later, the old certificate stays in use.
+   * Keeps the servers' certificate up to date until the returned function is called. A config change that specifies an
+   * invalid certificate is rejected. If a certificate file becomes invalid later, the previous certificate stays in
+   * use.
    */
   follow(servers: readonly FastifyInstance['server'][]): () => void {
     return this.#options.broker.onConfigs({
       check: async (settings) => {
         try {
           await this.#changed(settings);
-          // A change to `ssl.client.auth` takes effect on restart, so check now that the restart will not fail.
+          // A change to `ssl.client.auth` takes effect only after a restart, so check now that the broker will be able
+          // to start with it.
           await listenerTls(NAME, httpsConfig(settings, this.#options.config));
         } catch (cause) {
           if (!(cause instanceof ConfigError)) throw cause;
@@ -129,7 +134,8 @@ function httpsConfig(settings: Settings, { httpAuthentication: asked }: ServiceC
   const prefix = listenerPrefix(NAME);
   const isNamed = [...settings.originals.keys()].some((key) => key.startsWith(prefix));
   const ssl = sslConfig(settings, isNamed ? NAME : null);
-  // With password authentication, only the listener-prefixed config enables client certificates, as on SASL listeners.
+  // When password authentication is enabled, client certificates are requested only if `ssl.client.auth` is set with
+  // the listener prefix, as on Kafka's SASL listeners.
   const isAlone = asked === null || asked.acceptsCertificates;
   return isAlone || settings.originals.has(`${prefix}ssl.client.auth`) ? ssl : { ...ssl, clientAuth: 'none' };
 }

@@ -1,4 +1,4 @@
-/** A response or an open WebSocket. */
+/** An object that emits 'close' when the client is gone: an HTTP response or an open WebSocket. */
 export interface Closing {
   readonly destroyed?: boolean;
   once(event: 'close', listener: () => void): unknown;

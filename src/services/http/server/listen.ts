@@ -11,10 +11,10 @@ export class HttpListenError extends Error {
 }
 
 /**
- * Binds all addresses of the listener's host to the same port and routes all connections to `app.server`. Left to
- * itself, Fastify would create a separate server without limits for the second `localhost` address. Returns the
- * listener with its bound port.
- * @param others collects the ports that `app.close` does not close
+ * Listens on the same port at every address that the listener's host resolves to, and routes all connections to
+ * `app.server`. By default, Fastify would serve the second `localhost` address with a separate server, to which our
+ * connection limits would not apply. Returns the listener with its bound port.
+ * @param others receives the additional listening ports, which `app.close` does not close
  * @param onRefused called when a connection could not be accepted
  * @param key the config key that specifies the address
  */
@@ -40,7 +40,8 @@ export async function listen(
         onConnection: (socket) => void app.server.emit('connection', socket),
         onError: onRefused,
       });
-      // Ignore failures, such as in a container without IPv6: the first address is enough.
+      // Ignore failures to bind an additional address, as happens in a container without IPv6. Listening on the first
+      // address is enough.
       await opening.then(
         (opened) => others.push(opened),
         () => {},

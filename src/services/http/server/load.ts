@@ -1,7 +1,7 @@
 /**
- * Loads the HTTP server in stages and yields to the event loop after each, so that early Kafka clients do not wait for
- * the whole load. Node evaluates all modules of one `import()` without yielding, so each large package is imported
- * separately.
+ * Loads the HTTP server in stages and yields to the event loop after each one, so that Kafka clients that connect
+ * during startup are not blocked until loading finishes. Node evaluates all modules of one `import()` without yielding,
+ * so each large package is imported separately.
  */
 import { SystemClock } from '../../../common/platform/clock.ts';
 

@@ -1,6 +1,9 @@
 import { isAddress } from '../../../common/platform/network/ip-address.ts';
 
-/** Single-label names, and reserved names that cannot be registered (RFC 6761, 6762, 9476 and ICANN's `internal`). */
+/**
+ * Matches host names without a dot, and reserved names that cannot be registered in public DNS (RFC 6761, 6762, 9476
+ * and ICANN's `internal`).
+ */
 const LOCAL_NAME = /^[^.]*$|(^|\.)(localhost|local|internal|test|alt)\.?$|^localhost\.localdomain$/i;
 
 /** Whether the host in a Host header is an IP address, or a name that public DNS cannot point at this machine. */

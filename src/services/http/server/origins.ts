@@ -12,7 +12,7 @@ import { isLocalName } from './local-names.ts';
 
 const ANY_ORIGIN = '*';
 const METHODS = 'GET, POST, PUT, PATCH, DELETE';
-/** Exposed in addition to the CORS-safelisted response headers. */
+/** Response headers that cross-origin pages may read, in addition to the CORS-safelisted ones. */
 const READABLE_HEADERS = 'idempotency-replayed, location, retry-after, x-request-id';
 const PREFLIGHT_MAX_AGE_S = 600;
 
@@ -66,17 +66,18 @@ export class Origins {
     const { origin, host, 'sec-fetch-site': site } = headers;
     // Browsers may omit Origin on a GET, but they do send Sec-Fetch-Site to `https://` and localhost.
     if (origin === undefined) return site === 'cross-site' || site === 'same-site';
-    // A proxy between the browser and the broker may terminate TLS.
+    // Also accept the `https://` form of this host's origin, because a proxy between the browser and the broker may
+    // terminate TLS.
     return origin !== `${protocol}://${host}` && origin !== `https://${host}` && !this.#isAllowed(origin);
   }
 }
 
 /**
- * DNS rebinding protection for brokers without authentication. An attacker can point a domain at this host while one of
- * its pages is open. The browser then treats the page and the broker as the same origin, and only the Host header
- * reveals the attack. The client address proves nothing: the browser may be behind Docker's port forwarding, or
- * anywhere on the network.
- * @param own this host's names according to the configuration
+ * DNS rebinding protection for brokers without authentication. While a victim has an attacker's page open, the attacker
+ * can point the page's domain at this host. The browser then treats the page and the broker as the same origin, and
+ * only the Host header reveals the attack. Checking the client address would not help, because the browser may be
+ * behind Docker's port forwarding or anywhere on the network.
+ * @param own the host names that the configuration uses for this machine
  */
 export function rejectUnknownHosts(own: readonly string[]): onRequestHookHandler {
   const known = new Set(own.map((name) => name.toLowerCase()));

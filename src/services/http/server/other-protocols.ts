@@ -11,9 +11,10 @@ function isKafka(bytes: Buffer): boolean {
 }
 
 /**
- * Logs Kafka and TLS clients that connect to an `http://` address, at most once per minute for each kind. The returned
- * function takes an error from Node's HTTP parser and returns whether such a client caused it. Never respond to Kafka
- * clients: the Java client reads "HTTP" as a response size and allocates 1.2 GB (KAFKA-4090).
+ * Logs a message when a Kafka or TLS client connects to an `http://` address, at most once per minute for each kind of
+ * client. The returned function takes an error from Node's HTTP parser and returns whether such a client caused it. The
+ * caller must not send an HTTP response to a Kafka client: the Java client would read "HTTP" as a response size and
+ * allocate 1.2 GB (KAFKA-4090).
  */
 export function watchOtherProtocols(
   { advertisedListeners }: Pick<ServiceConfig, 'advertisedListeners'>,

@@ -5,7 +5,7 @@ import { stopParsing } from '../../../common/platform/network/node-internals.ts'
 
 type Connection = IncomingMessage['socket'];
 
-/** The maximum number of pending responses per connection. Pipelining clients use about ten. */
+/** The maximum number of pending responses per connection. Clients that use pipelining typically have about ten. */
 export const MAX_UNFINISHED = 32;
 
 /**

@@ -7,7 +7,7 @@ import type { TopicReader } from '../topic-reader.ts';
 import { Unacknowledged } from './unacknowledged.ts';
 import { type ConsumerFrame, type Delivery, endWith, type Frame, MAX_PERMITS, send, type Wire } from './wire.ts';
 
-/** The maximum number of messages per read, regardless of the client's permits. */
+/** The maximum number of messages per read, even if the client has granted permits for more. */
 const MAX_MESSAGES_PER_READ = 500;
 
 export interface ConsumerOptions {
@@ -19,15 +19,17 @@ export interface ConsumerOptions {
   /** Aborted when the client disconnects or the server stops. */
   readonly signal: AbortSignal;
   /**
-   * Commits the acknowledged position whenever it changes. If this resolves to true, the position is sent to the
-   * client. Calls never overlap, and intermediate positions are skipped.
+   * Called to commit the acknowledged offsets whenever they change. If it resolves to true, those offsets are sent to
+   * the client. Calls never overlap; if the offsets change several times during a call, the next call receives only the
+   * latest ones.
    */
   readonly keep?: (position: ReadonlyMap<number, number>) => Promise<boolean>;
 }
 
 /**
- * Delivers one message per client permit, and never reads ahead of the permits. A rejected message is redelivered and
- * uses another permit. The reader can be replaced during a group rebalance.
+ * Delivers messages to a WebSocket client with credit-based flow control: the client grants permits, each delivery uses
+ * one, and messages are read only when permits are available. A rejected message is redelivered, which uses another
+ * permit. The reader can be replaced during a group rebalance.
  */
 export class WebSocketConsumer {
   readonly #options: ConsumerOptions;
@@ -39,7 +41,7 @@ export class WebSocketConsumer {
   #kept: ReadonlyMap<number, number> = new Map();
   readonly #keeping = new Coalesced(() => this.#keep());
   readonly #positionUpdates = new Coalesced(() => this.send(this.#options.wire.position(this.#kept)));
-  /** Wakes the delivery loop when there is capacity again or something to read. */
+  /** Wakes the delivery loop when it can deliver messages again or has something new to read. */
   #wake: () => void = () => {};
   /** Interrupts a read when a message must be redelivered. */
   #interrupt: () => void = () => {};
@@ -69,14 +71,15 @@ export class WebSocketConsumer {
     return this.#delivered;
   }
 
-  /** The offsets below which everything is acknowledged. */
+  /** For each partition, returns the offset below which all messages have been acknowledged. */
   position(): Map<number, number> {
     return this.#unacknowledged.position(this.#delivered);
   }
 
   /**
-   * Switches to a new reader after a rebalance. The reader must resume retained partitions at `delivered`.
-   * Unacknowledged messages are kept for retained partitions and dropped for revoked ones.
+   * Switches to a new reader after a rebalance. For partitions that stay assigned, the new reader must resume at the
+   * `delivered` offsets, and unacknowledged messages are kept. Unacknowledged messages of revoked partitions are
+   * dropped.
    */
   assign(reader: TopicReader): void {
     this.#unacknowledged.forget(new Set([...this.#delivered.keys()].filter((each) => !reader.offsets.has(each))));
@@ -115,7 +118,8 @@ export class WebSocketConsumer {
     const due = this.#unacknowledged.due(nowMs, Math.min(this.#permits, MAX_MESSAGES_PER_READ));
     if (due.length > 0) {
       const frames = await this.#framesOf(due);
-      // If the assignment has changed, the next step picks up the messages that are still due.
+      // If the assignment has changed, deliver nothing now; the next iteration picks up the messages that still need to
+      // be redelivered.
       return reader === this.#reader ? this.#deliver(due, frames) : undefined;
     }
     const untilDueMs = this.#unacknowledged.nextDueMs - nowMs;
@@ -125,7 +129,8 @@ export class WebSocketConsumer {
     if (messages === null) return;
     const deliveries = messages.map((message) => ({ message, redelivery: 0 }));
     const frames = await this.#framesOf(deliveries);
-    // The assignment changed in the meantime. The new reader rereads the retained partitions.
+    // The assignment changed during the read, so discard the messages. The new reader reads them again for the
+    // partitions that are still assigned.
     if (reader !== this.#reader) return;
     const delivered = this.#deliver(deliveries, frames);
     // Also advance past offsets that hold no messages.
@@ -179,7 +184,7 @@ export class WebSocketConsumer {
       if (acknowledges) this.#unacknowledged.deliver(message);
       if (redelivery === 0) this.#delivered.set(message.partition, message.offset + 1);
     }
-    // Frames are sent in order, so awaiting the last one applies backpressure when the client does not read.
+    // Frames are sent in order, so waiting for the last one applies backpressure if the client stops reading.
     return sent;
   }
 
@@ -193,7 +198,8 @@ export class WebSocketConsumer {
     const nowMs = this.#options.context.clock.monotonic();
     const isKnown = type === 'ack' ? this.#unacknowledged.acknowledge(id) : this.#unacknowledged.refuse(id, nowMs);
     if (!isKnown) {
-      // A group member's acknowledgement may still be in transit when the partition is revoked.
+      // This is not an error for a group member, whose acknowledgement may have been in transit when the partition was
+      // revoked.
       if (this.#options.keep !== undefined) return;
       throw new KafkaError('INVALID_REQUEST', `message ${id} is not waiting for an acknowledgement`);
     }

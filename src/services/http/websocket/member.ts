@@ -124,7 +124,10 @@ interface GroupMembershipOptions {
   readonly onAssigned: (added: readonly number[], committed: ReadonlyMap<number, number>) => Promise<void>;
   /** Called before partitions are revoked. Returns the offsets to commit for them. */
   readonly onRevoking: (partitions: readonly number[]) => ReadonlyMap<number, number>;
-  /** Called after partitions are revoked. `isCommitted` is false if the group rebalanced before the commit. */
+  /**
+   * Called after partitions are revoked. `isCommitted` is false if their offsets could not be committed because the
+   * group had already rebalanced.
+   */
   readonly onRevoked: (offsets: ReadonlyMap<number, number>, isCommitted: boolean) => void;
 }
 
@@ -176,7 +179,7 @@ export class GroupMembership {
     }
   }
 
-  /** Revokes the partitions that the member does not retain, and rejoins. Resolves with the new assignment. */
+  /** Gives up the partitions that this member must release, and rejoins the group. Resolves with the new assignment. */
   async #rebalance(owned: readonly number[]): Promise<number[]> {
     const { cluster, groupId, topic, signal, onAssigned, onRevoking, onRevoked } = this.#options;
     const kept = new Set(this.#member.beginJoin().map(({ partition }) => partition));

@@ -29,7 +29,7 @@ export interface ProducerOptions {
  * write.
  */
 export function serveProducer({ socket, wire, client, topic, maxBytes, share, scheduler }: ProducerOptions): void {
-  /** Frames are parsed later, in time slices: a single socket read can contain 10,000 of them. */
+  /** Frames are queued here and parsed later in time slices, because a single socket read can contain 10,000 frames. */
   let waiting: (() => ProducerFrame)[] = [];
   let waitingBytes = 0;
   let isWriting = false;

@@ -18,8 +18,8 @@ interface Entry extends Delivery {
 }
 
 /**
- * Tracks delivered but unacknowledged messages, and the position from which another reader can resume without loss.
- * Rejected messages are redelivered after a delay.
+ * Tracks messages that were delivered but not yet acknowledged, and the offsets from which another reader could resume
+ * without missing a message. Rejected messages are redelivered after a delay.
  */
 export class Unacknowledged {
   readonly #entries = new Map<string, Entry>();
@@ -77,7 +77,7 @@ export class Unacknowledged {
     return [...this.#refused].filter(({ dueMs }) => dueMs! <= nowMs).slice(0, max);
   }
 
-  /** When the next message is due; infinity if none is. */
+  /** The time at which the next message is due for redelivery, or infinity if no redelivery is scheduled. */
   get nextDueMs(): number {
     return Math.min(...[...this.#refused].map(({ dueMs }) => dueMs!));
   }

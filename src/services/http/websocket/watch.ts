@@ -52,8 +52,9 @@ export function watch(options: WatchOptions): void {
 }
 
 /**
- * Yields between reads: Node reads up to 2 MB from a connection per event loop turn, which can be 350,000 frames. The
- * `allowSynchronousEvents` option of `ws` would yield after every frame, which breaks up producer batches.
+ * Yields to the event loop between socket reads. Otherwise Node would read up to 2 MB from a connection in one turn,
+ * which can be 350,000 frames. The `allowSynchronousEvents` option of `ws` is not used, because yielding after every
+ * frame would prevent records from being batched.
  */
 function readInTurns({ socket, connection, context }: WatchOptions): void {
   let bytes = 0;
@@ -69,8 +70,8 @@ function readInTurns({ socket, connection, context }: WatchOptions): void {
 }
 
 /**
- * Sends pings, and closes the connection after two heartbeats in which nothing was received and no buffered data
- * drained. This is needed because `ws` disables Node's idle timeout, and TCP takes 15 minutes to detect a dead peer.
+ * Sends pings, and closes the connection if nothing was received and no buffered output was sent for two heartbeat
+ * intervals. This is needed because `ws` disables Node's idle timeout, and TCP takes 15 minutes to detect a dead peer.
  * Also closes sockets whose login is no longer valid. Returns a function that stops the heartbeat.
  */
 function beat({ socket, connection, login, context }: WatchOptions): () => void {
@@ -101,7 +102,8 @@ function progress({ bytesRead, bytesWritten, writableLength }: Connection) {
 function countPartialFrames({ socket, connection, share }: WatchOptions): void {
   let bytes = 0;
   let counted = 0;
-  // Runs before `ws`, which then emits the frames that this chunk completes.
+  // This listener runs before the one installed by `ws`, so the chunk is counted before `ws` emits any frames that it
+  // completes.
   connection.prependListener('data', (piece: Buffer) => {
     bytes += piece.length;
     const more = bytes - READ_BYTES - counted;

@@ -1,4 +1,4 @@
-/** The interface common to the subprotocols. */
+/** The interface that both WebSocket subprotocols (JSON and binary) implement. */
 import type { WebSocket } from 'ws';
 import type { ProduceOutcome } from '../../../client/delivery.ts';
 import type { ConsumedMessage, Message } from '../../../client/messages.ts';
@@ -7,7 +7,9 @@ import { type Problem, problemOf } from '../problem.ts';
 
 export type Frame = string | Buffer;
 
-/** The maximum number of permits that a consumer may have. */
+/**
+ * The maximum number of unused permits that a client may have granted. Each permit allows the delivery of one message.
+ */
 export const MAX_PERMITS = 1_000_000;
 
 /** Close codes (RFC 6455, 7.4.1). */

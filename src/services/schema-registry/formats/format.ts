@@ -1,6 +1,6 @@
 /**
- * The interface shared by Avro, JSON Schema and Protobuf. This code runs in the sandbox, which limits its time and heap
- * (ADR 0077).
+ * The interface that the Avro, JSON Schema and Protobuf formats implement. Implementations run in the sandbox, which
+ * limits their running time and heap size (ADR 0077).
  */
 import { invalidSchema, invalidValue, type RegistryError } from '../errors.ts';
 
@@ -18,18 +18,21 @@ export function problem(type: string, path: string, why: string): Incompatibilit
 }
 
 export interface ParsedSchema {
-  /** The text to store. */
+  /** The schema text as it is stored in the registry. */
   readonly text: string;
   /** A comparison key that is equal for schemas that differ only in formatting. */
   readonly identity: string;
   /**
-   * The normalized text, which is stored if `normalize` is set, and its identity, which ignores insignificant ordering
-   * as well as formatting.
+   * Returns the normalized schema text, which is stored if `normalize` is set, and a comparison key that ignores both
+   * formatting and insignificant differences in order.
    */
   normalized(): { readonly text: string; readonly identity: string };
   /** The field names of the top-level record, object or messages. */
   fieldNames(): readonly string[];
-  /** Empty if this schema can read all data written with `writer`, which must have the same format. */
+  /**
+   * Returns the reasons why this schema cannot read data written with `writer`, or an empty list if it can read all
+   * such data. Both schemas must have the same format.
+   */
   problemsReading(writer: ParsedSchema): readonly Incompatibility[];
   /**
    * Converts the bytes after the schema ID to JSON text. Throws if they do not match the schema or the text would be
@@ -43,7 +46,10 @@ export interface ParsedSchema {
    * @param maxBytes Avro only: throws `ValueTooLargeError` above this size, since defaults can expand without bound
    */
   encode(text: string, message?: string, maxBytes?: number): Buffer;
-  /** Protobuf only: the message type name for bytes that `decode` accepts. */
+  /**
+   * Protobuf only: returns the name of the message type that the bytes encode. The bytes must be valid input for
+   * `decode`.
+   */
   messageIn?(bytes: Buffer): string;
   /**
    * Avro only: the schema text with referenced types inlined.
@@ -64,7 +70,10 @@ export interface Source {
    * Whether the schema is new. Stored schemas are checked less strictly, since another registry may have accepted them.
    */
   readonly isNew: boolean;
-  /** Returns the `flaws` tolerated in a new schema. Called only if the schema has flaws. */
+  /**
+   * Returns the flaws (see `ParsedSchema.flaws`) that are tolerated in a new schema. Called only if the schema has any
+   * flaws.
+   */
   readonly tolerated?: () => readonly string[];
 }
 
@@ -74,12 +83,15 @@ export type Parse = (source: Source) => ParsedSchema;
 export const MAX_DEPTH = 200;
 const MAX_PROBLEMS = 10;
 
-/** Keeps recursion well below the stack limit, so that results do not depend on the stack size. */
+/**
+ * Throws if `depth` exceeds `MAX_DEPTH`. This keeps recursion well below the stack limit, so that results do not depend
+ * on the stack size.
+ */
 export function checkDepth(depth: number, fail: (why: string) => RegistryError = invalidSchema): void {
   if (depth > MAX_DEPTH) throw fail(`it is nested more than ${MAX_DEPTH} levels deep`);
 }
 
-/** Counts the characters of a value while it is decoded. */
+/** Limits the length of the JSON text that is produced while a value is decoded. */
 export class TextLimit {
   readonly #maxLength: number;
   #length = 0;
@@ -111,7 +123,7 @@ interface Verdict {
 export class Comparison<Type> {
   readonly #compare: (reader: Type, writer: Type) => Incompatibility[];
   readonly #verdicts = new Map<Type, Map<Type, Verdict>>();
-  /** Pairs that were found compatible, in order. */
+  /** The pairs of types that were found to be compatible, in the order in which they were found. */
   readonly #compatible: [Map<Type, Verdict>, Type][] = [];
   #depth = 0;
 
@@ -133,7 +145,8 @@ export class Comparison<Type> {
       verdict.problems = this.#compare(reader, writer).slice(0, MAX_PROBLEMS);
       this.#depth--;
       if (verdict.problems.length === 0) this.#compatible.push([ofReader, writer]);
-      // Discard verdicts that may rely on the wrong assumption that this pair is compatible.
+      // This pair was assumed to be compatible during recursion but is not, so discard the results that may depend on
+      // that assumption.
       else if (verdict.isAssumed) for (const [verdicts, key] of this.#compatible.splice(before)) verdicts.delete(key);
     }
     if (verdict.problems === undefined) verdict.isAssumed = true;

@@ -3,7 +3,7 @@ import { invalidSchema, invalidValue } from '../errors.ts';
 import { checkDepth } from './format.ts';
 
 export class JsonNumber {
-  /** The original literal. */
+  /** The number exactly as it was written in the JSON text. */
   readonly text: string;
 
   constructor(text: string) {
@@ -34,7 +34,11 @@ export function parseValue(text: string): JsonTree {
   return parseJson(text, true);
 }
 
-/** @param isValue whether to reject duplicate properties; otherwise the last one wins */
+/**
+ * Parses JSON text into a `JsonTree`.
+ * @param isValue whether the text is a record key or value rather than a schema. If so, duplicate properties are
+ * rejected; otherwise the last one wins.
+ */
 export function parseJson(text: string, isValue = false): JsonTree {
   let at = 0;
   let start = 0;

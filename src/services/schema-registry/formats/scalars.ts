@@ -27,7 +27,7 @@ function parseDecimal(text: string): Decimal | undefined {
   return { unscaled: BigInt(digits.slice(0, end)), exponent: Number(exponent) + whole.length - end };
 }
 
-/** The number times `10^scale`. Undefined if that is not an integer. */
+/** Parses a number and multiplies it by `10^scale`. Returns undefined if the result is not an integer. */
 export function exactInteger(text: string, scale = 0): bigint | undefined {
   if (scale === 0 && /^-?\d{1,20}$/.test(text)) return BigInt(text);
   const decimal = parseDecimal(text);
@@ -70,12 +70,15 @@ export function floatAdvice(text: string, kind: FloatKind): string {
   return `a number that a ${kind} can hold without rounding; the nearest is ${floatText(nearest, kind)}`;
 }
 
-/** The shortest JSON that `exactFloat` converts to the same value: 0.1 instead of 0.10000000149011612. */
+/**
+ * Formats a value as the shortest JSON that `exactFloat` parses back to the same value, such as 0.1 instead of
+ * 0.10000000149011612.
+ */
 export function floatText(value: number, kind: FloatKind): string {
   if (!Number.isFinite(value)) return `"${value}"`;
-  // Parsers with an integer type would drop the sign of -0.
+  // Write negative zero with a decimal point, because parsers that read -0 as an integer would drop the sign.
   if (Object.is(value, -0)) return '-0.0';
-  // Subnormal floats have fewer than the usual six significant digits.
+  // Start at six significant digits, except for subnormal floats, which have less precision.
   for (let digits = Math.abs(value) < 2 ** -126 ? 1 : 6; kind === 'float' && digits < 10; digits++) {
     const short = Number(value.toPrecision(digits));
     // Protobuf JSON parsers reject 3.4028235e38, since it exceeds the largest float.

@@ -31,12 +31,18 @@ export interface SchemaVersion extends SchemaContent {
 
 export type StoreRecord = SchemaRecord;
 
-/** Compaction compares bytes, so the order of a key's properties is part of the format. */
+/**
+ * Serializes the key of a schema record. Compaction compares keys byte by byte, so the order of the properties must not
+ * change.
+ */
 export function schemaKey({ subject, version }: Pick<SchemaVersion, 'subject' | 'version'>): string {
   return JSON.stringify({ keytype: 'SCHEMA', subject, version, magic: 1 });
 }
 
-/** @param subject empty for the default context itself */
+/**
+ * Serializes the key of a subject-level record.
+ * @param subject the subject, or an empty string for a record that applies to the default context
+ */
 export function subjectKey(keytype: 'CONFIG' | 'MODE' | 'DELETE_SUBJECT', subject: string): string {
   return JSON.stringify({ keytype, subject: subject || undefined, magic: 0 });
 }
@@ -72,7 +78,10 @@ export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): Store
   };
 }
 
-/** The form used in records and responses, which omits the default type and empty references. */
+/**
+ * Returns a schema's content as it appears in records and responses, where the default schema type and an empty
+ * reference list are omitted.
+ */
 export function shownContent({ schemaType, references, metadata, ruleSet, schema }: SchemaContent) {
   return {
     schemaType: schemaType === 'AVRO' ? undefined : schemaType,
@@ -119,7 +128,7 @@ export function isReference(value: unknown): value is Reference {
   );
 }
 
-/** Undefined if the SCHEMA record value is incomplete. */
+/** Converts the value of a SCHEMA record to a schema version. Returns undefined if required fields are missing. */
 export function readSchemaValue(subject: string, version: number, value: JsonObject): SchemaVersion | undefined {
   const { id, schema, schemaType, metadata, ruleSet, guid, md5, deleted } = value;
   const references = value.references ?? [];

@@ -22,7 +22,7 @@ export class RegistryState {
   /** Keyed by subject. A context's key is `:.context:`, or the empty string for the default context. */
   readonly configs = new Map<string, JsonObject>();
   readonly modes = new Map<string, string>();
-  /** Excludes the default context. */
+  /** The names of all contexts except the default context. */
   readonly contexts = new Set<string>();
   /** The highest schema ID in each context. */
   readonly highestIds = new Map<string, number>();
@@ -30,14 +30,17 @@ export class RegistryState {
   readonly #byId = new Index<SchemaVersion>();
   readonly #byGuid = new Index<SchemaVersion>();
   readonly #byReference = new Index<SchemaVersion>();
-  /** Alternative serializations of a record key, written by other registries and indexed by Samsa's serialization. */
+  /**
+   * Other registries may serialize the same record key differently. This index maps Samsa's serialization of a key to
+   * the other serializations found in the topic.
+   */
   readonly #spellings = new Index<string>();
   #appliedRecords = 0;
 
   /**
-   * Runs an asynchronous decision against this state. If a record is applied meanwhile, the decision may have seen
-   * inconsistent state, so its outcome is discarded and this resolves with undefined. Failures with an external cause,
-   * such as a sandbox timeout, are always thrown.
+   * Runs the asynchronous `decision` callback against this state. If a record is applied while it runs, the callback
+   * may have seen inconsistent state, so its outcome is discarded and this method resolves with undefined. Failures
+   * with an external cause, such as a sandbox timeout, are always thrown.
    */
   async decide<T>(decision: (state: RegistryState) => T | Promise<T>): Promise<T | undefined> {
     const before = this.#appliedRecords;
@@ -51,7 +54,7 @@ export class RegistryState {
     }
   }
 
-  /** Includes subjects whose versions are all soft-deleted. */
+  /** Returns all subjects in sorted order, including those whose versions are all soft-deleted. */
   subjects(): string[] {
     return [...this.#subjects.keys()].sort();
   }
@@ -62,7 +65,7 @@ export class RegistryState {
     return all.filter(({ deleted }) => withDeleted || !deleted).sort((a, b) => a.version - b.version);
   }
 
-  /** Includes soft-deleted versions, as do the lookups below. */
+  /** Looks up a version of a subject. This method and the lookups below also find soft-deleted versions. */
   version(subject: string, version: number): SchemaVersion | undefined {
     return this.#subjects.get(subject)?.get(integerKey(version));
   }
@@ -71,7 +74,7 @@ export class RegistryState {
     return this.#byId.get(`${id} ${context}`);
   }
 
-  /** Searches all contexts. */
+  /** Returns the versions that have this GUID, from all contexts. */
   withGuid(guid: string): SchemaVersion[] {
     return this.#byGuid.get(guid);
   }
@@ -80,12 +83,15 @@ export class RegistryState {
     return this.#byReference.get(`${version} ${subject}`);
   }
 
-  /** Returns a tombstone for every serialization of a key, since compaction compares bytes. */
+  /**
+   * Returns a tombstone for every known serialization of a key, because compaction treats keys that differ in any byte
+   * as different keys.
+   */
   tombstones(key: string): StoreRecord[] {
     return [...this.#spellings.get(key), key].map((each) => ({ key: each, value: null }));
   }
 
-  /** Skips records that it does not understand, as other registries do. */
+  /** Applies a record from `_schemas` to the state. Unrecognized records are skipped, as in other registries. */
   apply({ key: keyText, value: valueText }: StoreRecord, timestampMs: number): void {
     // Skip keys that are too long to use in a map. No registry accepts a subject this long.
     if (keyText.length > MAX_KEY_LENGTH) return;
@@ -100,7 +106,10 @@ export class RegistryState {
     else this.#spellings.add(ours, keyText);
   }
 
-  /** Applies a record. If its key type can be deleted, returns Samsa's serialization of the key. */
+  /**
+   * Applies a parsed record. If records of this type can be deleted with a tombstone, returns Samsa's serialization of
+   * the key.
+   */
   #apply(key: JsonObject, value: JsonObject | null, timestampMs: number): string | undefined {
     const subject = typeof key.subject === 'string' ? qualified(key.subject) : '';
     switch (key.keytype) {

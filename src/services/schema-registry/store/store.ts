@@ -1,7 +1,8 @@
 /**
- * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic, using the caller's client.
- * Callers therefore see all earlier changes from any broker, and the topic's ACLs and the caller's quotas apply. There
- * is no elected writer: of several concurrent changes, `appendAt` accepts one, and the rest are re-evaluated.
+ * Keeps an in-memory copy of `_schemas`. Every call first reads to the end of the topic using the caller's client, so
+ * callers see all earlier changes made through any broker, and the topic's ACLs and the caller's quotas apply. No
+ * broker is elected as the only writer. Instead, when changes are concurrent, `appendAt` accepts one of them, and the
+ * others are re-evaluated against the new state.
  */
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
@@ -47,8 +48,10 @@ export class SchemaStore {
   }
 
   /**
-   * The state with all changes that were acknowledged before the call. Empty if the topic does not exist.
-   * @param suffices whether a stale state is acceptable while the topic has no leader
+   * Returns the state, including all changes that were acknowledged before the call. The state is empty if the topic
+   * does not exist.
+   * @param suffices called while the topic has no leader, to decide whether the stale cached state may be returned
+   * instead
    */
   read(
     cluster: Cluster,
@@ -72,7 +75,10 @@ export class SchemaStore {
     );
   }
 
-  /** Appends a decision's records, creating the topic on first write. `decide` may be called several times. */
+  /**
+   * Calls `decide` with the current state and appends the records that it returns, creating the topic on the first
+   * write. `decide` may be called several times.
+   */
   change<T>(cluster: Cluster, decide: (state: RegistryState) => Decision<T> | Promise<Decision<T>>): Promise<T> {
     const { clock } = cluster.ports;
     const { topic } = this.#place;
@@ -99,13 +105,14 @@ export class SchemaStore {
         }
         await this.#scheduler.slices().pause();
       }
-      throw new KafkaError('REQUEST_TIMED_OUT', `timed out on concurrent writes to ${topic}; try again`);
+      throw new KafkaError('REQUEST_TIMED_OUT', `timed out because of concurrent writes to ${topic}; try again`);
     });
   }
 
   async #catchUp(cluster: Cluster, topicId: string): Promise<Copy> {
     const [known, knownOffset] = [this.#copy, this.#copy?.offset ?? 0];
-    // Unlike Fetch, ListOffsets fails until a new leader's high watermark has caught up (KIP-207).
+    // Use ListOffsets to get the end offset. Unlike Fetch, it returns an error rather than a stale offset while a new
+    // leader's high watermark is catching up (KIP-207).
     const end = await this.#offset(cluster, LATEST_TIMESTAMP);
     // The topic was recreated, or lost records in an unclean leader election.
     if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
@@ -120,7 +127,8 @@ export class SchemaStore {
 
   async #follow(cluster: Cluster, copy: Copy): Promise<void> {
     try {
-      // An offset gap means that compaction removed unseen records, possibly tombstones, so discard the copy.
+      // A gap in the offsets means that compaction removed records before they were read here. They may have been
+      // tombstones, so discard the in-memory copy.
       if (!(await this.#readMore(cluster, copy, false))) this.#drop(copy);
     } catch (failure) {
       if (!(failure instanceof KafkaError && failure.error === 'OFFSET_OUT_OF_RANGE')) throw failure;
@@ -149,7 +157,10 @@ export class SchemaStore {
     await loaded;
   }
 
-  /** Returns false without applying anything if the offsets have a gap and `allowsGaps` is false. */
+  /**
+   * Fetches the next records and applies them to the in-memory copy. Returns false without applying anything if the
+   * offsets have a gap and `allowsGaps` is false.
+   */
   async #readMore(cluster: Cluster, copy: Copy, allowsGaps: boolean): Promise<boolean> {
     const { offset } = copy;
     const { messages, nextOffset } = await readFrom(cluster, this.#place, offset);

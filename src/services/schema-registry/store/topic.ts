@@ -32,7 +32,9 @@ export async function topicIdOf(cluster: Cluster, name: string): Promise<string 
   throw new RegistryError('STORE_ERROR', why);
 }
 
-/** Waits for the new topic to reach all live brokers, which would otherwise report that there are no schemas. */
+/**
+ * Waits until all live brokers know about the new topic. A broker that does not would report that there are no schemas.
+ */
 export async function awaitTopicPropagation(cluster: Cluster, name: string): Promise<void> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false };
   const ask = async (nodeId: number): Promise<void> => {
@@ -47,8 +49,8 @@ export async function awaitTopicPropagation(cluster: Cluster, name: string): Pro
 }
 
 /**
- * Throws STORE_ERROR if the topic has a delete policy, for example because a client created it by accident. Returns
- * false if the user may not describe the topic's configs.
+ * Checks that the topic is compacted. Throws STORE_ERROR if its `cleanup.policy` includes `delete`, for example because
+ * a client created the topic by accident. Returns false if the user may not describe the topic's configs.
  */
 export async function checkCompacted(cluster: Cluster, name: string): Promise<boolean> {
   const resources = [

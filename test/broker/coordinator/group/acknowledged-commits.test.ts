@@ -8,7 +8,9 @@ import { GroupFixture } from '../support/group-fixture.ts';
 const STEPS = 60;
 const KEYS = ['orders-0', 'orders-1', 'orders-2'];
 
-/** Commits increasing offsets under failed and slow appends, lagging high watermarks and leadership loss. */
+/**
+ * Commits increasing offsets while injecting failed appends, slow appends, high watermark lag and loss of leadership.
+ */
 async function run(seed: number): Promise<void> {
   const random = seededRandom(seed);
   const below = (limit: number): number => Math.floor(random.float() * limit);

@@ -100,7 +100,8 @@ describe('JoinGroup', () => {
     const joining = offers.map((protocols) => fixture.joinWithId({ protocols }));
     await settled();
     await fixture.clock.advance(0);
-    // All members support sticky and roundrobin. Each gets two votes, and the first vote cast breaks the tie.
+    // All members support both sticky and roundrobin. Each protocol gets two votes, and the first vote cast breaks the
+    // tie.
     for (const { protocolName } of await Promise.all(joining)) expect(protocolName).toBe('sticky');
   });
 
@@ -128,7 +129,7 @@ describe('JoinGroup', () => {
     expect(await fixture.heartbeat(leader, 2)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('starts a rebalance when the leader rejoins or metadata changes, but not when a follower rejoins unchanged', async () => {
+  it("starts a rebalance when the leader rejoins or a member's metadata changes, but not when a follower rejoins with the same metadata", async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers } = await fixture.stable(2);
     const same = await fixture.join({ memberId: followers[0]! });
@@ -143,7 +144,7 @@ describe('JoinGroup', () => {
     expect((await changed).generationId).toBe(2);
   });
 
-  it('returns the same generation to a member that missed the response', async () => {
+  it('returns the same generation to a member that retries after losing the response', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.joinWithId();
     await settled();
@@ -154,7 +155,7 @@ describe('JoinGroup', () => {
     expect(again.members).toHaveLength(1);
   });
 
-  it('fails the pending request when the same member rejoins', async () => {
+  it("fails a member's pending JoinGroup request when that member sends another one", async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const { memberId } = await fixture.join();
     const lost = fixture.join({ memberId });
@@ -174,7 +175,7 @@ describe('JoinGroup', () => {
     expect(generationId).toBe(1);
   });
 
-  it('fails with NOT_COORDINATOR when the coordinator moves', async () => {
+  it("fails with NOT_COORDINATOR when the group's coordinator moves to another broker", async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const waiting = fixture.joinWithId();
     await settled();

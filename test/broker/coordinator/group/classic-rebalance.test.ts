@@ -3,7 +3,7 @@ import { KafkaError } from '../../../../protocol/errors.ts';
 import { outcome, settled } from '../support/counters.ts';
 import { errorOf, GROUP, GroupFixture } from '../support/group-fixture.ts';
 
-/** Two members that have joined but not yet synced. */
+/** Adds two members that have completed JoinGroup but have not yet sent SyncGroup. */
 async function joinedPair(fixture: GroupFixture) {
   const joining = [fixture.joinWithId(), fixture.joinWithId()];
   await settled();
@@ -13,7 +13,7 @@ async function joinedPair(fixture: GroupFixture) {
 }
 
 describe('SyncGroup', () => {
-  it('returns the assignment to all members once it is committed', async () => {
+  it('returns the assignment to all members once the assignment has been committed to the log', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     fixture.writer.commitsAtOnce = false;
@@ -107,7 +107,7 @@ describe('a heartbeat', () => {
     expect(await fixture.heartbeat('unknown', generationId)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('succeeds while the partition is loading', async () => {
+  it("succeeds while the coordinator is still loading the group's partition", async () => {
     const fixture = new GroupFixture();
     fixture.writer.log(0).logEndOffset = 1;
     const loaded = fixture.coordinator.elect(0, 0);
@@ -236,7 +236,7 @@ describe('a classic group', () => {
     expect(await smaller.state()).toBe('PreparingRebalance');
   });
 
-  it('fails pending requests with NOT_COORDINATOR when the broker loses the partition', async () => {
+  it("fails pending requests with NOT_COORDINATOR when the broker loses leadership of the group's offsets partition", async () => {
     const fixture = await GroupFixture.elected();
     const { follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);

@@ -6,7 +6,9 @@ import { GROUP } from '../support/group-fixture.ts';
 
 const STATIC = { instanceId: 'one' };
 
-/** A group with one member whose topic has grown large enough to be assigned in the background. */
+/**
+ * Creates a group with one member, whose topic has so many partitions that assignments are computed in the background.
+ */
 async function large(request: object) {
   const fixture = await ConsumerFixture.start({ orders: 300 });
   await fixture.enter('a', request);
@@ -37,7 +39,7 @@ describe('a consumer group', () => {
     expect(await countPartitions(fixture, { b: {}, c: STATIC })).toEqual([300, 300]);
   });
 
-  it('recomputes the assignment if the join that triggered it was lost', async () => {
+  it('recomputes the assignment if the join that triggered it could not be written to the log', async () => {
     const fixture = await large({});
     fixture.writer.nextFailure = new Error('disk full');
     expect(await fixture.refusal(fixture.enter('b'))).not.toBe('NONE');
@@ -60,7 +62,7 @@ describe('a consumer group', () => {
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
   });
 
-  it('does not resolve a regular expression with the permissions of a classic member', async () => {
+  it("does not use a classic member's permissions to resolve a regular expression subscription", async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1, other: 1 });
     const mayDescribe = (topic: string) => topic !== 'log-secret';
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'log-.*', topicPartitions: [] };
@@ -73,7 +75,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('a', 1, {}, mayDescribe))).toBe('log-a 0');
   });
 
-  it('leaves no live records in the log when it is deleted after converting from classic', async () => {
+  it('leaves no live records in the log if it was converted from a classic group and then deleted', async () => {
     const fixture = await ConsumerFixture.start();
     const joined = fixture.joinWithId();
     await settled();

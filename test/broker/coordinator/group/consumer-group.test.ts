@@ -41,7 +41,7 @@ describe('a consumer group', () => {
     await expect.poll(next).toBe(5);
   });
 
-  it('assigns a partition to its next owner once the previous owner stops reporting it', async () => {
+  it('assigns a partition to its new owner only once the previous owner stops reporting it as owned', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');
     const joined = await fixture.enter('b');
@@ -82,7 +82,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('b', 3))).toBe('orders 0 1 2 3 4 5');
   });
 
-  it('accepts the previous epoch only if the response with the new epoch was lost', async () => {
+  it("accepts a member's previous epoch only if the response carrying the new epoch was lost", async () => {
     const fixture = await pair();
     // Member a was at epoch 2 when it reported its partitions.
     expect((await fixture.report('a', 2, 'orders 0 1 2')).memberEpoch).toBe(3);
@@ -158,7 +158,7 @@ describe('a consumer group', () => {
   });
 
   it.each(['TIMEOUT', 'QUEUE_FULL'] as const)(
-    'keeps the topics matched by a regular expression if its refresh fails with %s',
+    'keeps the topics that a regular expression matched earlier if re-evaluating it fails with %s',
     async (code) => {
       const fixture = await ConsumerFixture.start({ 'log-a': 1 });
       await fixture.enter('a', { subscribedTopicRegex: 'log-.*' });
@@ -176,7 +176,7 @@ describe('a consumer group', () => {
     },
   );
 
-  it('retries a regular expression soon after it exceeded a sandbox limit', async () => {
+  it('re-evaluates a regular expression soon after an evaluation exceeded a sandbox limit', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1 });
     const { match } = fixture;
     const failure = new PatternError(new SandboxError('OUT_OF_MEMORY', 'limit'));
@@ -206,12 +206,12 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.enter('a', { serverAssignor: 'theirs' }))).toBe('orders 0 1');
   });
 
-  // librdkafka uses the interval as the timeout of its next heartbeat.
+  // The interval must not be too short, because librdkafka also uses it as the timeout for its next heartbeat request.
   it('returns heartbeat intervals of at least 2 s, and moves partitions within 3 s', async () => {
     const fixture = await ConsumerFixture.start();
     const responses = [await fixture.enter('a'), await fixture.enter('b')];
     const [ofOwner, ofNewMember] = responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs);
-    // The owner has time to revoke before the new member's next heartbeat.
+    // The intervals give the current owner time to revoke the partitions before the new member's next heartbeat.
     expect(ofNewMember! - ofOwner!).toBeGreaterThanOrEqual(400);
     expect(ofNewMember).toBeLessThan(3000);
     responses.push(
@@ -241,7 +241,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('b', 3))).toBeNull();
   });
 
-  it('resends a revocation until it is acknowledged, even for the last partition and after a failover', async () => {
+  it("resends a revocation until the member acknowledges it, even if it revokes the member's last partition or the coordinator fails over", async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 });
     await fixture.enter('a');
     await fixture.report('a', 2, 'orders 0');
@@ -265,7 +265,7 @@ describe('a consumer group', () => {
     fixture.coordinator.resign(0, null);
     await fixture.coordinator.elect(0, 1);
     expect(await fixture.coordinator.describeConsumerGroup(GROUP)).toEqual(before);
-    // The new coordinator cannot know whether the last response has arrived.
+    // The new coordinator resends the assignment, because it cannot know whether the member received the last response.
     const resent = await fixture.beat('a', 3);
     expect([resent.memberEpoch, assignmentOf(resent)]).toEqual([3, 'orders 0 1 2']);
     await fixture.clock.advance(44_999);

@@ -77,7 +77,7 @@ describe('a classic group', () => {
     expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
   });
 
-  it('makes its members rejoin if the coordinator fails over right after a downgrade', async () => {
+  it('makes its members rejoin if the coordinator fails over right after the group is downgraded to the classic protocol', async () => {
     const { fixture, memberId, generationId } = await upgraded();
     await fixture.enter('new');
     await fixture.beat('new', -1);
@@ -88,7 +88,7 @@ describe('a classic group', () => {
     expect(await fixture.heartbeat(memberId, generationId)).toBe('ILLEGAL_GENERATION');
   });
 
-  it('gives a consumer protocol member an epoch if it joins during the initial rebalance, even with many partitions', async () => {
+  it('assigns an epoch to a consumer protocol member that joins during the initial rebalance, even if there are many partitions', async () => {
     const fixture = await ConsumerFixture.start({ orders: 600 }, { initialRebalanceDelayMs: 3000 });
     const joining = fixture.joinWithId();
     await settled();
@@ -126,7 +126,7 @@ describe('a classic group', () => {
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
   });
 
-  it('member is rejected by a consumer group if migration is disabled', async () => {
+  it('member cannot join a consumer protocol group if migration is disabled', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMigrationPolicy: 'disabled' });
     await fixture.enter('new');
     expect((await fixture.join()).error).toBe('INCONSISTENT_GROUP_PROTOCOL');

@@ -16,8 +16,8 @@ import {
 const STEPS = 30;
 
 /**
- * Members join, leave, restart, crash and lose responses, while topics and configs change and the coordinator suffers
- * write failures and failovers. Throws if a partition or task has two owners.
+ * Simulates members that join, leave, restart, crash and lose responses, while topics and configs change and the
+ * coordinator goes through write failures and failovers. Throws if a partition or task ever has two owners at once.
  */
 async function run(protocol: Protocol, seed: number, { isPlanted = false } = {}): Promise<void> {
   const random = seededRandom(seed);
@@ -42,7 +42,10 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
       }
     }
   };
-  /** @param before the member that the new member replaces */
+  /**
+   * Adds a member to the simulation.
+   * @param before the member that the new one replaces, if any
+   */
   const join = (before?: Sender): void => {
     const memberId = `c${consumers.length}`;
     const place = before ?? { instanceId: below(3) === 0 ? memberId : null, processId: `p${below(4)}` };
@@ -125,7 +128,7 @@ describe.each([
   ['consumer', consumerProtocol, 200],
   ['streams', streamsProtocol, 100],
 ])('simulated %s groups', (_type, protocol, numSeeds) => {
-  it.each(tried(numSeeds))('have one owner per partition and converge: seed %i', { tags: 'both' }, (seed) =>
+  it.each(tried(numSeeds))('converge, and never give a partition two owners: seed %i', { tags: 'both' }, (seed) =>
     run(protocol(), seed),
   );
 

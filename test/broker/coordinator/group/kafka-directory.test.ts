@@ -31,7 +31,7 @@ describe('groups in an Apache Kafka log directory', () => {
     expect(await fixture.committed('modern-group')).toEqual({ 'codecs-0': 150, 'txn-0': 0, 'txn-1': 0 });
   });
 
-  it('round-trip byte for byte', () => {
+  it('can be decoded and re-encoded to exactly the same bytes', () => {
     for (const partition of [2, 4]) {
       for (const batch of batches(segment(partition))) {
         for (const { key, value } of records(batch)) {
@@ -52,7 +52,7 @@ describe('groups in an Apache Kafka log directory', () => {
     expect(await fixture.list({ types: ['Consumer'] })).toHaveLength(1);
   });
 
-  it('can be deleted when empty, leaving no records of any type', async () => {
+  it('can be deleted when empty, leaving no live records of any type', async () => {
     const fixture = await onKafkasDirectory();
     expect(await fixture.delete('modern-group')).toBe('NONE');
     expect(await fixture.delete('classic-group')).toBe('NONE');

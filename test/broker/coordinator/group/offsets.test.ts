@@ -26,7 +26,7 @@ function marker(type: 'commit' | 'abort', baseOffset: number, producerId: number
 }
 
 describe('an offset commit', () => {
-  // Kafka 3.3 and 3.4 fail with "Unknown offset message version: 4".
+  // Kafka 3.3 and 3.4 cannot read record version 4; they fail with "Unknown offset message version: 4".
   it.each([
     ['3.3', 3],
     ['3.4', 3],
@@ -91,7 +91,7 @@ describe('an offset commit', () => {
     expect(await fixture.commit({ 'orders-0': 1 }, { memberId: leader, generationId })).toEqual({ 'orders-0': 'NONE' });
   });
 
-  it('counts as a heartbeat', async () => {
+  it('also counts as a heartbeat from the member', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);
     for (let i = 0; i < 3; i++) {
@@ -121,14 +121,14 @@ describe('an offset commit', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 4 });
   });
 
-  it('does not apply to a recreated topic with the same name', async () => {
+  it('does not carry over to a new topic that is created with the same name', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 5 }, { topicId: ORDERS_ID });
     expect(await fixture.fetch('orders-0', ORDERS_ID)).toMatchObject({ offset: 5 });
     expect(await fixture.fetch('orders-0', 'b3RoZXJvdGhlcm90aGVybw')).toMatchObject({ offset: -1, error: 'NONE' });
   });
 
-  it('maps log errors to coordinator errors and discards the offsets', async () => {
+  it('that fails in the log returns the corresponding coordinator error, and its offsets are discarded', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     const told = async (failure: KafkaError) => {
@@ -157,7 +157,7 @@ describe('an offset fetch', () => {
     expect(await errorOf(fixture.committed('orders'))).toBe('NOT_COORDINATOR');
   });
 
-  it('with requireStable returns an error for offsets that a transaction may change', async () => {
+  it('with requireStable returns an error for partitions that have pending transactional offsets', async () => {
     const fixture = new GroupFixture();
     fixture.writer.fill(0, Buffer.concat([commitBatch(1, 0), commitBatch(2, 1, 77)]));
     await fixture.coordinator.elect(0, 0);
@@ -268,7 +268,7 @@ describe('offset expiration', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('is unaffected by a reload of the group', async () => {
+  it('is unaffected when the coordinator reloads the group', async () => {
     const fixture = await GroupFixture.elected(retention);
     await fixture.commit({ 'orders-0': 1 });
     await fixture.clock.advance(5 * DAY_MS);

@@ -18,7 +18,10 @@ async function start(partitions = 2, config: Partial<GroupCoordinatorConfig> = {
   const fixture = await ConsumerFixture.start({ jobs: partitions }, config, writer);
   const { share } = fixture.coordinator;
   const epochs = new Map<string, number>();
-  /** Joins, or sends the next heartbeat. Resolves when the work that it triggered has finished. */
+  /**
+   * Sends a member's next heartbeat, which joins the group if it is the first. Resolves when the work that the
+   * heartbeat triggered has finished.
+   */
   const beat = async (memberId = 'a', memberEpoch = epochs.get(memberId) ?? 0) => {
     const request = {
       groupId: GROUP,
@@ -51,7 +54,7 @@ function hold({ persister }: ConsumerFixture): () => Promise<void> {
   };
 }
 
-it('partitions are assigned only once they have share state, and the member heartbeats frequently until then', async () => {
+it('partitions are assigned only once their share state is initialized, and the member gets a short heartbeat interval until then', async () => {
   const { fixture, beat, calls } = await start();
   const release = hold(fixture);
   expect(assignmentOf(await beat())).toBe('');
@@ -89,7 +92,7 @@ it('an assignment that changes without an epoch bump is resent until the member 
   expect([assignmentOf(await beat()), assignmentOf(await beat())]).toEqual(['', null]);
 });
 
-it('the assignment interval is not extended when the clock jumps back', async () => {
+it('a backwards clock jump does not delay the next assignment', async () => {
   const { fixture, beat } = await start(2, withGroupConfigs({ 'share.assignment.interval.ms': 5000 }));
   await fixture.clock.advance(1);
   await beat();
@@ -98,7 +101,7 @@ it('the assignment interval is not extended when the clock jumps back', async ()
   expect(assignmentOf(await beat())).toBe('jobs 0 1');
 });
 
-it('a partially failed topic initialization is retried from scratch, after a backoff and in a later epoch', async () => {
+it("if initializing a topic's share state partly fails, it is retried from scratch after a backoff, with a higher epoch", async () => {
   const { fixture, beat, calls } = await start();
   fixture.persister.response = async ({ partition }) => (partition === 1 ? away() : undefined);
   await beat();
@@ -127,7 +130,7 @@ it('a retried initialization keeps the state of partitions that were consumed si
   expect(assignmentOf(await beat())).toBe('jobs 0 1');
 });
 
-it('the next coordinator completes an initialization and expires unresponsive members', async () => {
+it('after a failover, the new coordinator finishes initializing the share state and expires unresponsive members', async () => {
   const first = await start(1);
   hold(first.fixture);
   await first.beat('a');
@@ -156,7 +159,7 @@ it('a group is not removed until all its share state is deleted', async () => {
   expect(await (await start(2, {}, fixture.writer)).fixture.list()).toEqual([]);
 });
 
-it('a member that joins during a deletion keeps the group alive and gets new share state afterwards', async () => {
+it('a member that joins while its group is being deleted keeps the group alive, and new share state is initialized afterwards', async () => {
   const { fixture, beat, calls } = await start(1);
   await beat();
   await beat('a', -1);
@@ -197,7 +200,7 @@ it('a recreated topic is treated as a new topic', async () => {
   expect(assignmentOf(await beat())).toBe('again 0');
 });
 
-it('a deleted topic is revoked immediately, even while the next assignment is delayed', async () => {
+it('the partitions of a deleted topic are revoked immediately, even while the next assignment is delayed', async () => {
   const groupNumber = (_groupId: string, name: string) => (name === 'share.assignment.interval.ms' ? 1000 : 45_000);
   const { fixture, beat } = await start(1, { groupNumber });
   await beat();

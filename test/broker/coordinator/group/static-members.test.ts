@@ -40,7 +40,7 @@ describe('static members', () => {
     expect(await fixture.heartbeat(leader, 1)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('are not reported as leader on rejoin if the client cannot skip the assignment', async () => {
+  it('are not told that they are the leader when they rejoin, if the client does not support skipping the assignment', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await stableWithInstance(fixture);
     const back = await fixture.join({ instanceId: 'i1', maySkipAssignment: false });
@@ -119,7 +119,7 @@ describe('static members', () => {
     expect(await fixture.state()).toBe('PreparingRebalance');
   });
 
-  it('are reloaded with their last persisted member ID', async () => {
+  it('keep their last persisted member ID when the coordinator reloads the group', async () => {
     const fixture = await GroupFixture.elected();
     await stableWithInstance(fixture);
     const { memberId } = await fixture.join({ instanceId: 'i1' });

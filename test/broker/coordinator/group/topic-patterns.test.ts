@@ -42,7 +42,7 @@ test('a pattern that only Apache Kafka accepts matches nothing and does not affe
   expect([...resolved.values()]).toEqual([[], ['a', 'ab']]);
 });
 
-test('matches all topics even if they span several sandbox tasks', async () => {
+test('a pattern finds all matching topics even if the topic list is split across several sandbox tasks', async () => {
   const names = Array.from({ length: 4500 }, (_, index) => `t${index}`);
   expect(await matchRe2('t.*', names)).toEqual(names);
   expect(await matchRe2('t(1999|2000|4499)', names)).toEqual(['t1999', 't2000', 't4499']);

@@ -70,7 +70,7 @@ describe('transactional offsets', () => {
     expect(await again.committed(GROUP, true)).toEqual({ 'orders-0': 2 });
   });
 
-  it('are written as in Kafka: in their own transactional batch, followed by a marker', async () => {
+  it('are written the same way as in Kafka: in their own transactional batch, followed by a marker', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     await fixture.commitInTransaction({ 'orders-0': 2 }, { producerEpoch: 4 });
@@ -98,7 +98,7 @@ describe('transactional offsets', () => {
 });
 
 describe('a transactional commit', () => {
-  it('requires the partition to be in the transaction, and returns verification errors to the client', async () => {
+  it('requires the offsets partition to have been added to the transaction, and returns verification errors to the client', async () => {
     const fixture = await GroupFixture.elected();
     const refused = async (error: ConstructorParameters<typeof KafkaError>[0]) => {
       fixture.writer.verification = () => Promise.reject(new KafkaError(error, ''));
@@ -189,7 +189,7 @@ describe('a transaction marker', () => {
     expect(await errorOf(fixture.endTransaction(true))).toBe('NOT_LEADER_OR_FOLLOWER');
   });
 
-  it('is acknowledged once it is committed', async () => {
+  it('is acknowledged only after it has been committed to the log', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     fixture.writer.commitsAtOnce = false;
@@ -241,7 +241,7 @@ describe('a group with pending offsets', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({});
   });
 
-  it('loses the pending offsets of a deleted topic', async () => {
+  it('discards its pending offsets for a topic when that topic is deleted', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2, 'payments-0': 3 });
     await fixture.deleteTopic('orders', 'b2xkb2xkb2xkb2xkb2xkbw');

@@ -44,7 +44,7 @@ describe('coordinator runtime', () => {
     expect(writer.appends.map(({ batch }) => new BatchView(batch).count)).toEqual([1, 2]);
   });
 
-  it('batches concurrent operations with an adaptive linger', async () => {
+  it('batches concurrent operations when the linger time is adaptive', async () => {
     const { runtime, writer } = counters({ appendLingerMs: -1 });
     await runtime.elect(0, 0);
     await Promise.all([1, 2, 3].map(() => runtime.write('add', 0, add('a'))));
@@ -73,7 +73,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(responses[6]!)).toBe('pending');
   });
 
-  it('rejects records that do not fit in a batch, and splits divisible operations across batches', async () => {
+  it('rejects an operation whose records do not fit in one batch, unless the operation may be split across batches', async () => {
     const { runtime, writer, read } = counters({ maxBatchBytes: 61 + 3 * 45 });
     await runtime.elect(0, 0);
     const many = [1, 2, 3, 4, 5].map((value) => ({ name: `counter${value}`, value }));
@@ -110,7 +110,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(11);
   });
 
-  it('keeps writing after a batch fails to build', async () => {
+  it('keeps accepting writes after it fails to build a batch', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     const end = { producerId: 1, producerEpoch: 1e6, coordinatorEpoch: 0, committed: true, transactionVersion: 2 };
@@ -128,7 +128,7 @@ describe('coordinator runtime', () => {
     expect(await runtime.write('add', 0, long)).toBe(1);
   });
 
-  it('keeps the records written before a failed append, even if they are not committed yet', async () => {
+  it('keeps records that were written before a failed append, even if they are not committed yet', async () => {
     const { runtime, writer, shards } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -152,7 +152,7 @@ describe('coordinator runtime', () => {
     expect(shards[0]!.counters.has('a')).toBe(false);
   });
 
-  it('delays the response of an operation without records until earlier records are committed', async () => {
+  it('delays the response to an operation that writes no records until all earlier records are committed', async () => {
     const { runtime, writer } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -204,7 +204,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
-  it('loads a record that the replica was still appending as a follower when it was elected', async () => {
+  it('loads a record that the replica was still appending as a follower at the moment it became leader', async () => {
     const { runtime, writer, read } = counters();
     const written = settled().then(() => {
       writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
@@ -255,7 +255,7 @@ describe('coordinator runtime', () => {
     expect(await Promise.all([0, 1, 2, 3, 4, 5, 6].map((i) => read(`counter${i}`)))).toEqual(before);
   });
 
-  it('exposes the committed part of a loaded log, and the rest once it is committed', async () => {
+  it('after loading a log, exposes the committed records at once and the remaining ones when they are committed', async () => {
     const { runtime, writer, read } = counters();
     const batch = (value: number, baseOffset: number) =>
       buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from(String(value)) }], { baseOffset });
@@ -326,7 +326,7 @@ describe('coordinator runtime', () => {
     const decide = (by: number) => ({ ...add('counted', by)(shards[0]!), response: undefined });
     background.run('count', count, 1000, decide);
     expect(background.isRunning('count')).toBe(true);
-    // Operations do not wait for the computation, and its decision sees their results.
+    // Operations do not wait for the computation, and the operation that applies its result sees their changes.
     await runtime.write('add', 0, add('counted'));
     await clock.advance(1);
     await settled();
@@ -339,7 +339,7 @@ describe('coordinator runtime', () => {
     expect(shards[0]!.counters.get('counted')).toBe(1001);
   });
 
-  it('runs timers as operations, replaces and cancels them by key, and retries them if configured', async () => {
+  it('runs timer callbacks as operations, replaces or cancels timers by key, and retries failed callbacks if configured to', async () => {
     const { runtime, writer, clock, shards, read } = counters();
     await runtime.elect(0, 0);
     const shard = shards[0]!;
@@ -371,7 +371,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('COORDINATOR_NOT_AVAILABLE');
   });
 
-  it('writes batches like Kafka: create time, no producer ID, sequence 0', async () => {
+  it('writes the same batch headers as Kafka: CreateTime timestamps, no producer ID and sequence 0', async () => {
     const { runtime, writer, clock } = counters();
     await runtime.elect(0, 0);
     await runtime.write('add', 0, add('a'));

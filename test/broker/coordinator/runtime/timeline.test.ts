@@ -46,7 +46,7 @@ describe('timeline', () => {
     expect(() => value.get(0)).toThrow(RangeError);
   });
 
-  it('rejects a snapshot offset older than the latest', () => {
+  it('rejects a snapshot at an offset lower than that of the latest snapshot', () => {
     const registry = new SnapshotRegistry();
     registry.snapshot(5);
     expect(() => registry.snapshot(4)).toThrow(RangeError);

@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { WriteTimeouts } from '../../../../src/broker/coordinator/runtime/write-timeouts.ts';
 import { SimulatedClock } from '../../../support/simulated-clock.ts';
 
-it('releases completed writes once their timeout has passed', async () => {
+it('completed writes can be garbage collected once their timeout has passed', async () => {
   const clock = new SimulatedClock();
   const timeouts = new WriteTimeouts(clock, 5000, (work) => work());
   const writes = Array.from({ length: 10 }, () => {

@@ -98,7 +98,7 @@ it('calls for a share partition stay ordered across retries, and queued writes w
   expect(new Set(await Promise.all(results))).toEqual(new Set(['NONE']));
 });
 
-it('summary reads do not delay writes, and queued summary reads share a request', async () => {
+it('reads of state summaries do not delay writes, and queued summary reads are combined into one request', async () => {
   const { persister, key, write, during } = start();
   const results = [...Array.from({ length: 1000 }, () => errorOf(persister.readSummary(key()))), write(1)];
   for (const names of [['ReadS', 'Write'], ['ReadS']]) {
@@ -128,7 +128,7 @@ it('a call fails over from an unresponsive coordinator, and a late response is i
   expect([toNext!.brokerId, await result]).toEqual([3, 'FENCED_STATE_EPOCH']);
 });
 
-it('the first call creates the topic, and waits for a coordinator whose metadata is behind', async () => {
+it("the first call creates the share state topic, and retries if the coordinator's metadata is not yet up to date", async () => {
   const { write, during } = start(null);
   const result = write(1);
   (await during(10))[0]!.response('UNKNOWN_TOPIC_OR_PARTITION');
@@ -143,7 +143,7 @@ it('a call for a nonexistent partition fails without retries', async () => {
   expect(await result).toBe('UNKNOWN_TOPIC_OR_PARTITION');
 });
 
-it('retries stop before clients time out, and on broker shutdown', async () => {
+it('retries stop before the client would time out, and also stop when the broker shuts down', async () => {
   const { persister, write, during, moveTo } = start(-1);
   const withoutLeader = write(1);
   for (let second = 0; second < 30; second++) await during(1000);

@@ -81,7 +81,7 @@ const acknowledgedUpTo = (lastOffset: number) => ({
   stateBatches: [{ firstOffset: 1, lastOffset, deliveryState: 2, deliveryCount: 1 }],
 });
 
-it('old records are deleted up to the oldest snapshot in use, and the next coordinator has the same state', async () => {
+it('records older than the oldest snapshot in use are deleted, and the next coordinator still loads the same state', async () => {
   const { writer, clock, coordinator, acknowledge } = await start();
   await coordinator.initialize(busy, 1, 0);
   await coordinator.initialize(idle, 1, 7);

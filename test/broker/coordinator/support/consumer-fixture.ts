@@ -114,7 +114,7 @@ export class ConsumerFixture extends GroupFixture {
     );
   }
 
-  /** The group state and each member's partitions. */
+  /** Returns the group's state and the partitions of each member. */
   async overview(groupId = GROUP) {
     const { groupState, members } = await this.coordinator.describeConsumerGroup(groupId);
     const owned = members.map(({ memberId, assignment }) => [memberId, textOf(assignment.topicPartitions)]);
@@ -142,7 +142,7 @@ export function textOf(
     .join(', ');
 }
 
-/** The assignment in a response; null if unchanged. */
+/** Returns the assignment in a heartbeat response, or null if the assignment has not changed. */
 export function assignmentOf({ assignment }: HeartbeatResult): Partitions | null {
   return assignment === null ? null : textOf(assignment.topicPartitions);
 }

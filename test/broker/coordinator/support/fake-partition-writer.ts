@@ -17,11 +17,14 @@ interface FakeLog {
   readonly listeners: Set<(highWatermark: number) => void>;
 }
 
-/** In-memory logs that commit immediately, unless configured to lag, hold appends or fail. */
+/**
+ * A fake partition writer with in-memory logs. Appends are committed immediately, unless a test configures the writer
+ * to delay the commit, block appends or fail them.
+ */
 export class FakePartitionWriter implements PartitionWriter {
-  /** Whether the high watermark follows every append. */
+  /** Whether every append advances the high watermark immediately. */
   commitsAtOnce = true;
-  /** Whether appends wait for `releaseNext` or `failNext`. */
+  /** Whether each append is blocked until the test calls `releaseNext` or `failNext`. */
   holdsAppends = false;
   /** If set, the next append fails with this error. */
   nextFailure: Error | null = null;

@@ -4,7 +4,7 @@ import type { Persister, SharePartitionKey, StateSummary } from '../../../../src
 export class FakePersister implements Persister {
   /** The calls so far, formatted as "initialize TOPIC-0 in 2 at -1" or "delete TOPIC-0". */
   readonly calls: string[] = [];
-  /** Determines the outcome of a call. */
+  /** Called for every request. Tests replace it to delay a call or make it fail. */
   response: (key: SharePartitionKey) => Promise<void> = async () => {};
 
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {

@@ -75,7 +75,7 @@ export class GroupFixture {
     return fixture;
   }
 
-  /** Sends one JoinGroup. The response may be delayed by the rebalance. */
+  /** Sends one JoinGroup request. The response may not arrive until the rebalance completes. */
   async join(options: JoinOptions = {}) {
     const protocols = options.protocols ?? { range: subscription('orders') };
     const { error, memberId, generation } = await this.coordinator.join({
@@ -223,7 +223,7 @@ export class GroupFixture {
     return (await this.describe(groupId)).groupState;
   }
 
-  /** A stable group of `size` dynamic members; the first is the leader. */
+  /** Creates a stable group of `size` dynamic members. The first member is the leader. */
   async stable(size: number, options: JoinOptions = {}) {
     const joining = [];
     for (let i = 0; i < size; i++) joining.push(this.joinWithId(options));

@@ -1,7 +1,7 @@
 import { emptyImage, type MetadataImage, makeImage } from '../../../../src/broker/metadata/image/image.ts';
 import { PARTITION, topicId } from './consumer-fixture.ts';
 
-/** A metadata image with these topics and partition leaders. */
+/** Builds a metadata image. `leaders` maps each topic name to the leader of each of its partitions. */
 export function imageWith(leaders: Readonly<Record<string, readonly number[]>>): MetadataImage {
   const topics = Object.entries(leaders).map(([name, ids]) => ({
     name,

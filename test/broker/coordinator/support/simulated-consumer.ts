@@ -27,8 +27,8 @@ export interface World {
 }
 
 /**
- * Simulates a Java consumer or Kafka Streams member, which revokes partitions before it takes ownership of new ones and
- * reports each change.
+ * Simulates a Java consumer or Kafka Streams member. Like them, it gives up revoked partitions before it takes
+ * ownership of new ones, and reports each change to the coordinator.
  */
 export class SimulatedConsumer {
   readonly sender: Sender;
@@ -71,7 +71,10 @@ export class SimulatedConsumer {
     this.#timer?.cancel();
   }
 
-  /** @param leavingEpoch −2 for a static member that will rejoin */
+  /**
+   * Leaves the group.
+   * @param leavingEpoch the member epoch to send: -1 to leave permanently, or -2 for a static member that will rejoin
+   */
   async leave(leavingEpoch = -1): Promise<void> {
     const epoch = this.#epoch;
     this.die();
@@ -96,7 +99,8 @@ export class SimulatedConsumer {
     if (!this.isAlive) return;
     this.#heardMs = sentMs;
     if (this.#random.float() < this.#troubles.lostResponses) {
-      // After a timeout, the Java client sends all fields, whereas librdkafka resends the same request.
+      // Simulate both kinds of client: after a timeout, the Java client sends all heartbeat fields again, whereas
+      // librdkafka resends the same request.
       this.#sendsAll ||= this.#random.float() < 0.5;
       this.#beatAfter(RETRY_MS);
       return;
@@ -110,7 +114,7 @@ export class SimulatedConsumer {
     this.#reconcile();
   }
 
-  /** Kafka Streams turns a standby task into an active one in one step. */
+  /** Promotes standby tasks to active without revoking them first, as Kafka Streams does. */
   #promote(): void {
     const promoted = this.#assigned.filter((item) => item.startsWith('a') && this.owned.has(`s${item.slice(1)}`));
     if (promoted.length === 0) return;

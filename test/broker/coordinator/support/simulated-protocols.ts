@@ -17,13 +17,16 @@ export interface HandlerResponse {
   readonly assigned: readonly string[] | null;
 }
 
-/** Partition counts. `store` is the changelog of the streams group's tasks for `orders`. */
+/** The partition count of each topic. `store` is the changelog topic of the streams tasks that read `orders`. */
 export type Topics = Record<'orders' | 'payments' | 'store', number>;
 
 /** A group protocol, whose members own items (partitions or tasks). */
 export interface Protocol {
   readonly config: Partial<GroupCoordinatorConfig>;
-  /** @param owned null for a heartbeat that reports nothing */
+  /**
+   * Sends a heartbeat.
+   * @param owned the items that the member reports as owned, or null to omit that report
+   */
   beat(
     fixture: ConsumerFixture,
     sender: Sender,

@@ -13,7 +13,7 @@ export function internal(name: string, partitions = 0): InternalTopic {
   return { name, partitions, replicationFactor: 0, topicConfigs: [] };
 }
 
-/** Subtopologies get the IDs 0, 1, and so on. */
+/** Builds a topology from subtopologies, which get the IDs 0, 1, and so on. */
 export function topologyOf(...subtopologies: Partial<Subtopology>[]): Topology {
   const empty = {
     sourceTopics: [],
@@ -26,7 +26,7 @@ export function topologyOf(...subtopologies: Partial<Subtopology>[]): Topology {
   return { epoch: 0, subtopologies: subtopologies.map((each, i) => ({ subtopologyId: `${i}`, ...empty, ...each })) };
 }
 
-/** Reads `orders`, and keeps its state in `store`. */
+/** A topology that reads `orders` and uses `store` as its state changelog topic. */
 export const STATEFUL = topologyOf({ sourceTopics: ['orders'], stateChangelogTopics: [internal('store')] });
 
 /** Builds a coordinator config with the given group configs. Later changes to `configs` take effect. */
@@ -36,7 +36,10 @@ export function withGroupConfigs(configs: Partial<Record<GroupNumber, number>>):
   };
 }
 
-/** Tasks are written as "a0_1" (active, subtopology 0, partition 1) and "s0_1" (standby). */
+/**
+ * Converts task names to the task fields of a heartbeat. "a0_1" is the active task for subtopology 0, partition 1, and
+ * "s0_1" is its standby.
+ */
 export function reportOf(tasks: Iterable<string>) {
   const ofRole = (role: string) =>
     [...tasks]

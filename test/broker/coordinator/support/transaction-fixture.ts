@@ -42,7 +42,7 @@ export class FakeMarkers implements MarkerChannel {
   holds = false;
   readonly written: TransactionMarker[] = [];
   readonly held: HeldMarker[] = [];
-  /** Errors for the next markers, by topic. */
+  /** The error with which the next marker for each topic is rejected. */
   readonly refusals = new Map<string, ErrorName>();
   readonly leaders = new Map<string, number | undefined>();
 
@@ -136,7 +136,7 @@ export class TransactionFixture {
     return this.coordinator.endTransaction({ transactionalId: ID, ...producer, committed, transactionVersion });
   }
 
-  /** A producer at the highest epoch that clients are given. */
+  /** Creates a producer whose epoch is the highest that the coordinator ever gives to a client. */
   async withLastEpoch(): Promise<ProducerIdentity> {
     const producer = { ...(await this.init()), producerEpoch: 32_766 };
     const transaction = { ...this.written().at(-1)!, ...producer };
@@ -147,7 +147,7 @@ export class TransactionFixture {
     return producer;
   }
 
-  /** The states in the log, in order; null for a tombstone. */
+  /** Returns the transaction states written to the log, in order, with null for each tombstone. */
   written(partition = 0): (Transaction | null)[] {
     const serde = transactionRecordSerde(() => this.transactionVersion);
     return this.writer

@@ -50,7 +50,7 @@ describe('EndTxn with transaction.version 2', () => {
     },
   );
 
-  it('returns a new producer ID when the epochs are exhausted, even if the response was lost', async () => {
+  it('returns a new producer ID when the producer epoch is exhausted, even if the first response was lost', async () => {
     const fixture = await TransactionFixture.elected();
     const last = await fixture.withLastEpoch();
     await fixture.add(last);
@@ -111,7 +111,7 @@ describe('a transactional ID', () => {
     expect(await unknown).toEqual(['INVALID_PRODUCER_ID_MAPPING', 'INVALID_PRODUCER_ID_MAPPING']);
   });
 
-  it('passes verification for the partitions that were added', async () => {
+  it('passes verification for the partitions that were added to its transaction', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await fixture.init();
     const verify = (identity = producer) =>
@@ -125,7 +125,7 @@ describe('a transactional ID', () => {
     expect(await verify(next)).toEqual(['CONCURRENT_TRANSACTIONS', 'CONCURRENT_TRANSACTIONS']);
   });
 
-  it('writes no record for partitions that were already added', async () => {
+  it('writes nothing to the log when a partition is added to its transaction a second time', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await fixture.init();
     await fixture.add(producer);

@@ -14,7 +14,7 @@ async function open(fixture: TransactionFixture, partitions = ORDERS) {
 }
 
 describe('completing a transaction', () => {
-  it('writes markers to all partitions after the prepare record, and then the completion record', async () => {
+  it('writes the prepare record, then markers to all partitions, and finally the completion record', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const next = await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
@@ -31,7 +31,7 @@ describe('completing a transaction', () => {
     expect(fixture.states()).toEqual(['EMPTY', 'ONGOING', 'PREPARE_COMMIT', 'COMPLETE_COMMIT']);
   });
 
-  it('retries the partitions that did not write the marker', async () => {
+  it('retries the marker for partitions that failed to write it', async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.refusals.set(OFFSETS.topic, 'NOT_LEADER_OR_FOLLOWER');
     await fixture.end(await open(fixture, [...ORDERS, OFFSETS]), true);
@@ -112,7 +112,7 @@ describe('the next transaction', () => {
     expect(fixture.states().slice(-2)).toEqual(['COMPLETE_COMMIT', 'ONGOING']);
   });
 
-  it('is rejected after waiting add.partitions.to.txn.retry.backoff.max.ms for the markers', async () => {
+  it("is rejected if the previous transaction's markers are not written within add.partitions.to.txn.retry.backoff.max.ms", async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const producer = await open(fixture);

@@ -28,7 +28,7 @@ describe('InitProducerId', () => {
     expect(await errorOf(fixture.end(zombie, true))).toBe('PRODUCER_FENCED');
   });
 
-  it('fences a retried request after a failover, as Kafka does', async () => {
+  it('fences a producer that retries its request after a coordinator failover, as Kafka does', async () => {
     const fixture = await TransactionFixture.elected();
     const first = await fixture.init();
     await fixture.init(first);

@@ -14,13 +14,13 @@ const serde = transactionRecordSerde(() => 2);
 
 const PARTITIONS = [0, 1].map((partition) => ({ topic: 'txn', partition }));
 
-/** Removes timestamps, which differ between runs. */
+/** Normalizes the timestamps, which differ between runs. */
 function timeless(transaction: Transaction | null) {
   return { ...transaction, startMs: Math.sign(transaction!.startMs), updatedMs: 0, lastProducerEpoch: 0 };
 }
 
 describe('a transaction log written by Apache Kafka', () => {
-  it('round-trips byte for byte', () => {
+  it('can be decoded and re-encoded to exactly the same bytes', () => {
     expect(stored.length).toBe(13);
     for (const { key, value } of stored) expect(serde.encode(serde.decode(key, value)!)).toEqual({ key, value });
   });

@@ -202,12 +202,12 @@ describe('compaction', () => {
     await roll(log);
     await compact(log, clock);
     await clock.advance(2 * DAY_MS);
-    // Compacting the same range again removes the tombstone and its batch.
+    // Compacting the same range again removes the tombstone and the batch that held it.
     await compact(log, clock);
     expect(await dump(log)).toEqual(['2-2 []']);
   });
 
-  it('drops aborted records immediately, and markers once their data is gone and delete.retention.ms has passed', async () => {
+  it("removes aborted records immediately, and removes a transaction marker once the transaction's records are gone and delete.retention.ms has passed", async () => {
     const { log, clock } = await bench({ deleteRetentionMs: 1000 });
     const isTransactional = true;
     await write(log, keyed([['a', 'aborted']], { producerId: 7, isTransactional }));
@@ -228,7 +228,8 @@ describe('compaction', () => {
       '6-6 []',
     ]);
     const aborted = { maxBytes: 1000, minOneMessage: true, isolation: 'lastStable' } as const;
-    // The transaction stays listed, because a reader may have read its aborted records before this compaction.
+    // The transaction is still listed as aborted, because a consumer may have fetched its records before this
+    // compaction.
     expect((await log.read(0, aborted)).abortedTransactions).toEqual([{ producerId: 7, firstOffset: 0 }]);
 
     await write(log, keyed([['a', 'newer']]));
@@ -265,11 +266,11 @@ describe('compaction', () => {
     await write(log, marker('commit', 7), 'coordinator');
     await roll(log);
     await compact(log, clock, { from: 3 });
-    // If the tombstone counted as aborted, the old value would outlive it.
+    // If the tombstone were mistaken for an aborted record, it would be removed and the old value would remain.
     expect((await readAll(log)).map(([offset]) => offset)).toEqual([3]);
   });
 
-  it('keeps a producer’s last marker if no records follow it, to fence older epochs', async () => {
+  it('keeps a producer’s last marker if the producer wrote no records after it, so that older producer epochs stay fenced', async () => {
     const { log, clock } = await bench({ deleteRetentionMs: 0 });
     await write(log, keyed([['a', '1']], { producerId: 7, isTransactional: true }));
     await write(log, marker('abort', 7, 0, 1), 'coordinator');
@@ -319,14 +320,14 @@ describe('compaction', () => {
     expect((await readAll(log)).map(([offset]) => offset)).toEqual(Array.from({ length: 10 }, (_, key) => 20 + key));
   });
 
-  it('merges small segments into one whose indexes can locate every record', async () => {
+  it('merges small segments into a single segment whose indexes can locate every record', async () => {
     const { log, clock, fs } = await bench({ segmentBytes: 1000, indexIntervalBytes: 100 });
     for (let value = 0; value < 200; value++) await write(log, keyed([[`k${value % 40}`, `v${value}`]]));
     const names = async () =>
       (await fs.list(DIRECTORY)).map(({ name }) => name).filter((name) => name.endsWith('.log'));
     const before = (await names()).length;
     await compact(log, clock);
-    // Nothing is merged, because grouping uses the segment sizes before compaction.
+    // The first pass merges nothing, because segments are grouped by the sizes that they had before compaction.
     expect((await names()).length).toBe(before);
     await compact(log, clock);
     expect((await names()).length).toBeLessThan(before / 2);
@@ -413,7 +414,7 @@ describe('compaction', () => {
     expect([...last.values()].sort()).toEqual(['v57', 'v58', 'v59']);
   });
 
-  it('can merge segments during a read that starts in an offset gap, without the read skipping records', async () => {
+  it('does not cause a read that starts in an offset gap to skip records when segments are merged concurrently', async () => {
     const fs = new HeldFileSystem();
     const { log: written, clock, reopen } = await openLog({ ...POLICY, segmentBytes: 1 }, { fs });
     for (const baseOffset of [0, 5, 6, 7]) {
@@ -421,7 +422,7 @@ describe('compaction', () => {
       await written.appendAsFollower(buildBatch([record], { baseOffset }));
     }
     await written.close();
-    // Put the gap between two segments, as an Apache Kafka follower does.
+    // Rename the files so that the offset gap falls between two segments, as it does on an Apache Kafka follower.
     for (const suffix of ['log', 'index', 'timeindex']) {
       const [from, to] = [1, 5].map((offset) => `${DIRECTORY}/${String(offset).padStart(20, '0')}.${suffix}`);
       await (suffix === 'log' ? fs.rename(from!, to!) : fs.remove(from!));

@@ -1,4 +1,7 @@
-/** Random histories of a compacted log, and the result of compacting them naively. */
+/**
+ * Writes random sequences of records to a compacted log, and computes the expected result of compaction with a naive
+ * model.
+ */
 import { buildBatch } from '../../../../protocol/records/builder.ts';
 import type { CompressionType } from '../../../../protocol/records/compression.ts';
 import type { Log } from '../../../../src/broker/log/log.ts';
@@ -29,7 +32,7 @@ export class History {
   readonly #random: Random;
   readonly #written: Written[] = [];
   readonly #sequences = new Map<number, number>();
-  /** Producer → the batches of its open transaction. */
+  /** Maps each producer ID to the batches of its open transaction. */
   readonly #open = new Map<number, Written[]>();
   #values = 0;
 
@@ -124,7 +127,7 @@ export class History {
     );
   }
 
-  /** Continues with the reopened log. */
+  /** Switches the model to a reopened instance of the log. */
   on(log: Log): void {
     this.#log = log;
   }

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { KeyHash } from '../../../../src/broker/log/compaction/key-hash.ts';
 
 /**
- * The first test vectors of the HalfSipHash-2-4 reference implementation, for the inputs 0, 1, 2 … and the key 0 … 7.
+ * The first test vectors of the HalfSipHash-2-4 reference implementation. The input bytes are 0, 1, 2 and so on, and
+ * the key bytes are 0 to 7.
  */
 const VECTORS = [
   '218d1f59b9b83cc8',
@@ -23,7 +24,7 @@ const hex = (words: Uint32Array) => Buffer.from(words.buffer, 0, 16).toString('h
 const counting = (bytes: number) => Buffer.from(Array.from({ length: bytes }, (_, at) => at & 0xff));
 
 describe('KeyHash', () => {
-  it('matches HalfSipHash, using each half of its secret as a key', () => {
+  it('matches the HalfSipHash test vectors with either half of its secret as the hash key', () => {
     const same = new KeyHash(Int32Array.of(...KEY, ...KEY));
     VECTORS.forEach((vector, bytes) => {
       expect(hex(same.of(counting(bytes)))).toBe(vector + vector);

@@ -21,7 +21,7 @@ interface Run {
   sent: number;
   /** The number of offsets whose records were compacted away. */
   compacted: number;
-  /** Key → the last acknowledged value and its offset. */
+  /** Maps each key to its last acknowledged value and that value's offset. */
   readonly acknowledged: Map<string, { readonly offset: number; readonly value: string }>;
 }
 

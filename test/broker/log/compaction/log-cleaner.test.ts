@@ -12,7 +12,10 @@ import { append, NOW, readAll, TOPIC_ID, withoutChecksum } from '../fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
-/** One minute covers four cleaner rounds, whereas simulating a whole day would take thousands. */
+/**
+ * Tests advance the clock by one minute, which runs four cleaner rounds. Advancing it by a whole day would run
+ * thousands.
+ */
 const MINUTE_MS = 60_000;
 
 function bench(
@@ -52,7 +55,7 @@ async function write(log: Log, ...pairs: readonly (readonly [string, string | nu
   }
 }
 
-/** Spins the event loop until `holds` is true. */
+/** Yields to the event loop repeatedly until the `holds` callback returns true. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
   for (let turn = 0; turn < 10_000; turn++) {
     if (await holds()) return;
@@ -64,7 +67,7 @@ async function until(holds: () => Promise<boolean>): Promise<void> {
 const offsets = async (log: Log) => (await readAll(log)).map(([offset]) => offset);
 
 describe('LogCleaner', () => {
-  it('compacts a log above the minimum dirty ratio, and checkpoints its progress as Kafka does', async () => {
+  it('compacts a log whose dirty ratio exceeds the minimum, and checkpoints its progress as Kafka does', async () => {
     const { clock, fs, open, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -193,7 +196,7 @@ describe('LogCleaner', () => {
     await compacted.close();
   });
 
-  it('restarts from the log start offset if the checkpoint is outside the log’s offset range', async () => {
+  it('starts compacting from the log start offset if the checkpointed offset is outside the log', async () => {
     const { open, checkpoint, fs } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -246,7 +249,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('does not compact a log with an invalid checksum, because a corrupt key would remove valid records', async () => {
+  it('does not compact a log with an invalid checksum, because a corrupt key could cause valid records to be removed', async () => {
     const { open, fs } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -261,7 +264,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('retries an uncleanable log when its config changes', async () => {
+  it("retries a log that was marked as uncleanable when the log's config changes", async () => {
     const { open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -315,7 +318,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('takes the directory offline when its disk fails', async () => {
+  it('takes the log directory offline if its disk fails during compaction', async () => {
     const { open, fs } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);

@@ -51,7 +51,7 @@ it('compaction matches a naive implementation after every pass and every restart
         for (let write = 0; write < 40; write++) await history.write();
         await history.settle();
         await bench.clock.advance(Math.floor(next() * RETENTION_MS));
-        // The offset map holds anywhere from three keys to all of them.
+        // Choose a random size for the offset map, so that it holds anywhere from three keys to all of them.
         const mapBytes = 24 * (4 + Math.floor(next() * 20));
         const nowMs = bench.clock.now();
         const from = checkpoint;

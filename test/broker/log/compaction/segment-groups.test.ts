@@ -38,7 +38,8 @@ describe('segments are merged', () => {
       [10],
     ]);
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 1)], { ...limits, endOffset: far }))).toEqual([[0, 10]]);
-    // Empty segments are exempt from the offset limit. Otherwise one would be left behind every 2^31 offsets.
+    // The offset limit does not apply to empty segments. Otherwise, one empty segment would remain for every 2^31
+    // offsets.
     expect(basesOf(groupSegments([segment(0, 1), segment(10, 0)], { ...limits, endOffset: 2 * far }))).toEqual([
       [0, 10],
     ]);

@@ -122,7 +122,8 @@ describe('compaction in a worker thread', () => {
             if (stop.isAsked) throw new CompactionAborted('the broker stops');
           },
         }).catch((failure) => failure);
-        // After the last abort check, the compaction may still complete.
+        // An interruption in the last two steps comes after the final abort check, so the compaction may still
+        // complete.
         if (step < steps - 2) expect(outcome, `step ${step}`).toMatchObject(error);
         await clock.advance(10);
         const directory = (await fs.exists(DIRECTORY)) ? DIRECTORY : '/data/orders-0.gone-delete';

@@ -13,7 +13,10 @@ function supporting(maxSupportedVersion: number) {
   return supportedFeatures.map((each) => (each.name === METADATA_VERSION ? { ...each, maxSupportedVersion } : each));
 }
 
-/** Returns why controller 1 rejects the upgrade, given each controller's maximum supported level. */
+/**
+ * Returns the reason why controller 1 rejects the upgrade, given the maximum feature level that each controller
+ * supports.
+ */
 function refusal(controllers: Record<string, number>, broker = NEW): string | undefined {
   const cluster = new TestCluster({ features: { [METADATA_VERSION]: OLD } });
   cluster.register(5, { features: supporting(broker) });

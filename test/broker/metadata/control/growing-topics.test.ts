@@ -6,7 +6,7 @@ import { TestCluster } from './test-cluster.ts';
 const STATE = '__transaction_state';
 const OFFSETS = '__consumer_offsets';
 
-/** A cluster whose controller applies `followingChanges` after each decision. */
+/** A test cluster whose controller applies the follow-up changes from `followingChanges` after each operation. */
 class GrowingCluster extends TestCluster {
   constructor(config: ConstructorParameters<typeof TestCluster>[0] = {}) {
     const growingTopics = [
@@ -83,7 +83,7 @@ describe('an internal topic', () => {
     expect(Math.max(...[1, 2, 3, 4, 5].map(led))).toBeLessThanOrEqual(4);
   });
 
-  it('replaces a new replica whose broker was lost before it caught up', () => {
+  it('replaces a new replica whose broker was lost before the replica caught up', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1]);
@@ -113,7 +113,7 @@ describe('an internal topic', () => {
     expect(test.minIsr(OFFSETS)).toBe('2');
   });
 
-  it('does not grow during a user reassignment or if its replication factor is configured', () => {
+  it('gains no replicas during a user-initiated reassignment, or if its replication factor is configured explicitly', () => {
     const test = new GrowingCluster();
     test.start(1, 2);
     test.createTopic(OFFSETS, [1, 2]);

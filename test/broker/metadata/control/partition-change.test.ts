@@ -22,7 +22,7 @@ const foo = registration({ replicas: [2, 1, 3] });
 const moving = registration({ replicas: [1, 2, 3, 4], isr: [1, 2, 3], removingReplicas: [1], addingReplicas: [4] });
 const four = registration({ replicas: [1, 2, 3, 4] });
 
-/** The changed fields; undefined if nothing changes. */
+/** Returns the partition fields that change, or undefined if none do. */
 function change(partition: PartitionRegistration, more: Partial<PartitionSituation> = {}) {
   const made = partitionChange({
     ...{ topicId: 'topic', partition, targetIsr: partition.isr, uncleanShutdownReplicas: [], election: 'online' },
@@ -177,7 +177,7 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('that cannot be elected cause the last known leader to be recorded, even if it stays in the ISR', () => {
+  it('that cannot be elected cause the last known leader to be recorded, even if that leader stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });

@@ -68,7 +68,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('are placed as leaders only in racks with unfenced brokers', () => {
+  it('become leaders only in racks that have unfenced brokers', () => {
     const brokers = [
       ...[broker(11, { rack: '1' }), broker(10, { rack: '1' })],
       ...[broker(30, { rack: '3', fenced }), broker(31, { rack: '3', fenced })],
@@ -82,7 +82,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('require enough brokers, at least one of them unfenced', () => {
+  it('can be placed only if there are enough brokers and at least one is unfenced', () => {
     expect(() => place([broker(10), broker(11)], 1, 3, [])).toThrow(
       refusal(
         'The target replication factor of 3 cannot be reached because only 2 broker(s) are registered or some brokers have all their log directories cordoned.',

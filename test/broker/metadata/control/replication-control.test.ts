@@ -1,4 +1,7 @@
-/** The controller's partition decisions. Cases and values are from Kafka's `ReplicationControlManagerTest`. */
+/**
+ * Tests how the controller manages partition replicas and leaders. The test cases and expected values are from Kafka's
+ * `ReplicationControlManagerTest`.
+ */
 import { describe, expect, it } from 'vitest';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { registerBroker, unregisterBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
@@ -198,7 +201,7 @@ describe('eligible leader replicas', () => {
 });
 
 describe('an unclean election', () => {
-  it('runs on request if a replica is available', () => {
+  it('is performed when explicitly requested, if a replica is available', () => {
     const test = cluster([0, 1, 2, 3, 4], WITHOUT_ELR);
     test.createTopic('foo', [1, 2, 3], [2, 3, 4], [0, 2, 1]);
     test.fence(2, 3, 1);
@@ -211,7 +214,7 @@ describe('an unclean election', () => {
     expect(test.elect(UNCLEAN, 'foo', 0, 1, 2)).toEqual([null, 'ELECTION_NOT_NEEDED', 'ELECTION_NOT_NEEDED']);
     expect(test.partition('foo', 0)).toMatchObject({ leader: 2, isr: [2], leaderRecoveryState: 1 });
     expect(test.partition('foo', 1)).toMatchObject({ leader: 4, isr: [2, 4] });
-    // The leader reports that it has recovered in its next ISR change.
+    // The leader uses its next ISR change to report that it has recovered.
     expect(test.alterIsr('foo', 0, [2], 1)).toBe('NONE');
     expect(test.alterIsr('foo', 0, [2])).toBe('NONE');
     expect(test.partition('foo', 0).leaderRecoveryState).toBe(0);
@@ -273,7 +276,7 @@ describe('preferred leaders', () => {
     expect(leaders()).toEqual([1, 2, 0]);
   });
 
-  it('are elected 1000 at a time', () => {
+  it('are elected for at most 1,000 partitions at a time', () => {
     const test = cluster([0, 1]);
     test.createTopic('foo', ...Array.from({ length: 1500 }, () => [0, 1]));
     test.fence(0);
@@ -294,7 +297,7 @@ describe('preferred leaders', () => {
 });
 
 describe('a reassignment', () => {
-  it('of several partitions adds and removes replicas, rejects invalid ones, and can be cancelled', () => {
+  it('of several partitions adds and removes replicas, rejects invalid assignments, and can be cancelled', () => {
     const test = cluster([0, 1, 2, 3, 4]);
     test.createTopic('foo', [1, 2, 3, 4], [0, 1, 2, 3], [4, 3, 1, 0], [2, 3, 4, 1]);
     test.createTopic('bar', [4, 3, 2]);
@@ -372,7 +375,7 @@ describe('a failed directory', () => {
 });
 
 describe('a controlled shutdown', () => {
-  it('is recorded before leadership moves', () => {
+  it('is recorded in the metadata before the broker gives up its partition leaderships', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1, 2]);
     const { records, response } = test.heartbeat(0, { wantShutDown: true });

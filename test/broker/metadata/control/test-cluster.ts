@@ -1,4 +1,6 @@
-/** An in-memory cluster without a metadata log: each controller decision takes effect immediately. */
+/**
+ * An in-memory test cluster. It has no metadata log, so each change that the controller makes takes effect immediately.
+ */
 import { AlterConfigOp, ConfigResourceType } from '../../../../protocol/constants.ts';
 import { alterPartitions } from '../../../../src/broker/metadata/control/alter-partition.ts';
 import { fenceBroker, registerBroker } from '../../../../src/broker/metadata/control/broker-control.ts';
@@ -42,7 +44,7 @@ export interface TestClusterOptions {
 export class TestCluster {
   readonly config: ControllerConfig;
   state: MetadataImage;
-  /** The metadata changes made by the last decision. */
+  /** The metadata changes made by the most recent controller operation. */
   delta: MetadataDelta;
   readonly #random = seededRandom(1);
 
@@ -129,7 +131,7 @@ export class TestCluster {
     return this.state.topicsByName.get(topic)!.partitions.get(partition)!;
   }
 
-  /** Proposes an ISR as the leader. Returns the error. */
+  /** Proposes a new ISR on behalf of the partition leader, and returns the name of the resulting error code. */
   alterIsr(topic: string, partitionIndex: number, isr: readonly number[], leaderRecoveryState = 0): string {
     const { leader: brokerId, leaderEpoch, partitionEpoch } = this.partition(topic, partitionIndex);
     const newIsr = isr.map((id) => ({ brokerId: id, brokerEpoch: 100 + id }));
@@ -150,7 +152,7 @@ export class TestCluster {
     return response!.partitions[0]!.error?.error ?? null;
   }
 
-  /** Returns each partition's error. */
+  /** Runs a leader election for the given partitions, and returns the error for each one. */
   elect(electionType: number, topic: string, ...partitions: number[]): (string | null)[] {
     const [response] = this.apply(
       electLeaders(this.state, this.config, { electionType, topics: [{ topic, partitions }] }),

@@ -5,10 +5,12 @@ import { decodeLogEnds, encodeLogEnds } from '../../../../src/broker/metadata/lo
 import { silentLogger } from '../../../../src/common/platform/logging/logger.ts';
 import { TestCluster, uuid } from './test-cluster.ts';
 
-/** `starts` maps epochs to their start offsets. */
+/** Describes the end of a replica's log. `starts` maps leader epochs to their start offsets. */
 type End = readonly [lastEpoch: number, endOffset: number, starts?: Record<number, number>];
 
-/** Brokers 1, 2 and 3 are back after unclean shutdowns. Broker 3 was the last leader. */
+/**
+ * A cluster in which brokers 1, 2 and 3 have restarted after unclean shutdowns. Broker 3 was the last partition leader.
+ */
 class Crashed extends TestCluster {
   readonly #recovery = new UncleanRecovery(silentLogger);
 
@@ -21,7 +23,10 @@ class Crashed extends TestCluster {
     this.unfence(1, 2, 3);
   }
 
-  /** Returns the leader after the heartbeat. Without `end`, the broker is Apache Kafka. */
+  /**
+   * Sends a heartbeat that reports where the broker's log ends, and returns the resulting partition leader. Omit `end`
+   * to simulate an Apache Kafka broker.
+   */
   report(brokerId: number, end?: End, { brokerEpoch = 100 + brokerId, epochsBehind = 0 } = {}): number {
     const topicId = this.state.topicsByName.get('foo')!.id;
     const leaderEpoch = this.partition('foo').leaderEpoch - epochsBehind;

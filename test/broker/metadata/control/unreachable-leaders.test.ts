@@ -2,7 +2,9 @@ import { expect, it } from 'vitest';
 import { replaceUnreachableLeaders } from '../../../../src/broker/metadata/control/unreachable-leaders.ts';
 import { TestCluster } from './test-cluster.ts';
 
-/** Applies reports, given as the reporters of each broker. */
+/**
+ * Applies reports of unreachable leaders. `reporters` maps each broker to the brokers that report it as unreachable.
+ */
 function report(test: TestCluster, reporters: Readonly<Record<number, readonly number[]>>): void {
   const reports = new Map(Object.entries(reporters).map(([id, by]) => [Number(id), by]));
   const records = [...replaceUnreachableLeaders(test.state, test.config, reports).values()].flat();

@@ -20,7 +20,7 @@ interface LogContent {
   readonly startOffset: number;
   /** The start offset of an empty log. */
   readonly baseOffset: number;
-  /** Append-only; a truncation creates a new array. */
+  /** Entries are only ever appended to this array; a truncation replaces it with a new one. */
   readonly entries: Entry[];
 }
 

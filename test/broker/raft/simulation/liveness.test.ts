@@ -1,6 +1,6 @@
 /**
- * Elections terminate and leaders stay stable on permanently degraded networks. The election timeout is 100 to 200 ms,
- * the fetch timeout 200 ms (a tenth of Kafka's).
+ * Checks that elections finish and leadership stays stable on permanently degraded networks. The election timeout is
+ * 100 to 200 ms and the fetch timeout is 200 ms, a tenth of Kafka's values.
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { KRaftNode } from '../../../../src/broker/raft/kraft-node.ts';
@@ -11,13 +11,17 @@ const SEEDS = seeds(3, 30);
 const DURATION_MS = 6000;
 const WITHIN_MS = 2000;
 const DAY_MS = 86_400_000;
-/** The maximum number of epochs with a leader. Allows for a second leader after a slow election. */
+/**
+ * The maximum number of epochs in which a leader may be elected. The limit allows for a second leader after a slow
+ * election.
+ */
 const MOST_EPOCHS = 3;
 
 /** A vote round trip takes about as long as the election timeout. */
 const slow: NetworkShape = { delayMs: [30, 60] };
 /**
- * Each of five voters reaches only two others, just enough for a majority. Any leader is unreachable for two voters.
+ * Each of the five voters can reach only two others, which is just enough for a majority. Whichever voter is the
+ * leader, two voters cannot reach it.
  */
 const ring: NetworkShape = {
   delayMs: [1, 4],
@@ -97,7 +101,7 @@ describe.each([DAY_MS, -DAY_MS])('after the wall clock jumps by %i ms', (skewMs)
     return { quorum, leader, epoch: leader.epoch };
   }
 
-  it('the leader keeps its role, and reports quorum timestamps in the new time', async () => {
+  it('the leader stays leader, and reports quorum timestamps according to the new wall clock time', async () => {
     const { quorum, leader, epoch } = await jumped();
     await quorum.scheduler.run(2 * WITHIN_MS, () => {});
     expect([leader.state, leader.epoch]).toEqual(['leader', epoch]);
@@ -125,7 +129,7 @@ it('a leader that removes itself from the quorum responds to the request before 
   expect(quorum.nodes.find(({ raft }) => raft?.state === 'leader')).not.toBe(leader);
 });
 
-it('a stopping voter that finds no leader does not busy-poll', async () => {
+it('a voter that is shutting down does not busy-poll when it cannot find a leader', async () => {
   const quorum = world(1, 3, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const { nodes, scheduler } = quorum;

@@ -1,4 +1,4 @@
-/** The safety invariants (Raft, figure 3), checked after every event. */
+/** Checks the safety invariants from figure 3 of the Raft paper after every simulated event. */
 import type { LoggedBatch } from '../../../../src/broker/raft/logged-batch.ts';
 import type { OffsetAndEpoch } from '../../../../src/broker/raft/messages.ts';
 import type { Entry } from './disk.ts';
@@ -17,7 +17,7 @@ export class Safety {
   /** Keyed by the batch's base offset. */
   readonly #committed = new Map<number, Committed>();
   #committedEnd = 0;
-  /** The digest of all committed batches below each offset. */
+  /** Maps each offset to the digest of all committed batches below that offset. */
   readonly #digests = new Map<number, string>([[0, '']]);
 
   get committedEnd(): number {
@@ -77,7 +77,7 @@ export class Safety {
     }
   }
 
-  /** An acknowledged record is committed. */
+  /** Checks that a record that was acknowledged to its writer has been committed. */
   acknowledged(baseOffset: number, frame: string): void {
     if (this.#committed.get(baseOffset)?.content !== frame) {
       throw new Violation(`${frame} was acknowledged at offset ${baseOffset}, and something else is committed there`);
@@ -88,7 +88,7 @@ export class Safety {
     return this.#digests.get(endOffset);
   }
 
-  /** A snapshot equals the committed state at its offset. */
+  /** Checks that a snapshot matches the committed state at the snapshot's end offset. */
   snapshot(nodeId: number, { endOffset }: OffsetAndEpoch, text: string): void {
     const known = this.#digests.get(endOffset);
     if (known !== text)

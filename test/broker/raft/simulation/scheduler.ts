@@ -1,6 +1,6 @@
 /**
- * Runs events in virtual time order, with ties in creation order. Promise callbacks triggered by an event run right
- * after it.
+ * Runs events in order of their virtual time. Events due at the same time run in the order in which they were created.
+ * Promise callbacks triggered by an event run right after that event.
  */
 import type { Clock, Timer } from '../../../../src/common/platform/clock.ts';
 import type { Random } from '../../../../src/common/platform/random.ts';

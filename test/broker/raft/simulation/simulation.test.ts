@@ -12,7 +12,7 @@ import type { DiskLies } from './disk.ts';
 import { troubledWorld as world } from './troubled-world.ts';
 
 const SEEDS = seeds(25, 1025);
-/** The time budget per seed. Most take a few milliseconds. */
+/** The share of the test timeout allowed for each seed. Most seeds finish in a few milliseconds. */
 const SEED_MS = 100;
 /** An injected bug must be detected within this many seeds. */
 const MUTATION_SEEDS = 5000;

@@ -42,8 +42,8 @@ export interface NetworkShape {
 export const LISTENER = 'CONTROLLER';
 const CLUSTER = 'simulated';
 /**
- * A tenth of Kafka's timeouts, and size limits small enough to force multiple fetches. Every other seed fetches one
- * batch at a time.
+ * The timeouts are a tenth of Kafka's, and the size limits are small enough to force multiple fetches. For every other
+ * seed, replicas fetch only one batch at a time.
  */
 export const config: RaftConfig = {
   electionTimeoutMs: 100,
@@ -130,8 +130,8 @@ export class World {
   }
 
   /**
-   * Runs without disruptions on an unchanging network, and throws a `Violation` unless a record is committed every
-   * `withinMs`. Resolves with the number of epochs that had a leader.
+   * Runs the simulation without crashes or network changes, and throws a `Violation` unless a record is committed at
+   * least every `withinMs`. Resolves with the number of epochs that had a leader.
    */
   async progresses(durationMs: number, withinMs: number): Promise<number> {
     const { scheduler, safety } = this;
@@ -264,8 +264,6 @@ export class World {
     }
   }
 
-  // Workload
-
   #write(): void {
     const leaders = this.nodes.filter(({ raft }) => raft?.isLeader === true);
     const node = this.scheduler.pick(leaders);
@@ -285,7 +283,7 @@ export class World {
     );
   }
 
-  // Fault injection
+  // Injects a randomly chosen fault.
 
   #trouble(): void {
     const { scheduler } = this;
@@ -358,7 +356,7 @@ export class World {
     }
   }
 
-  // Network
+  // Creates the simulated network through which a node sends its requests.
 
   #network(from: SimulatedNode): RaftNetwork {
     const { life } = from.disk;

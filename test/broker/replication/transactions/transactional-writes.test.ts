@@ -60,7 +60,7 @@ async function bench(count = 1, isVerificationEnabled = () => true) {
 const settled = () => new SimulatedClock().advance(0).then(() => new SimulatedClock().advance(0));
 
 describe('transactional batches', () => {
-  it('wait for a single request that covers all partitions, and keep their order', async () => {
+  it('wait for a single verification request that covers all partitions, and are appended in order', async () => {
     const { asked, results, write } = await bench(2);
     write(0, 0);
     write(0, 1);
@@ -121,7 +121,7 @@ describe('transactional batches', () => {
     expect(results).toEqual(['0:0', '0:1']);
   });
 
-  it('from other producers do not wait', async () => {
+  it('from other producers do not wait for a pending verification', async () => {
     const { partitions, results, write } = await bench();
     write(0, 0);
     await settled();

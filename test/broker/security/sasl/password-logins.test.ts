@@ -25,7 +25,7 @@ function withCarol(): PasswordLogins {
   });
 }
 
-test('a verified password is cached and not hashed again, but other passwords miss the cache', async () => {
+test('a verified password is cached so that it is not hashed again, but any other password is still hashed', async () => {
   const logins = withCarol();
   expect(logins.known(btoa('carol:right'))).toBeUndefined();
   await logins.verify(btoa('carol:right'));
@@ -33,7 +33,7 @@ test('a verified password is cached and not hashed again, but other passwords mi
   expect(logins.known(btoa('carol:wrong'))).toBeUndefined();
 });
 
-test('a wrong password costs the same work for known and unknown users, even with concurrent logins', async () => {
+test('rejecting a wrong password takes the same amount of work for known and unknown users, even during concurrent authentication attempts', async () => {
   const logins = withCarol();
   const pbkdf2 = vi.spyOn(crypto, 'pbkdf2');
   syncBuiltinESMExports();

@@ -24,7 +24,10 @@ function verifierOf(mechanism: ScramMechanism, password: string, salt = Buffer.f
 
 const cheap = new Map(scramMechanisms.map((mechanism) => [mechanism, verifierOf(mechanism, 'password')]));
 
-/** Users with a common password, and a token whose HMAC is that password. */
+/**
+ * Creates credentials for users who all have the same password, and for a delegation token whose HMAC equals that
+ * password.
+ */
 function credentials(users: Readonly<Record<string, ScramVerifier>> = {}): ScramCredentials {
   return {
     user: (mechanism, name) => users[name] ?? (name === 'user' ? cheap.get(mechanism) : undefined),

@@ -15,8 +15,8 @@ import { SimulatedClock } from '../../../support/simulated-clock.ts';
 const START_MS = 1_700_000_000_000;
 
 /**
- * A fake mechanism: `more` requests another token, `user X` and `token X UNTIL` authenticate, and anything else is
- * rejected.
+ * A fake SASL mechanism. The message `more` makes the server ask for another message, `user X` and `token X UNTIL`
+ * authenticate the client as X, and anything else is rejected.
  */
 const exchange: SaslExchange = {
   step(token) {

@@ -1,10 +1,12 @@
 /**
  * Assignors decide which partitions each group member gets. The result depends only on the input, including the order
- * of members and topics. They are jobs, so an `Executor` can run them incrementally for large groups.
+ * of members and topics. Each assignor is a `Job`, so an `Executor` can run it in small steps when the group is large.
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 
-/** Partitions in ascending order, by topic ID. Topics without partitions are omitted. */
+/**
+ * Maps each topic ID to its assigned partitions, in ascending order. Topics with no assigned partitions are omitted.
+ */
 export type Assignment = ReadonlyMap<string, readonly number[]>;
 
 export interface MemberSpec {
@@ -18,7 +20,7 @@ export interface MemberSpec {
 
 /** The input of an assignor. Racks are omitted, because Kafka's built-in assignors ignore them. */
 export interface GroupSpec {
-  /** Keyed by member ID. */
+  /** The group's members, keyed by member ID. */
   readonly members: ReadonlyMap<string, MemberSpec>;
   /** Whether all members subscribe to the same topics. */
   readonly isHomogeneous: boolean;

@@ -38,7 +38,10 @@ export const rangeAssignor: Assignor = {
   },
 };
 
-/** If the partitions do not divide evenly, the first subscribers get one extra. */
+/**
+ * Takes the next subscriber's range. If the partitions do not divide evenly, the first subscribers each get one extra
+ * partition.
+ */
 function nextRange(topic: Topic): number[] {
   const range: number[] = [];
   const end = topic.next + Math.ceil((topic.partitionCount - topic.next) / topic.subscribersLeft);

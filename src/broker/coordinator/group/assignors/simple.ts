@@ -85,7 +85,7 @@ function* balance({ partitions, members }: Pool): Generator<undefined, void> {
     member,
     quota: Math.ceil((total * (index + 1)) / members.length) - Math.ceil((total * index) / members.length),
   }));
-  // Members over their quota first lose the partitions that are shared by too many members.
+  // When a member is over its quota, first take away the partitions that are shared by too many members.
   for (const minSharing of [sharing, 0]) {
     for (const { member, quota } of quotas) {
       yield;

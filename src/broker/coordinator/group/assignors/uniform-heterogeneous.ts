@@ -12,9 +12,9 @@ interface Topic {
   readonly id: string;
   /** A key that sorts topic IDs in Kafka's order. */
   readonly sortKey: string;
-  /** The owner's member index for each partition. */
+  /** For each partition, the index of the member that owns it. */
   readonly owners: Int32Array;
-  /** Member indexes in ascending order. */
+  /** The indexes of the members that subscribe to the topic, in ascending order. */
   readonly subscribers: number[];
 }
 
@@ -161,7 +161,7 @@ class SubscriberLoads {
     this.#nextMost = members.length - 1;
   }
 
-  /** Whether moving a partition from the most to the least loaded members would not help. */
+  /** True if the loads differ by at most one partition, so that no further move can improve the balance. */
   get isBalanced(): boolean {
     return this.#mostLoad - this.#leastLoad <= 1;
   }

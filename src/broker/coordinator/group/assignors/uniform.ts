@@ -10,7 +10,10 @@ export const uniformAssignor: Assignor = {
   run: (group) => (group.isHomogeneous ? assignHomogeneous(group) : assignHeterogeneous(group)),
 };
 
-/** Kafka's `UniformHomogeneousAssignmentBuilder`. */
+/**
+ * Assigns partitions when all members subscribe to the same topics. Equivalent to Kafka's
+ * `UniformHomogeneousAssignmentBuilder`.
+ */
 function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignment> {
   const { members } = group;
   const topicIds = [...members.values()][0]?.topicIds ?? new Set();
@@ -33,7 +36,8 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
       for (const partition of partitions.slice(quota)) free.push([id, partition]);
       quota -= kept.length;
     }
-    // A member under its quota leaves the extra partition to later members, as long as enough members remain.
+    // If this member is still below its quota, it gives up its extra partition, provided that enough members remain to
+    // take all the extra partitions.
     if (takesExtra && quota > 0 && membersLeft > extras) {
       takesExtra = false;
       quota--;

@@ -21,7 +21,10 @@ export class ClassicAsGroup implements Group {
     return this.#group.protocolType ?? '';
   }
 
-  /** Always returns the latest state, because rebalances happen only in memory. */
+  /**
+   * Always returns the latest state name. Rebalances happen only in memory, so there are no earlier snapshots to read
+   * from.
+   */
   stateName(): string {
     return STATE_NAMES[this.#group.state];
   }

@@ -68,8 +68,8 @@ export class ClassicGroups {
   }
 
   /**
-   * Caches a group that so far has only offsets. Call when a member joins, so that its client is charged for the
-   * memory.
+   * Keeps a group in memory that until now had only committed offsets. Call this when a member joins, so that the
+   * group's memory counts against that client's budget.
    */
   keep(group: ClassicGroup): void {
     if (this.#live.has(group.groupId)) return;

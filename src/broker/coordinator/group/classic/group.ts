@@ -34,7 +34,9 @@ export class ClassicGroup {
   stateTimestampMs: number | null;
   /** The topics that the members subscribe to; null if their subscriptions are unknown or cannot be decoded. */
   subscribedTopics: ReadonlySet<string> | null = null;
-  /** The memory charge for state that is not in the group's record, such as `subscribedTopics`. */
+  /**
+   * The amount charged to the memory budget for state that is not in the group's record, such as `subscribedTopics`.
+   */
   charge: Charge | undefined;
   /** Whether a member has joined since the initial rebalance delay started. */
   newMemberAdded = false;
@@ -227,7 +229,10 @@ export class ClassicGroup {
     this.pendingSync.clear();
   }
 
-  /** Call when the group is removed from memory. */
+  /**
+   * Returns the memory charged for the group and its members to the budget. Call this when the group is removed from
+   * memory.
+   */
   releaseCharges(): void {
     this.charge?.release();
     for (const { charge } of this.#members.values()) charge?.release();

@@ -19,15 +19,15 @@ import {
   startPendingSession,
 } from './rebalance.ts';
 
-/** Sent by members that have no member ID yet. */
+/** The member ID sent by a client that has not been assigned one yet. */
 const NO_MEMBER_ID = '';
 
 /** How long a new member, which does not know its ID yet, may wait for a rebalance to complete. */
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * The budget check allows a rejoining member this many bytes for its protocols, and the same amount for the other
- * request fields.
+ * The allowance for a rejoining member in the memory budget check: this many bytes for its protocols, and the same
+ * again for the other request fields.
  */
 const REJOIN_BYTES = 2000;
 
@@ -53,13 +53,16 @@ export function joinGroup(groups: ClassicGroups, join: Join): GroupDecision {
   };
 }
 
-/** A rejoining member is charged only for the state that it adds. */
+/**
+ * Checks whether the join fits within the memory budget. A rejoining member is charged only for the state that it adds.
+ */
 function isWithinBudget({ ledger }: ClassicGroups, group: ClassicGroup | undefined, join: Join): boolean {
   const { memberId, groupInstanceId } = join;
   const member = group?.member(groupInstanceId === null ? memberId : (group.staticMemberId(groupInstanceId) ?? ''));
   const bytes = heapBytes(join);
   if (member === undefined) return ledger.admits(bytes + TIMER_BYTES + (group?.size ? 0 : GROUP_BYTES), 'new');
-  // Use the larger of the previous size and the allowance, not their sum, or a member could grow with every request.
+  // Subtract the larger of the previous size and the allowance. Subtracting both would let a member increase its memory
+  // use a little with every request.
   const protocolBytes = heapBytes(join.protocols);
   const addedBytes = protocolBytes - Math.max(heapBytes(member.protocols), REJOIN_BYTES);
   return ledger.admits(addedBytes + Math.max(0, bytes - protocolBytes - REJOIN_BYTES), 'growth');
@@ -93,7 +96,7 @@ function hasCapacityFor({ config }: ClassicGroups, group: ClassicGroup, memberId
   }
 }
 
-// Members without a member ID
+// Joining without a member ID
 
 function joinAsNew(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { groupInstanceId, sessionTimeoutMs } = join;
@@ -127,7 +130,7 @@ function addMember(groups: ClassicGroups, group: ClassicGroup, join: Join, membe
   return rebalanceOrCompleteJoin(groups, group, `${memberId} joined; client reason: ${join.reason}`);
 }
 
-// Members with a member ID
+// Joining with an existing member ID
 
 function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): GroupDecision {
   const { memberId, groupInstanceId } = join;
@@ -212,7 +215,7 @@ interface Replacement {
   readonly leaderBefore: string | null;
 }
 
-/** Replaces a static member without a rebalance. Only the new member ID is persisted. */
+/** Replaces a static member without a rebalance. The only change written to the log is the new member ID. */
 function keepGeneration(
   groups: ClassicGroups,
   group: ClassicGroup,

@@ -27,7 +27,7 @@ export interface ClassicMemberInit {
 /** A member of a classic group, with its pending requests. */
 export class ClassicMember {
   readonly memberId: string;
-  /** Null for dynamic members. */
+  /** The `group.instance.id` of a static member, or null for a dynamic member. */
   readonly groupInstanceId: string | null;
   readonly clientId: string;
   readonly clientHost: string;
@@ -36,11 +36,14 @@ export class ClassicMember {
   rebalanceTimeoutMs: number;
   sessionTimeoutMs: number;
   assignment: Buffer;
-  /** Whether the member has yet to complete a join. Until then it does not know its ID and cannot send heartbeats. */
+  /**
+   * True until the member completes its first join. Until then, the client does not know its member ID and cannot send
+   * heartbeats.
+   */
   isNew = false;
   awaitingJoin: Reply<JoinResult> | null = null;
   awaitingSync: Reply<SyncResult> | null = null;
-  /** The memory charge for the member's latest JoinGroup request. */
+  /** The amount charged to the memory budget for the member's latest JoinGroup request. */
   charge: Charge | undefined;
 
   constructor(init: ClassicMemberInit) {
@@ -97,7 +100,7 @@ export class ClassicMember {
     reply?.(response);
   }
 
-  /** Returns false if no request was pending. */
+  /** Responds to the member's pending SyncGroup request. Returns false if there was none. */
   respondToSync(response: SyncResult): boolean {
     const reply = this.awaitingSync;
     this.awaitingSync = null;

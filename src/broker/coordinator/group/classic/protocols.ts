@@ -4,7 +4,7 @@ import { consumerProtocolSubscription } from '../../../../../protocol/schema/rec
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
 import type { ClassicMember } from './member.ts';
 
-/** The protocol type of consumers. The broker can decode its metadata. */
+/** The protocol type used by ordinary consumers. The broker can decode the member metadata of groups of this type. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 
 export function commonProtocols(members: readonly ClassicMember[]): ReadonlySet<string> {
@@ -30,7 +30,10 @@ export function electProtocol(members: readonly ClassicMember[]): string | null 
   return elected;
 }
 
-/** Later subscription versions only append fields, so all can be decoded as version 0. */
+/**
+ * The schema version used to decode subscriptions. Later versions only append fields, so every subscription can be
+ * decoded as version 0.
+ */
 const PREFIX_VERSION = 0;
 
 /** All topics that the members subscribe to; null if a subscription cannot be decoded. */

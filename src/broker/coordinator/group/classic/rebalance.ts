@@ -15,7 +15,7 @@ import type { ClassicGroup } from './group.ts';
 import { groupRecord } from './group-record.ts';
 import type { ClassicMember } from './member.ts';
 
-// Sessions
+// Session timers
 
 export function restartSession(
   groups: ClassicGroups,

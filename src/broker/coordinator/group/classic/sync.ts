@@ -1,4 +1,7 @@
-/** Handles SyncGroup, with which the leader submits the assignments and each member fetches its own. */
+/**
+ * Handles SyncGroup requests. The leader uses this request to submit the group's assignments, and each member uses it
+ * to fetch its own assignment.
+ */
 import { type ErrorName, type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
 import { toCoordinatorError } from '../../runtime/errors.ts';
 import type { SyncRequest, SyncResult } from '../requests.ts';
@@ -76,7 +79,7 @@ function awaitAssignment(
   };
 }
 
-/** How many bytes the assignments have grown by since the previous generation. */
+/** Returns the increase in the total size of the assignments since the previous generation, in bytes. */
 function addedBytes(groups: ClassicGroups, { groupId, assignments }: SyncRequest): number {
   let bytes = 0;
   for (const { length } of assignments.values()) bytes += length;

@@ -1,7 +1,7 @@
 /**
  * Supports classic protocol members in a consumer group during online migration. The member epoch serves as the
- * generation ID. The broker computes their assignments and, for each reconciliation step, makes them rejoin by failing
- * a heartbeat.
+ * generation ID. The broker computes these members' assignments. For each reconciliation step, it returns an error to a
+ * member's heartbeat to make that member rejoin.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { DecodeError } from '../../../../../protocol/wire/decode-error.ts';
@@ -139,8 +139,8 @@ export function heartbeatToConsumerGroup(
   const { memberId, current, subscription } = member;
   consumerSessions.start(state, group.groupId, memberId, subscription);
   const hasNextStep =
-    // Force a rejoin even if the new assignment is not ready: when all members are classic, only a JoinGroup request
-    // triggers its computation.
+    // Force a rejoin even if the new assignment is not ready. When all members use the classic protocol, the assignment
+    // is computed only when a JoinGroup request arrives.
     current.epoch < group.epochs().epoch ||
     current.state === MemberState.UNREVOKED_PARTITIONS ||
     (current.state === MemberState.UNRELEASED_PARTITIONS && !isWaiting(group, member));

@@ -14,7 +14,10 @@ import { withPrefix } from '../../runtime/record-bytes.ts';
 import type { Assignment } from '../assignors/assignor.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 
-/** Newer schema versions only append fields, so they can be decoded as this version. */
+/**
+ * The latest schema version that Samsa knows. Newer versions only append fields, so they can be decoded with this
+ * version's schema.
+ */
 const LATEST_VERSION = 3;
 
 type NamedPartitions = readonly { readonly topic: string; readonly partitions: readonly number[] }[];

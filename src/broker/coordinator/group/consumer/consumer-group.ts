@@ -88,7 +88,10 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
     return true;
   }
 
-  /** Members with the same topics share one list, which saves memory and speeds up subscription scans. */
+  /**
+   * Lets members that subscribe to the same topics share one array of topic names, which saves memory and speeds up
+   * subscription scans.
+   */
   #withSharedNames(subscription: Subscription): Subscription {
     const { subscribedTopicNames: names } = subscription;
     const seen = new Set<readonly string[]>();
@@ -139,7 +142,10 @@ export interface Patterns {
   get(pattern: string): ResolvedPattern | undefined;
 }
 
-/** The names of the members' subscribed topics. Unresolved regular expressions contribute none. */
+/**
+ * Returns the names of the topics that the members subscribe to. Regular expressions that have not been resolved yet
+ * are ignored.
+ */
 export function topicsOf(patterns: Patterns, members: Iterable<{ readonly subscription: Subscription }>): Set<string> {
   const lists = new Set<readonly string[] | undefined>();
   for (const { subscription } of members) {

@@ -77,7 +77,10 @@ function toStored(partitions: OwnedPartitions) {
   }));
 }
 
-/** Kafka versions before 4.3 did not store the epoch in which each partition was assigned. */
+/**
+ * Converts stored partitions to their in-memory form. Kafka versions before 4.3 did not store the epoch in which each
+ * partition was assigned, so it defaults to the member epoch.
+ */
 function fromStored(stored: StoredPartitions, memberEpoch: number): OwnedPartitions {
   const unknown = Math.max(memberEpoch, 0);
   return new Map(

@@ -52,7 +52,10 @@ function memberOf(group: ConsumerGroup, { memberId, groupInstanceId }: LeavingMe
   return staticMember(group, groupInstanceId, id ?? '');
 }
 
-/** The records that remove members and bump the group epoch, so that their partitions go to the remaining members. */
+/**
+ * Returns the records that remove the members and bump the group epoch, so that their partitions are reassigned to the
+ * remaining members.
+ */
 export function removeMembers(
   state: GroupState,
   group: ConsumerGroup,
@@ -74,7 +77,8 @@ export function removeMembers(
   records.push(epochRecord(groupId, { epoch: epoch + 1, metadataHash }));
   const isClassic = [...left.values()].every(({ subscription }) => subscription.classicMemberMetadata !== null);
   if (left.size > 0 && isClassic) downgradeSoon(state, groupId);
-  // Lets the next member to join the empty group get its assignment immediately.
+  // If the group is now empty, reset the time of its last assignment, so that the next member to join gets an
+  // assignment immediately.
   if (left.size === 0) records.push(assignmentRecord(groupId, epoch + 1, 0));
   return records;
 }

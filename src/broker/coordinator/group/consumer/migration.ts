@@ -110,7 +110,10 @@ function upgradeError(groupId: string, reason: string): KafkaError {
   return new KafkaError('GROUP_ID_NOT_FOUND', message);
 }
 
-/** Schedules a downgrade to classic after the current operation, if only classic members remain. */
+/**
+ * If only classic members remain, schedules the group's downgrade to a classic group. The downgrade runs after the
+ * current operation.
+ */
 export function downgradeSoon(state: GroupState, groupId: string): void {
   state.timers.schedule(`downgrade-${groupId}`, 0, () => downgrade(state, groupId), RETRY_MS);
 }

@@ -10,7 +10,7 @@ export const consumerSessions = new Sessions<ConsumerMember, ConsumerGroup>({
   remove: removeMembers,
 });
 
-/** The timer key for a classic protocol member's JoinGroup or SyncGroup deadline. */
+/** The key of the timer that limits how long a classic protocol member may take to send JoinGroup or SyncGroup. */
 export function stepTimer(groupId: string, memberId: string): string {
   return timerKey('step', groupId, memberId);
 }

@@ -8,9 +8,12 @@ import { epochRecord, patternRecord, type ResolvedPattern, type Subscription } f
 import type { Heartbeat, HeartbeatClient } from './request.ts';
 import { resolvePatterns } from './topic-patterns.ts';
 
-/** The minimum interval between pattern refreshes. Topics are created often, and each refresh scans all of them. */
+/**
+ * The minimum interval between re-evaluations of a regular expression. Topics may be created frequently, and each
+ * re-evaluation scans all topics.
+ */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
-/** A pattern version that is lower than any metadata offset. */
+/** The version of a pattern that needs to be resolved. It is lower than any metadata offset. */
 const NO_VERSION = -1;
 
 /**
@@ -33,7 +36,7 @@ export function updatedSubscription(old: Subscription, request: Heartbeat, clien
   return isDeepStrictEqual(updated, old) ? old : updated;
 }
 
-/** The IDs of the member's subscribed topics that exist. */
+/** Returns the IDs of the topics that the member subscribes to, skipping topics that do not exist. */
 export function topicIdsOf(image: MetadataImage, patterns: Patterns, subscription: Subscription): Set<string> {
   const { topicsByName } = image;
   const ids = new Set<string>();
@@ -89,8 +92,8 @@ export function refreshPatterns(
     const timestamp = state.clock.now();
     const found = new Map<string, ResolvedPattern>();
     for (const [each, names] of matching) {
-      // If a refresh exceeds the sandbox limits, keep the previous topics and retry later, because the pattern may not
-      // be the cause.
+      // If matching exceeded the limits of the regular expression sandbox, keep the previous topics and retry later,
+      // because the pattern itself may not be at fault.
       const topics = names?.filter(mayDescribe).sort() ?? group.patterns.get(each)?.topics ?? [];
       found.set(each, { topics, version: names === null ? NO_VERSION : version, timestamp });
     }
@@ -102,7 +105,7 @@ function isRefreshDue(
   { clock, config, newTopicsOffset }: GroupState,
   { timestamp, version }: ResolvedPattern,
 ): boolean {
-  // The timestamp is in the future if the clock has jumped back.
+  // Use the absolute value, because the timestamp is in the future if the system clock has moved backwards.
   const ageMs = Math.abs(clock.now() - timestamp);
   return ageMs > config.regexRefreshIntervalMs || (ageMs > MIN_REFRESH_INTERVAL_MS && version < newTopicsOffset);
 }

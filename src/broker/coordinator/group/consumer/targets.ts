@@ -1,4 +1,4 @@
-/** The assignors of consumer groups, and their input. */
+/** Chooses the assignor for a consumer group and builds the assignor's input. */
 
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { textKey } from '../../../../common/collections/safe-keys.ts';

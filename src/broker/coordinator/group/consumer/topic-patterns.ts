@@ -20,7 +20,8 @@ export async function validatePattern(match: PatternMatcher, pattern: string): P
 
 /**
  * Finds the topics that match each pattern. An invalid pattern (which another broker may have accepted) matches
- * nothing. A pattern maps to null if it exceeded the sandbox limits, and is omitted if the sandbox was busy.
+ * nothing. Matching runs in a sandbox: a pattern maps to null if it exceeded the sandbox's limits, and is omitted from
+ * the result if the sandbox was busy.
  */
 export async function resolvePatterns(
   match: PatternMatcher,

@@ -1,7 +1,7 @@
 /**
  * A member's current assignment and its reconciliation towards the target assignment (KIP-848). A partition passes to
- * its next owner only after the previous owner stops reporting it, so it never has two owners. Kafka's
- * `CurrentAssignmentBuilder`.
+ * its next owner only after the previous owner's heartbeats no longer list it as owned, so it never has two owners.
+ * Equivalent to Kafka's `CurrentAssignmentBuilder`.
  */
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { Assignment } from '../assignors/assignor.ts';
@@ -9,7 +9,7 @@ import type { Assignment } from '../assignors/assignor.ts';
 /** A member's partitions and the epoch in which each was assigned, by topic ID. */
 export type OwnedPartitions = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
-/** Kafka's member state codes. Any other value was written by a newer version. */
+/** Kafka's member state codes. Any other value in the log must have been written by a newer broker version. */
 export const MemberState = {
   /** The member has its target assignment. */
   STABLE: 0,
@@ -143,7 +143,10 @@ export function towardsTarget(member: ReconciledMember): CurrentAssignment {
   return { epoch: targetEpoch, previousEpoch: current.epoch, state, assigned, revoking: new Map() };
 }
 
-/** Revokes the partitions of unsubscribed topics without waiting for a new target assignment. */
+/**
+ * Revokes the partitions of topics that the member no longer subscribes to, without waiting for a new target
+ * assignment.
+ */
 function withoutOldTopics({ current, topicIds, reported }: ReconciledMember): CurrentAssignment {
   const old = [...current.assigned].filter(([topicId]) => !topicIds.has(topicId));
   if (old.length === 0) return current;

@@ -6,7 +6,10 @@
  */
 import type { Clock } from '../../../../common/platform/clock.ts';
 
-/** `spacingMs` is the minimum gap between the heartbeats of any two members in the same phase. */
+/**
+ * The heartbeat timing for each member phase. `minMs` is the shortest interval for one member, and `spacingMs` is the
+ * minimum gap between the heartbeats of any two members in that phase.
+ */
 const PACES = {
   /** The member has its target assignment. */
   stable: { minMs: 2000, spacingMs: 2 },
@@ -33,7 +36,10 @@ export class HeartbeatPace {
     this.#clock = clock;
   }
 
-  /** @param maxIntervalMs the configured interval */
+  /**
+   * Returns how long a member in this phase should wait before its next heartbeat.
+   * @param maxIntervalMs the configured heartbeat interval, which is the upper limit
+   */
   next(phase: MemberPhase, maxIntervalMs: number): number {
     const { minMs, spacingMs } = PACES[phase];
     const nowMs = this.#clock.monotonic();

@@ -40,7 +40,8 @@ export function senderOf<M extends ModernMember>(
     return { member, replaced: null };
   }
   const existing = instanceId === null ? undefined : group.instance(instanceId);
-  // Let a static member retry its join after a lost response. Kafka rejects the retry, which is fatal for the client.
+  // Allow a static member to retry its join if the first response was lost. Apache Kafka rejects such a retry with an
+  // error that the client treats as fatal.
   if (existing === undefined || existing.memberId === memberId) {
     return { member: group.members.get(memberId) ?? group.newMember(memberId), replaced: null };
   }
@@ -77,7 +78,10 @@ export function replaceStatic<M extends ModernMember>(
   return { member, replaced };
 }
 
-/** The record for a static member that leaves temporarily. It keeps its partitions until its session expires. */
+/**
+ * Returns the record that marks a static member as having left temporarily. The member keeps its partitions until its
+ * session expires.
+ */
 export function staticLeaveRecord<M extends ModernMember>(
   group: ModernGroup<M>,
   { memberId, current }: M,
@@ -91,7 +95,7 @@ export function staticLeaveRecord<M extends ModernMember>(
 }
 
 /**
- * Enforces the group size limit. Existing members always pass.
+ * Enforces the group size limit. Members that are already in the group are never rejected.
  * @throws GROUP_MAX_SIZE_REACHED
  */
 export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender: Sender<M>, maxSize: number): void {
@@ -102,7 +106,8 @@ export function checkSize<M extends ModernMember>(group: ModernGroup<M>, sender:
 }
 
 /**
- * Checks the client's share of the `StateBudget`. A member whose subscription does not grow always passes.
+ * Checks that the new state fits within the client's share of the `StateBudget`. A member whose subscription does not
+ * grow is never rejected.
  * @param groupBytes the size of any group-level state that the member adds
  */
 export function checkBudget<M extends ModernMember>(
@@ -114,7 +119,7 @@ export function checkBudget<M extends ModernMember>(
 ): void {
   const isKnown = group.members.has(member.memberId);
   if (isKnown && subscription === member.subscription) return;
-  // A new member ID is stored in three record keys and one timer.
+  // A new member's ID is stored four times: in three record keys and in one timer.
   const idBytes = isKnown ? 0 : TIMER_BYTES + 4 * heapBytes([group.groupId, member.memberId]);
   const bytes = groupBytes + idBytes + heapBytes(subscription);
   if (!isKnown && replaced === null) ledger.check(bytes, 'new', 'GROUP_MAX_SIZE_REACHED');

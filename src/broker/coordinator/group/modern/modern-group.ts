@@ -25,7 +25,10 @@ export interface GroupEpochs {
   /** The hash of the subscribed topics at this group epoch. */
   readonly metadataHash: bigint;
   readonly assignmentEpoch: number;
-  /** When the target assignment was computed. If 0, the next one may be computed immediately. */
+  /**
+   * The time at which the target assignment was computed. A value of 0 allows the next assignment to be computed
+   * immediately.
+   */
   readonly assignedAtMs: number;
 }
 
@@ -38,7 +41,7 @@ export interface RecordMakers<M extends ModernMember> {
   memberTombstones(groupId: string, memberId: string): ModernRecord[];
 }
 
-/** The first member bumps the group epoch to 2, as in Kafka. */
+/** The epochs of a new group. As in Kafka, the group epoch starts at 1 and becomes 2 when the first member joins. */
 export const NEW_EPOCHS: GroupEpochs = { epoch: 1, metadataHash: 0n, assignmentEpoch: -1, assignedAtMs: 0 };
 
 const NO_PARTITIONS: Assignment = new Map();
@@ -47,17 +50,18 @@ export abstract class ModernGroup<M extends ModernMember> {
   abstract readonly type: ModernGroupType;
   abstract readonly records: RecordMakers<M>;
   readonly groupId: string;
-  /** Keyed by member ID. */
+  /** Each member's target assignment, keyed by member ID. */
   readonly members: TimelineMap<string, M>;
-  /** Keyed by member ID. */
+  /** Each member's target assignment, keyed by member ID. */
   readonly targets: TimelineMap<string, Assignment>;
   /** The `GroupState.topicsVersion` at which `metadataHash` was last checked. */
   checkedTopicsVersion = -1;
   readonly #epochs: TimelineValue<GroupEpochs>;
   #roster: Roster<M> | null = null;
   /**
-   * The assignment that each member last acknowledged; null if it reported different partitions. Kafka's records have
-   * no such field, so a new coordinator starts with an empty map and resends assignments.
+   * The assignment that each member last acknowledged, or null if the member reported a different set of partitions.
+   * Kafka's record format has no field for this, so after a failover the new coordinator starts with an empty map and
+   * resends all assignments.
    */
   readonly #acknowledged = new Map<string, OwnedPartitions | null>();
 
@@ -110,7 +114,7 @@ export abstract class ModernGroup<M extends ModernMember> {
     this.#replace(memberId, before, { ...(before ?? this.newMember(memberId)), current: current ?? NO_ASSIGNMENT });
   }
 
-  /** Updates the roster incrementally, because rebuilding it is slow in large groups. */
+  /** Replaces or removes a member. The roster is updated in place, because rebuilding it is slow in large groups. */
   #replace(memberId: string, before: M | undefined, after: M | null): void {
     if (after === null) {
       this.members.delete(memberId);
@@ -223,8 +227,8 @@ export abstract class ModernGroup<M extends ModernMember> {
   }
 
   /**
-   * Accepts the same epochs as `checkCommit`. Apache Kafka accepts only the current epoch, so clients must retry if
-   * their epoch is bumped while the request is in flight.
+   * Checks an offset fetch, accepting the same member epochs as `checkCommit`. Apache Kafka accepts only the current
+   * epoch, which forces a client to retry if its epoch is bumped while the request is in flight.
    * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH; ILLEGAL_GENERATION for classic protocol members
    */
   checkFetch(memberId: string | null, memberEpoch: number, at: Offset): PartitionCheck | null {

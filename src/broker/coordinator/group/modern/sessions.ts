@@ -78,7 +78,10 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
   }
 }
 
-/** Clients choose both IDs, so the length prefix prevents key collisions between groups. */
+/**
+ * Builds the key for a member's timer. Clients choose the group ID and the member ID, so the key includes the group
+ * ID's length to prevent collisions between groups.
+ */
 export function timerKey(purpose: string, groupId: string, memberId: string): string {
   return `${purpose}-${groupId.length}-${groupId}-${memberId}`;
 }

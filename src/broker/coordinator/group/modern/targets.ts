@@ -6,7 +6,10 @@ import type { ModernGroup } from './modern-group.ts';
 import type { ModernRecord } from './modern-records.ts';
 import type { ModernMember } from './roster.ts';
 
-/** The maximum number of members plus partitions to assign inline in a heartbeat, which takes about 0.1 ms. */
+/**
+ * The largest group, measured as members plus partitions, whose assignment is computed synchronously during a
+ * heartbeat. At this size, the computation takes about 0.1 ms.
+ */
 const MAX_INLINE_SIZE = 500;
 
 export interface Target {
@@ -16,7 +19,7 @@ export interface Target {
   readonly isDelayed?: boolean;
 }
 
-/** A group and the heartbeating member, with the heartbeat's changes applied to the member. */
+/** A group and the member that sent a heartbeat. The member already includes the changes from that heartbeat. */
 export interface NextGroup<M extends ModernMember, G extends ModernGroup<M> = ModernGroup<M>> {
   readonly group: G;
   readonly member: M;
@@ -64,7 +67,8 @@ export function updatedTarget<M extends ModernMember, Spec>(
   if (Math.abs(state.clock.now() - assignedAtMs) < intervalMs) return { ...last, isDelayed: true };
   const members = nextMembers(next);
   const { assignor, spec, size } = assigning.plan(members);
-  // A member needs an epoch above 0, so the first assignment cannot be deferred.
+  // The first assignment is always computed synchronously, because the joining member must be given an epoch greater
+  // than 0.
   if (assignmentEpoch < 1 || size <= MAX_INLINE_SIZE) {
     const result = runToEnd(assignor.run(spec));
     records.push(...targetRecords(state, group, epoch, result, members));
@@ -90,7 +94,8 @@ function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, resu
   if (latest < epoch || assignmentEpoch >= epoch) return false;
   // Members that joined during the computation have bumped the epoch and have no target yet.
   if (latest > epoch) return [...group.targets.keys()].every((memberId) => result.has(memberId));
-  // This assignment is final for the epoch, so it must not include a member whose join was reverted.
+  // No further assignment will be computed for this epoch, so this one must not include a member whose join was
+  // reverted.
   const memberIds = [...group.members.keys()];
   return memberIds.length === result.size && memberIds.every((memberId) => result.has(memberId));
 }

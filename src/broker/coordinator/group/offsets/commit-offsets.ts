@@ -8,7 +8,8 @@ import type { GroupState, GroupWrite } from '../group-state.ts';
 import type { CommitRequest, TransactionalCommitRequest } from '../requests.ts';
 
 /**
- * An existing offset can always be overwritten with metadata up to this length, even if the client is over its budget.
+ * A client may always overwrite an existing offset if the new metadata is no longer than this, even when the client has
+ * exceeded its memory budget.
  */
 const SHORT_METADATA_LENGTH = 128;
 
@@ -72,7 +73,10 @@ function decide(
   return { records, response };
 }
 
-/** A commit without a generation creates the group if it does not exist. */
+/**
+ * Validates the committer. If the group does not exist and the commit has no generation ID, the commit is allowed and
+ * creates the group.
+ */
 function checkCommit(state: GroupState, committer: Committer, isTransactional: boolean): PartitionCheck | null {
   const { groupId, generationId } = committer;
   const group = state.group(groupId);

@@ -17,10 +17,11 @@ export interface CommittedOffset {
   readonly commitTimestampMs: number;
   /** When the offset expires; null if the broker's retention period applies. */
   readonly expireTimestampMs: number | null;
-  /** All zeros if the record version has no topic ID. */
+  /** The ID of the topic, or the zero UUID if the offset was stored in a record version that has no topic ID. */
   readonly topicId: string;
   /**
-   * The log offset of the commit record. The later record wins, regardless of the order in which transactions complete.
+   * The offset of the commit record in the log. When two commits conflict, the later record wins, regardless of the
+   * order in which their transactions complete.
    */
   readonly recordOffset: Offset;
 }
@@ -69,7 +70,7 @@ class OffsetTree {
 export class OffsetStore {
   readonly #registry: SnapshotRegistry;
   readonly #committed: OffsetTree;
-  /** Keyed by producer ID. */
+  /** The uncommitted offsets of open transactions, keyed by producer ID. */
   readonly #pending: TimelineMap<number, OffsetTree>;
 
   constructor(registry: SnapshotRegistry) {

@@ -32,7 +32,7 @@ export type ShareClient = Pick<HeartbeatClient, 'clientId' | 'clientHost'>;
 
 export interface HeartbeatOutcome {
   readonly response: HeartbeatResult;
-  /** Whether partitions of the member's topics must be initialized before they can be assigned. */
+  /** Whether any partitions of the member's topics need their share state initialized before they can be assigned. */
   readonly needsState: boolean;
 }
 
@@ -104,7 +104,8 @@ export function shareHeartbeat(
   // Members acknowledge an assignment by sending its epoch. The assignment is final once its epoch equals the group
   // epoch.
   const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
-  // After an error, clients resend all fields and need the full assignment.
+  // After an error, a client resends all request fields, including its topic names. It then needs the full assignment
+  // again.
   const isAssignmentSent = !isAcknowledged || request.subscribedTopicNames !== null;
   const assignment = isAssignmentSent ? { topicPartitions: toTopicPartitions(current.assigned) } : null;
   const response = { memberId, memberEpoch: current.epoch, heartbeatIntervalMs, assignment };
@@ -159,7 +160,8 @@ function removeMembers(state: GroupState, group: ShareGroup, members: readonly S
   return [
     ...members.flatMap(({ memberId }) => memberTombstones(groupId, memberId)),
     epochRecord(groupId, { epoch, metadataHash: state.metadataHash(topicNamesOf(left)) }),
-    // Lets the next member to join the empty group get its assignment immediately.
+    // If the group is now empty, reset the time of its last assignment, so that the next member to join gets an
+    // assignment immediately.
     ...(left.length === 0 ? [assignmentRecord(groupId, epoch, 0)] : []),
   ];
 }

@@ -1,6 +1,7 @@
 /**
- * The share groups of a group coordinator. A share state change takes three steps: a record announces the change, the
- * share coordinators apply it, and a record confirms it. Methods reject with a `KafkaError` if the whole request fails.
+ * Manages the share groups of a group coordinator. A change to share state takes three steps: the group coordinator
+ * writes a record of the intended change, the share coordinators apply the change, and a second record confirms it.
+ * Methods reject with a `KafkaError` if the whole request fails.
  */
 import { type KafkaError, toKafkaError } from '../../../../../protocol/errors.ts';
 import { KeyedMutex } from '../../../../common/async/mutex.ts';
@@ -131,8 +132,9 @@ export class ShareGroups {
   }
 
   /**
-   * @param unit whether success is recorded per topic or per partition. New topics are recorded as a whole, because
-   * their failed partitions would otherwise be mistaken for newly added ones.
+   * Initializes the share state of the given partitions.
+   * @param unit whether success is recorded per topic or per partition. A new topic is recorded only if all of its
+   * partitions succeed. Otherwise, the failed partitions would later be mistaken for newly added partitions.
    */
   async #initialize(
     groupId: string,
@@ -145,8 +147,8 @@ export class ShareGroups {
     const topics = Array.from(startOffsets, async ([topicId, offsets]) => {
       const errors = await errorsOf(offsets.keys(), async (partition) => {
         const [key, startOffset] = [{ groupId, topicId, partition }, offsets.get(partition)!];
-        // Keep any progress made since an earlier attempt, because leaders serve a partition even before it is assigned
-        // (ADR 0053).
+        // If consumption has advanced since an earlier initialization attempt, keep that state. This can happen because
+        // a partition leader serves share fetches even before the partition is assigned (ADR 0053).
         if (attempted?.has(topicId) && isBeyond(await persister.readSummary(key), startOffset)) return;
         await persister.initialize(key, stateEpoch, startOffset);
       });
@@ -169,7 +171,7 @@ export class ShareGroups {
       const [error = null] = (
         await errorsOf(partitions, (partition) => persister.delete({ groupId, topicId, partition }))
       ).values();
-      // Deleting a topic also deletes its share state, so errors no longer matter.
+      // Ignore the error if the topic has been deleted, because its share state is deleted along with it.
       return [topicId, image().topicsById.has(topicId) ? error : null];
     });
     return new Map(await Promise.all(topics));

@@ -70,7 +70,8 @@ export function beginInitialization(state: GroupState, groupId: string): GroupWr
     startOffsets.set(topicId, new Map(partitions.map((partition) => [partition, startOffset])));
   }
   const { epoch, metadataHash } = group.epochs();
-  // Bump the epoch on a retry. Otherwise a delayed request from the earlier attempt could undo the members' progress.
+  // Bump the epoch when retrying. Otherwise, a delayed request from the earlier attempt could reset the share state
+  // after members have started consuming.
   const isRepeated = [...missing.keys()].some((id) => before.initializing.has(id) || before.deleting.has(id));
   const stateEpoch = isRepeated ? epoch + 1 : epoch;
   const records = missing.size === 0 ? [] : changed(state, group, startInitializing(before, missing));
@@ -149,7 +150,10 @@ function changed(state: GroupState, { groupId }: ShareGroup, partitions: StatePa
   return [statePartitionsRecord(groupId, partitions, state.image())];
 }
 
-/** Share state is charged to the client here, because the share coordinator cannot identify clients. */
+/**
+ * Checks the new share state against the client's memory budget. This is done here because the share coordinator does
+ * not know which client the state belongs to.
+ */
 function checkBudget({ ledger }: GroupState, added: Assignment, demand: Demand): void {
   let bytes = 0;
   for (const { length } of added.values()) bytes += length * SHARE_PARTITION_BYTES;

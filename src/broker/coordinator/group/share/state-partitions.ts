@@ -8,11 +8,11 @@ import { type Assignment, toAssignment } from '../assignors/assignor.ts';
 import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 
 export interface StatePartitions {
-  /** Partitions whose initialization has started but is unconfirmed. */
+  /** Partitions whose initialization has started but has not been confirmed yet. */
   readonly initializing: Assignment;
   /** Partitions that have state. Only these are assignable. */
   readonly initialized: Assignment;
-  /** The IDs of topics whose state deletion is unconfirmed. */
+  /** The IDs of topics whose share state is being deleted, where the deletion has not been confirmed yet. */
   readonly deleting: ReadonlySet<string>;
 }
 

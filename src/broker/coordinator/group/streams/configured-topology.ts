@@ -16,8 +16,8 @@ import {
 } from './topology.ts';
 
 /**
- * The maximum number of tasks per group, since even a small topology can request billions. A member's record takes 8
- * bytes per task and must fit in a 1 MiB batch.
+ * The maximum number of tasks per group. A limit is needed because even a small topology can request billions of tasks,
+ * while a member's record takes 8 bytes per task and must fit in a 1 MiB batch.
  */
 export const MAX_TASKS = 100_000;
 /** The maximum number of topics listed in a status message. */

@@ -22,7 +22,10 @@ interface EndpointPartitions {
   readonly standbyPartitions: readonly TopicPartitions[];
 }
 
-/** Caches member endpoints until the topology's topics change. */
+/**
+ * Computes and caches the partitions served by each member's endpoint. The cache is valid until the topology's topics
+ * change.
+ */
 export class Endpoints {
   /** The topics that each subtopology reads. */
   readonly #inputs: ReadonlyMap<string, readonly { readonly topic: string; readonly count: number }[]>;

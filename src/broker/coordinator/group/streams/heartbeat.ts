@@ -60,7 +60,8 @@ export function streamsHeartbeat(
   const { problem, missingTopics } = turn.topology;
   const longestIntervalMs = config.groupNumber(groupId, 'streams.heartbeat.interval.ms');
   const phase = problem === null ? phaseOf(member.current, epoch, delay) : 'initializing';
-  // Kafka Streams waits two heartbeat intervals for missing source topics and then shuts down (ADR 0047).
+  // If source topics are missing, Kafka Streams waits only two heartbeat intervals before it shuts down, so the
+  // interval must not be shortened in that case (ADR 0047).
   const needsAdministrator = problem !== null && !isStatus(problem, 'MISSING_INTERNAL_TOPICS');
   const hasNewTasks = !areSamePartitions(turn.sender.member.current.assigned, member.current.assigned);
   const isAcknowledged = group.acknowledge(memberId, turn.reported, member.current);
@@ -85,7 +86,10 @@ function phaseOf(current: CurrentAssignment, epoch: number, delay: Status | null
   return current.epoch === epoch || delay !== null ? 'stable' : 'initializing';
 }
 
-/** Kafka Streams logs every interval change, so the interval is rounded down to a few distinct values. */
+/**
+ * Returns the heartbeat interval, rounded down to one of a few values, because Kafka Streams logs a message every time
+ * the interval changes.
+ */
 function roundInterval({ pace }: GroupState, phase: MemberPhase, maxIntervalMs: number): number {
   const intervalMs = pace.next(phase, maxIntervalMs);
   const stepMs = phase === 'initializing' ? 100 : 500;
@@ -133,15 +137,15 @@ function turnOf(
 function keepTaskOffsets(state: GroupState, group: StreamsGroup, request: StreamsHeartbeat): void {
   const old = group.taskOffsets.get(request.memberId);
   const fits = (bytes: number) => state.ledger.admits(bytes - (old?.charge?.bytes ?? 0), 'new');
-  // Indexing the offsets is slow and allocates heavily, so check the budget first.
+  // Check the memory budget first, because indexing the offsets is slow and allocates a lot of memory.
   if (!fits(countOffsets(request) * TASK_OFFSET_BYTES)) return;
   const offsets = updatedOffsets(old, request);
   if (offsets === undefined || offsets === old) return;
   const bytes = heapBytes(offsets);
   if (!fits(bytes)) return;
   old?.charge?.release();
-  // Charge only if the group is already registered. The object for a new group is temporary and is discarded when its
-  // records are replayed.
+  // Charge the memory budget only if the group is already registered. For a new group, this object is temporary and is
+  // replaced when the group's records are replayed.
   const isRetained = state.streamsGroup(group.groupId) === group;
   group.taskOffsets.set(request.memberId, isRetained ? { ...offsets, charge: state.ledger.charge(bytes) } : offsets);
 }

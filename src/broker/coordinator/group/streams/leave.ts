@@ -37,7 +37,8 @@ function removeMembers(group: StreamsGroup, members: readonly StreamsMember[]): 
   const epoch = group.epochs().epoch + 1;
   const records = members.flatMap(({ memberId }) => make.memberTombstones(groupId, memberId));
   records.push(metadataRecord(groupId, { ...group.metadata(), epoch }));
-  // Lets the next member to join the empty group skip the assignment interval.
+  // If the group is now empty, reset the time of its last assignment, so that the next member to join does not have to
+  // wait for the assignment interval.
   if (group.roster().numMembers === members.length) records.push(make.assignmentRecord(groupId, epoch, 0));
   return records;
 }

@@ -85,7 +85,10 @@ function undecided(reason: string): Error {
   return invalidTopology(`Failed to compute number of partitions for all repartition topics${reason}`);
 }
 
-/** The topics of each join, which must be co-partitioned: a key has to map to the same partition in all of them. */
+/**
+ * Returns the topics involved in each stream join. They must be co-partitioned, so that a key maps to the same
+ * partition in all of them.
+ */
 function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourceTopics }: Subtopology): string[][] {
   return copartitionGroups
     .map((group) => [

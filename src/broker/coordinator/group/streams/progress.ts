@@ -1,6 +1,7 @@
 /**
- * Processes a member's metadata, the topology and the configs: bumps the group epoch, updates the target assignment,
- * and reconciles the member. Follows the order and rules of Kafka's `GroupMetadataManager.streamsGroupHeartbeat`.
+ * Applies changes to a member's metadata, the topology and the configs. Bumps the group epoch, updates the target
+ * assignment, and reconciles the member, following the same steps and rules as Kafka's
+ * `GroupMetadataManager.streamsGroupHeartbeat`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { JOIN_GROUP_MEMBER_EPOCH } from '../../../../../protocol/constants.ts';
@@ -106,7 +107,10 @@ function updatedEpoch(state: GroupState, group: StreamsGroup, turn: Turn, record
   return old.epoch + 1;
 }
 
-/** A rejoining static member usually keeps its tasks, even on a different host. */
+/**
+ * Whether a change to a member's details requires a new assignment. A static member that rejoins usually keeps its
+ * tasks, even if it has moved to a different host.
+ */
 function needsAssignment(was: MemberDetails, is: MemberDetails): boolean {
   if (was === is) return false;
   return is.instanceId === null || ASSIGNED_BY.some((field) => !isDeepStrictEqual(was[field], is[field]));
@@ -175,8 +179,8 @@ function step(member: ReconciledMember): CurrentAssignment {
 }
 
 /**
- * The member's tasks after demotion: tasks that it already owns switch to their target standby or warm-up role
- * immediately.
+ * Returns the member's tasks with demotions applied. If the target assignment makes a task that the member already owns
+ * a standby or warm-up task, the role changes immediately.
  */
 function withDemoted({ current: { assigned }, target, targetEpoch, isFree }: ReconciledMember): OwnedPartitions {
   const tasks = new Map(Array.from(assigned, ([key, epochs]) => [key, new Map(epochs)]));
@@ -207,7 +211,7 @@ function withPromoted({ current: { assigned }, target }: ReconciledMember): Assi
   return tasks;
 }
 
-/** A member needs no standby or warm-up copy of its own active tasks. */
+/** Removes standby and warm-up tasks that duplicate one of the member's own active tasks. */
 function withoutOwnCopies(assigned: OwnedPartitions): OwnedPartitions {
   const tasks = new Map<string, ReadonlyMap<number, number>>();
   for (const [key, epochs] of assigned) {

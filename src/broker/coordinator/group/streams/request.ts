@@ -86,7 +86,9 @@ export function checkReportedTasks(request: StreamsHeartbeat, { problem, subtopo
 }
 
 /**
- * @throws INVALID_REQUEST if there are too many offsets. They are held only in memory, so no record size limit applies.
+ * Counts the task offsets in a heartbeat. They are held only in memory, so the record size limit does not restrict
+ * their number.
+ * @throws INVALID_REQUEST if there are too many offsets
  */
 export function countOffsets({ taskOffsets, taskEndOffsets }: StreamsHeartbeat): number {
   const [offsets, endOffsets] = [taskOffsets?.length ?? 0, taskEndOffsets?.length ?? 0];

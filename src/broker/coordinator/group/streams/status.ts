@@ -11,7 +11,10 @@ const CODES = {
   MISSING_CLIENT_TAGS: 6,
 } as const;
 
-/** A protocol string holds at most 32,767 bytes, and each UTF-16 code unit takes up to 3 bytes in UTF-8. */
+/**
+ * The maximum length of a status or error message. A protocol string holds at most 32,767 bytes, and each UTF-16 code
+ * unit takes up to 3 bytes in UTF-8.
+ */
 const MAX_TEXT_LENGTH = 10_000;
 
 export interface Status {

@@ -138,7 +138,10 @@ class Quota {
     return this.#members === 0 ? 0 : Math.ceil(this.#tasks / this.#members);
   }
 
-  /** @param count the task count of the member that was just assigned a task */
+  /**
+   * Recalculates the quota after a task has been assigned.
+   * @param count the number of tasks now held by the member that received the task
+   */
   update(count: number): void {
     if (count !== this.perMember) return;
     this.#members--;
@@ -238,7 +241,7 @@ interface Task {
 
 interface Copy {
   readonly member: Member;
-  /** Whether the member ran the task as a standby, rather than having leftover state. */
+  /** True if the member ran the task as a standby; false if it only has state left over from an earlier assignment. */
   readonly isStandby: boolean;
   /** The changelog offset that the member's state has reached. */
   readonly offset: number;
@@ -254,7 +257,10 @@ interface Member {
 class Process {
   readonly #tasks = new Set<Task>();
   readonly #members: Member[] = [];
-  /** Rebuilt lazily; reset to undefined whenever a task is assigned to a specific member. */
+  /**
+   * The members ordered by task count. The heap is discarded whenever a task is assigned to a specific member, and
+   * rebuilt when it is next needed.
+   */
   #byTaskCount: Heap<Member> | undefined;
 
   /** The average number of tasks per member. */

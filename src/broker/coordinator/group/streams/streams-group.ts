@@ -23,7 +23,7 @@ export interface StreamsMember extends ModernMember {
   readonly subscription: MemberDetails;
 }
 
-/** Per-task sums of changelog offsets, by subtopology ID and partition. */
+/** The sum of each task's changelog offsets, keyed by subtopology ID and then by partition. */
 export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 /** The changelog offsets that a member's task state has reached, and the changelog end offsets. */
@@ -33,7 +33,7 @@ export interface MemberOffsets {
   readonly charge?: Charge;
 }
 
-/** A topology as last resolved against the topic metadata. */
+/** The cached result of resolving a topology against the cluster's topic metadata. */
 export interface CheckedTopology extends ConfiguredTopology {
   readonly topology: Topology;
   readonly metadataHash: bigint;
@@ -78,7 +78,10 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   readonly taskOffsets = new Map<string, MemberOffsets>();
   /** The first member that requested an application shutdown. Cleared when the group becomes empty. */
   shutdownRequestedBy: string | null = null;
-  /** Bumped when endpoints or their tasks change. Members that send a different epoch receive all endpoints. */
+  /**
+   * Incremented whenever an endpoint or its tasks change. A member whose heartbeat carries a different value is sent
+   * the full list of endpoints.
+   */
   endpointsEpoch = 0;
   checkedTopology: CheckedTopology | null = null;
 

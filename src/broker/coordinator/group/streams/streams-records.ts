@@ -13,7 +13,10 @@ export type StreamsMetadata = ValueOf<'StreamsGroupMetadata'>;
 type StoredCurrent = ValueOf<'StreamsGroupCurrentMemberAssignment'>;
 type StoredTasks = StoredCurrent['activeTasks'];
 
-/** Member states are the same as in consumer groups, but their codes start at 1. */
+/**
+ * Streams group members have the same states as consumer group members, but the stored state codes start at 1 instead
+ * of 0.
+ */
 const FIRST_STATE = 1;
 
 export const streamsRecords = { subscriptionRecord, targetRecord, currentRecord, ...commonRecords('Streams') };
@@ -74,7 +77,10 @@ export function fromCurrentRecord(value: StoredCurrent): CurrentAssignment {
   };
 }
 
-/** Only active tasks commit offsets, so only their epochs are stored. */
+/**
+ * Converts tasks to their stored form. Assignment epochs are stored only for active tasks, because only active tasks
+ * commit offsets.
+ */
 function toStored(tasks: OwnedPartitions): Record<Role, StoredTasks> {
   const lists = listedOwned(tasks);
   return byRole((role) =>

@@ -31,7 +31,7 @@ export const streamsAssignor: Job<StreamsGroupSpec, GroupAssignment> = {
 };
 
 export interface TaskTarget extends Target {
-  /** Why a newer assignment is delayed; null if it is not. */
+  /** The status that explains why a newer assignment is being delayed, or null if there is no delay. */
   readonly delay: Status | null;
 }
 

@@ -14,7 +14,7 @@ export interface MemberTasks {
 
 /** A member with its previous assignment. */
 export interface StreamsMemberSpec extends MemberTasks {
-  /** Members of the same process share a disk. */
+  /** Identifies the Kafka Streams process. Members of the same process share their local state on disk. */
   readonly processId: string;
   /**
    * The changelog offsets that the member's state has reached, by subtopology ID and partition. May include tasks that

@@ -1,6 +1,6 @@
 /**
- * Represents tasks as partitions, so that the code in `modern/` can reconcile them. A key made of the task role and
- * subtopology ID, such as "activeTasks 0", replaces the topic ID.
+ * Represents tasks as partitions, so that the reconciliation code in `modern/` can be reused for them. In place of a
+ * topic ID, a task uses a key made of its role and subtopology ID, such as "activeTasks 0".
  */
 import type { OwnedPartitions, ReportedPartitions } from '../modern/current-assignment.ts';
 
@@ -60,7 +60,7 @@ export function listed(tasks: Iterable<readonly [string, Iterable<number>]>): Re
   return lists;
 }
 
-/** Like `listed`, for owned tasks. */
+/** Like `listed`, but takes the tasks that a member owns, which are stored with their assignment epochs. */
 export function listedOwned(tasks: OwnedPartitions): Record<Role, TaskIds[]> {
   return listed(Array.from(tasks, ([key, epochs]) => [key, epochs.keys()]));
 }

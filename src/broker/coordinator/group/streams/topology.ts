@@ -13,7 +13,10 @@ export type Subtopology = Topology['subtopologies'][number];
 /** A repartition or changelog topic. A partition count or replication factor of 0 lets the broker choose. */
 export type InternalTopic = Subtopology['stateChangelogTopics'][number];
 
-/** Limits the number of subtopologies plus topics, because resolving a topology blocks the event loop. */
+/**
+ * The maximum combined number of subtopologies and topics. It is limited because resolving a topology blocks the event
+ * loop.
+ */
 const MAX_SIZE = 20_000;
 
 /** The topics that a subtopology's tasks read. */

@@ -92,7 +92,7 @@ export class ConsumerInstance {
       reader.assign(
         partitions.map((each) => {
           const name = partitionName(each);
-          // A partition that does not exist yet starts at offset 0.
+          // A partition that does not exist yet will be read from offset 0 once it is created.
           const start = there.has(name) ? -1 : 0;
           return { ...each, offset: readOn.get(name) ?? committed.get(name)?.offset ?? start };
         }),
@@ -109,9 +109,9 @@ export class ConsumerInstance {
   }
 
   /**
-   * Waits up to `timeoutMs` for messages and returns up to about `maxBytes` of them, each formatted by `shown`. If
-   * `shown` throws, the response ends before that message, and later reads fail until a seek skips it. If the read is
-   * aborted, its messages are kept for the next read.
+   * Waits up to `timeoutMs` for messages and returns roughly `maxBytes` of them at most, each formatted by the `shown`
+   * callback. If the callback throws for a message, only the preceding messages are returned, and later reads fail
+   * until the client seeks past that message. If the read is aborted, its messages are kept for the next read.
    */
   read<T>(
     { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },
@@ -195,7 +195,10 @@ export class ConsumerInstance {
     });
   }
 
-  /** Fails all pending operations, including `close`. The group notices when the member's session expires. */
+  /**
+   * Stops the consumer without leaving its group, and fails all pending operations, including `close`. The coordinator
+   * removes the member when its session expires.
+   */
   abandon(): void {
     this.#cluster.close();
   }

@@ -11,12 +11,13 @@ import { RestCode } from './rest-error.ts';
 /** An instance is closed after being idle for this long (the REST Proxy's `consumer.instance.timeout.ms`). */
 const IDLE_MS = 300_000;
 /**
- * The maximum number of instances across all clients. A client may add one only if it holds fewer than the number of
- * free slots.
+ * The maximum number of instances across all clients. For fairness, a client may create another instance only if it
+ * owns fewer instances than there are free slots.
  */
 const MAX_INSTANCES = 1000;
 /**
- * How long shutdown waits for instances to commit and leave their groups. They may be blocked on a group or a topic.
+ * How long shutdown waits for instances to commit their offsets and leave their groups. The wait is limited because an
+ * instance may be blocked waiting for a group or a topic.
  */
 const STOP_GRACE_MS = 2000;
 
@@ -24,7 +25,7 @@ interface Kept {
   readonly instance: ConsumerInstance;
   readonly client: LocalClient;
   readonly holder: string;
-  /** The login of the latest request. */
+  /** The login used by the most recent request to this instance. */
   login: Login;
   /** Expiry time on the monotonic clock. */
   endsMs: number;
@@ -52,7 +53,7 @@ export class ConsumerInstances {
 
   /**
    * Creates an instance, generating a name unless one is given. The instance takes ownership of `client`.
-   * @param holder the client whose instance limit applies
+   * @param holder the client whose instance limit the new instance counts towards
    */
   create(
     client: LocalClient,
@@ -132,7 +133,8 @@ export class ConsumerInstances {
     if (leftMs > 0 && kept.login.holds()) {
       kept.timer = this.#ports.clock.after(Math.min(leftMs, this.#loginCheckMs), () => this.#watch(key, kept));
     }
-    // Errors are ignored because no request is waiting. At worst, the member is removed when its session times out.
+    // Errors are ignored because there is no request to report them to. At worst, the member stays in the group until
+    // its session times out.
     else void this.#close(key).catch(() => {});
   }
 }

@@ -128,7 +128,7 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 
   app.get<{ Params: InstanceParams; Querystring: { timeout?: string; max_bytes?: string } }>(
     `${INSTANCE}/records`,
-    // Reading consumes the records, so cross-origin requests must not trigger it.
+    // This GET request advances the consumer's position, so a page from another origin must not be able to trigger it.
     { onRequest: context.origins.rejectWithoutPreflight },
     async (request, reply) => {
       const instance = of(request);
@@ -209,7 +209,7 @@ function offsetsIn(body: Body): TopicPartitionOffset[] {
   return positionsIn(body).offsets.map(({ metadata, ...at }) => ({ ...at, metadata: metadata ?? '' }));
 }
 
-/** REST Proxy clients send a GET with a body. */
+/** Reads the body of a GET request, because REST Proxy clients send one. */
 async function bodyOfGet(request: FastifyRequest): Promise<unknown> {
   const chunks: Buffer[] = [];
   let bytes = 0;

@@ -46,7 +46,10 @@ export function toJsonValue(value: unknown, format: Format, what: string): JsonV
   throw new RestError(RestCode.UNPROCESSABLE, `${what} is not base64; use the json format to send JSON`);
 }
 
-/** Serializes a consumed record as JSON in `text`. If its key or value is not valid JSON, `notJson` says which. */
+/**
+ * Serializes a consumed record to JSON and returns it in `text`. If the key or value is not valid JSON, `notJson` names
+ * the invalid part.
+ */
 export const recordText = conversion(
   'rest-proxy-record',
   ({ message, format }: { readonly message: ConsumedMessage; readonly format: Format }) => {
@@ -57,7 +60,10 @@ export const recordText = conversion(
   },
 );
 
-/** Undefined if the format is JSON and the bytes are not valid JSON. */
+/**
+ * Converts a key or value to the given embedded format. Returns undefined if the format is JSON and the bytes are not
+ * valid JSON.
+ */
 function decode(bytes: Buffer | null, format: Format): unknown {
   if (bytes === null) return null;
   if (format === 'binary') return bytes.toString('base64');

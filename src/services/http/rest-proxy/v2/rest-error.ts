@@ -1,6 +1,6 @@
 import { type RestCodes, type RestError, toRestError } from '../rest-error.ts';
 
-/** Taken from the REST Proxy v2 API reference. */
+/** Error codes, as listed in the REST Proxy v2 API reference. */
 export const RestCode = {
   TOPIC_NOT_FOUND: 40_401,
   PARTITION_NOT_FOUND: 40_402,

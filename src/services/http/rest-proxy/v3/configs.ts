@@ -1,4 +1,4 @@
-/** Topic and broker configs. */
+/** REST Proxy v3 routes for topic and broker configs. */
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../../../protocol/constants.ts';
 import { alterConfigs, type ConfigChange, describeConfigs } from '../../../../client/configs.ts';
@@ -10,7 +10,7 @@ import type { Config, Json } from './resource.ts';
 import { badRequest } from './rest-error.ts';
 import { type ClusterParams, Scope } from './scope.ts';
 
-/** Kafka's `ConfigSource`, by number. */
+/** The names of Kafka's `ConfigSource` values, indexed by their numeric code. */
 const SOURCES = [
   'UNKNOWN',
   'DYNAMIC_TOPIC_CONFIG',
@@ -27,8 +27,8 @@ const change = {
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
 } as const;
 /**
- * Higher than the number of configs of any resource. A limit is needed because brokers accept unknown config names, and
- * the controller applies all changes in one event loop turn.
+ * The maximum number of config changes per request; no resource has this many configs. A limit is needed because
+ * brokers accept unknown config names, and the controller applies all changes in one event loop turn.
  */
 const MAX_CHANGES = 1000;
 const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });
@@ -37,7 +37,9 @@ type Params = ClusterParams & Readonly<Record<string, string>>;
 type Change = { Params: Params; Body: FromSchema<typeof change> };
 type Changes = { Params: Params; Body: FromSchema<typeof changes> };
 
-/** A resource type that has configs: its path and how it is identified. */
+/**
+ * Describes a type of resource that has configs, including its URL path and how a resource of that type is identified.
+ */
 interface Owner {
   readonly kind: string;
   readonly route: string;

@@ -11,7 +11,8 @@ export class JsonStream {
   readonly #maxChars: number;
   readonly #decoder = new TextDecoder('utf-8', { fatal: true });
   /**
-   * Chunks of the current object. They are joined only once, so many small chunks are no slower than a few large ones.
+   * The chunks of the current object. They are joined only when the object is complete, so many small chunks are no
+   * slower than a few large ones.
    */
   #pieces: string[] = [];
   #pieceChars = 0;
@@ -24,12 +25,12 @@ export class JsonStream {
     this.#maxChars = maxChars;
   }
 
-  /** The length of the incomplete object. */
+  /** The number of characters buffered for the object that is still incomplete. */
   get pendingChars(): number {
     return this.#pieceChars;
   }
 
-  /** Returns the text of each object that these bytes complete. */
+  /** Adds bytes to the stream, and returns the text of each object that is now complete. */
   push(bytes: Buffer): string[] {
     const text = this.#decode(bytes);
     const found: string[] = [];

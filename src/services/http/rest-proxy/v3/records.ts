@@ -33,7 +33,8 @@ const BATCH_ERROR = 42_208;
 const data = {
   type: ['object', 'null'],
   properties: { type: { type: 'string', default: 'BINARY' }, data: {} },
-  // Reject fields such as `schema_id`; otherwise the data would be stored without its schema.
+  // Reject fields such as `schema_id`. If they were ignored, the data would be stored without the requested schema
+  // encoding.
   additionalProperties: { type: 'null' },
 } as const;
 const recordIn = new Schemas({ useDefaults: true }).reader(

@@ -1,8 +1,8 @@
-/** Types of the v3 responses. The console imports them, so this module must import nothing. */
+/** Types of the v3 responses. The web console imports them, so this module must not import any other module. */
 
 export type Json = Readonly<Record<string, unknown>>;
 
-/** For example, a `KafkaTopic` at `/v3/clusters/…/topics/t`. */
+/** A v3 API resource, such as a `KafkaTopic` at `/v3/clusters/…/topics/t`. */
 export interface Resource {
   readonly kind: string;
   readonly metadata: { readonly self: string; readonly resource_name?: string };

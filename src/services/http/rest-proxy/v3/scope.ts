@@ -42,7 +42,10 @@ export class Scope {
     return scope;
   }
 
-  /** @param query the query string, for query results. They have no resource name. */
+  /**
+   * Builds a resource with its link and resource name.
+   * @param query the query string, if the resource is the result of a query; such resources have no resource name
+   */
   resource(kind: string, path: Path, fields: Json, query?: URLSearchParams): Resource {
     const self = this.#link(path);
     const metadata = query === undefined ? { self, resource_name: this.#nameOf(path) } : { self: `${self}?${query}` };
@@ -66,7 +69,10 @@ export class Scope {
     return [this.#base, ...[this.clusterId, ...path].map((part) => encodeURIComponent(part))].join('/');
   }
 
-  /** For example, `topics/t/partitions/1` becomes `crn:///kafka=…/topic=t/partition=1`. */
+  /**
+   * Converts a path to a Confluent resource name. For example, `topics/t/partitions/1` becomes
+   * `crn:///kafka=…/topic=t/partition=1`.
+   */
   #nameOf(path: Path): string {
     let name = `crn:///kafka=${this.clusterId}`;
     for (let at = 0; at < path.length; at += 2) {

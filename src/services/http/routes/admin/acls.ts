@@ -61,7 +61,7 @@ export function aclRoutes(app: FastifyInstance, context: HttpContext): void {
     '/acls',
     documented({
       operationId: 'deleteAcl',
-      summary: 'Remove exactly this ACL',
+      summary: 'Remove the ACL that exactly matches the parameters',
       querystring: aclSchema,
       response: { 204: { description: 'The ACL was removed', type: 'null' } },
     }),

@@ -19,7 +19,10 @@ import { documented } from '../../open-api/schemas.ts';
 import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
-/** How long to wait for other nodes. The console must report a lost node within seconds. */
+/**
+ * How long to wait for other nodes. The timeout is short because the console must show an unreachable node within
+ * seconds.
+ */
 const TIMEOUT = { timeoutMs: 2_000 };
 
 export function clusterRoutes(app: FastifyInstance, context: HttpContext, { history }: BrokerRouteOptions): void {
@@ -28,7 +31,8 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     documented({
       operationId: 'describeCluster',
       summary: 'All nodes, with problems and recommended actions',
-      description: 'Needs DESCRIBE on the cluster if ACLs are enforced. Counts the topics that the user may see.',
+      description:
+        'Requires DESCRIBE on the cluster if ACLs are enforced. Counts include only the topics that the user may describe.',
       response: { 200: { description: 'The cluster as seen by this broker', ...clusterSchema } },
     }),
     async (request): Promise<FromSchema<typeof clusterSchema>> => {
@@ -49,7 +53,8 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     documented({
       operationId: 'clusterHistory',
       summary: 'The activity of each live broker over the last hour',
-      description: 'Needs DESCRIBE on the cluster if ACLs are enforced, and DESCRIBE_CONFIGS for the other brokers.',
+      description:
+        'If ACLs are enforced, requires DESCRIBE on the cluster. Reading the activity of other brokers also requires DESCRIBE_CONFIGS.',
       response: { 200: { description: 'Sorted by ID, each in the format of `/broker/history`', ...clusterHistory } },
     }),
     async (request): Promise<FromSchema<typeof clusterHistory>> => {
@@ -79,8 +84,8 @@ export function clusterRoutes(app: FastifyInstance, context: HttpContext, { hist
     '/cluster/throttled',
     documented({
       operationId: 'listThrottled',
-      summary: 'The clients that exceed a quota, on brokers that serve HTTP',
-      response: { 200: { description: 'At most 30 for each broker', ...throttledList } },
+      summary: 'List the clients that exceed a quota. Only brokers that serve HTTP are included',
+      response: { 200: { description: 'Up to 30 throttled clients per broker', ...throttledList } },
     }),
     async (request): Promise<FromSchema<typeof throttledList>> => {
       context.checkClusterAccess(request, 'DESCRIBE');

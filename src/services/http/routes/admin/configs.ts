@@ -58,7 +58,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         description: 'The changes are atomic. Other configs are not affected.',
         params,
         body: configChanges,
-        response: { 200: { description: 'The values before and after', ...changedConfigs } },
+        response: { 200: { description: 'The old and new value of each config', ...changedConfigs } },
       }),
       async (request): Promise<FromSchema<typeof changedConfigs>> => {
         const { configs, preview = false } = request.body;
@@ -135,7 +135,8 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     .map((each) => ({
       source: SOURCES.get(each.source) ?? 'default',
       isOwnName: each.name === name,
-      // Convert synonyms in other units, such as `log.retention.hours` for `retention.ms`.
+      // Convert the value of a synonym that uses another unit, such as `log.retention.hours` for `retention.ms`, to
+      // milliseconds.
       value: each.value !== null && unitOf(name) === 'ms' ? inMilliseconds(each.name, each.value) : each.value,
     }))
     .filter(({ source }) => !isForAll || source !== 'broker');
@@ -147,7 +148,8 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
     value: (isForAll ? null : config.value) ?? first?.value ?? fallback,
     source: first?.source ?? 'default',
     isSet,
-    // Some defaults, such as `remote.storage.enable`, have no synonym and differ from the catalogue default (ADR 0073).
+    // For some configs, such as `remote.storage.enable`, the broker's default is not reported as a synonym and differs
+    // from the default in the catalogue (ADR 0073).
     inherited: values[isSet ? 1 : 0]?.value ?? (isSet || of === 'broker' ? null : config.value) ?? fallback,
     // Kafka reports listener configs as read-only, although they can be changed.
     isReadOnly: isForAll ? !isSet && key?.update !== 'cluster-wide' : !isSet && config.readOnly,

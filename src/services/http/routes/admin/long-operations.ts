@@ -1,4 +1,7 @@
-/** Operations that move data. A preview returns the plan; otherwise the operation runs in the background (ADR 0063). */
+/**
+ * Routes for operations that move data between brokers. With `preview`, a route only returns the plan; otherwise it
+ * starts the operation in the background (ADR 0063).
+ */
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import { count } from '../../../../admin/health/finding.ts';
@@ -123,7 +126,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
     documented({
       operationId: 'startMoves',
       summary: 'Reassign partitions',
-      description: 'The JSON file of `kafka-reassign-partitions` is a valid body.',
+      description: 'The body can be a reassignment JSON file in the format used by `kafka-reassign-partitions`.',
       body: chosenMoves,
       response,
     }),
@@ -142,7 +145,7 @@ export function longOperationRoutes(app: FastifyInstance, context: HttpContext):
     '/topics',
     documented({
       operationId: 'changeTopics',
-      summary: 'Change the partitions, replicas and configs of many topics',
+      summary: 'Change the partition count, replication factor and configs of multiple topics',
       description:
         '`min.insync.replicas` follows `replicationFactor`, unless set in `configs`. Without `replicationFactor` the ' +
         'change completes synchronously with status 200, and needs no cluster permission.',

@@ -6,9 +6,9 @@ import { bytesPerSecondOf } from '../../../../common/config/units.ts';
 import type { HttpContext } from '../../context.ts';
 
 /**
- * Returns the authorization step that each handler runs first. It requires Describe on the cluster to read or preview,
- * Alter to make changes, and nothing if `isReading` is null. The subsequent Kafka requests are authorized again as the
- * same user.
+ * Returns the authorization check that each handler runs first. Reading or previewing requires Describe on the cluster,
+ * and making changes requires Alter. If `isReading` is null, no cluster permission is required. The Kafka requests that
+ * the handler then sends are authorized separately, as the same user.
  */
 export function adminAccess(context: HttpContext) {
   return async (request: FastifyRequest, isReading: boolean | null) => {

@@ -40,7 +40,7 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
     documented({
       operationId: 'deleteMessages',
       summary: 'Empty a topic or a partition',
-      description: 'The topic, its configs and committed offsets are kept. New messages continue with the next offset.',
+      description: 'The topic, its configs and the committed offsets are kept. Offsets are not reset for new messages.',
       params: topicParams,
       querystring: messageDeletion,
       response: { 200: { description: 'The new log start offsets', ...deletedMessages } },
@@ -66,7 +66,10 @@ export function partitionRoutes(app: FastifyInstance, context: HttpContext): voi
   );
 }
 
-/** All partitions of a topic, or the given one. Rejects with UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Returns the given partition, or all partitions of the topic if none is given. Rejects with UNKNOWN_TOPIC_OR_PARTITION
+ * if the topic or partition does not exist.
+ */
 async function partitionsOf(
   cluster: Cluster,
   topic: string,

@@ -33,7 +33,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
       description: 'Sets both SCRAM-SHA-256 and SCRAM-SHA-512, so that no earlier password remains valid.',
       params: userParams,
       body: newPassword,
-      response: { 204: { description: 'The user can authenticate', type: 'null' } },
+      response: { 204: { description: 'The password was set', type: 'null' } },
     }),
     async (request, reply) => {
       const { name } = request.params;
@@ -52,7 +52,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
       operationId: 'deleteUser',
       summary: 'Delete the credentials of a user. Its ACLs and quotas are kept',
       params: userParams,
-      response: { 204: { description: 'The user can no longer authenticate', type: 'null' } },
+      response: { 204: { description: 'The credentials were deleted', type: 'null' } },
     }),
     async (request, reply) => {
       const { name } = request.params;

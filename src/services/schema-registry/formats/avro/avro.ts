@@ -9,7 +9,7 @@ import { type AvroType, type Field, type NamedType, TypeReader } from './types.t
 
 export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
   const reader = new TypeReader();
-  // The same schema may be referenced under several names.
+  // Read each referenced schema only once, because the same schema may be referenced under several names.
   for (const each of new Set(references.map((reference) => reference.text))) {
     reader.read(parseJson(each));
   }
@@ -22,7 +22,7 @@ export function parseAvro({ text, references, isNew, tolerated }: Source): Parse
   const flaws = isNew ? schema.flaws() : [];
   const allowed = new Set(flaws.length > 0 ? tolerated?.() : []);
   const flaw = flaws.find((each) => !allowed.has(each));
-  if (flaw !== undefined) throw invalidSchema(`${flaw}; the setting validateNewSchemas=false allows this`);
+  if (flaw !== undefined) throw invalidSchema(`${flaw}; to allow this, set validateNewSchemas=false`);
   return schema;
 }
 

@@ -4,7 +4,7 @@ import { type AvroType, branchName, type EnumType, type NamedType, type RecordTy
 
 type Types = Comparison<AvroType>;
 
-/** Type promotions: the other writer types that each reader type accepts. */
+/** Avro type promotions: for each reader type, the other writer types that it can read. */
 const PROMOTED: Readonly<Partial<Record<AvroType['kind'], readonly string[]>>> = {
   long: ['int'],
   float: ['int', 'long'],

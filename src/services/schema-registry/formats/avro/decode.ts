@@ -93,7 +93,8 @@ class Decoder {
     if (type.kind === 'null' || type.kind === 'boolean' || type.kind === 'array') return false;
     const { indexes, objects, others } = branchesOf(types);
     if (type.kind === 'record' || type.kind === 'map') {
-      // An object whose only property is named like a branch would be mistaken for that branch.
+      // When encoding, an object whose only property has the name of a union branch would be misread as a wrapper that
+      // selects that branch.
       const isSingle = type.kind !== 'record' || type.fields.size === 1;
       return objects.length > 1 || (isSingle && text !== '{}' && indexes.has(JSON.parse(FIRST_KEY.exec(text)![1]!)));
     }
@@ -118,7 +119,7 @@ class Decoder {
   #blocks<T>(item: () => T): T[] {
     const parts: T[] = [];
     for (let count = Number(this.#long()); count !== 0; count = Number(this.#long())) {
-      // A negative count is followed by the block's size.
+      // In Avro's block encoding, a negative item count is followed by the block's size in bytes.
       if (count < 0) this.#long();
       this.#limit.add(Math.abs(count));
       for (let left = Math.abs(count); left > 0; left--) parts.push(item());

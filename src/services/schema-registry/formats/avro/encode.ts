@@ -25,7 +25,10 @@ export function encodeAvro(type: AvroType, value: JsonTree, maxBytes: number): B
   return encoder.bytes;
 }
 
-/** Whether a scalar matches the type. Needs no size limit, since scalars have no defaults that could expand. */
+/**
+ * Whether a scalar value matches the type. No size limit is needed, because encoding a scalar never fills in field
+ * defaults, which could be arbitrarily large.
+ */
 export function fits(type: AvroType, value: JsonTree): boolean {
   return new Encoder(Number.POSITIVE_INFINITY).write(type, value, 0, false) === null;
 }
@@ -100,7 +103,8 @@ class Encoder {
   #integer(type: AvroType, value: JsonTree): Mismatch | null {
     const bits = type.kind === 'int' ? 32 : 64;
     let integer = value instanceof JsonNumber ? exactInteger(value.text) : undefined;
-    // Only strings of 16 to 19 digits count as integers, so that shorter ones select a union's string branch.
+    // A string is treated as an integer only if it has 16 to 19 digits, so that a shorter numeric string selects the
+    // string branch of a union.
     if (typeof value === 'string') integer = /^-?[1-9]\d{15,18}$/.test(value) ? BigInt(value) : timeOf(type, value);
     if (integer !== undefined && BigInt.asIntN(bits, integer) === integer) return this.#long(integer);
     return mustBe(timeAdvice(type) ?? `a ${bits}-bit integer`);
@@ -160,7 +164,7 @@ class Encoder {
       const rival = fitting === undefined ? undefined : objects.find((index) => index > fitting && attempt(index));
       if (fitting !== undefined && rival !== undefined) {
         const [first, second] = [fitting, rival].map((index) => branchName(types[index]!));
-        return { path: '', why: () => `fits both ${first} and ${second}; name its type, as in {"${second}": …}` };
+        return { path: '', why: () => `matches both ${first} and ${second}; specify its type, as in {"${second}": …}` };
       }
       if (fitting !== undefined) return null;
       if (named !== undefined) return mismatches[0] ?? mustBe('null');

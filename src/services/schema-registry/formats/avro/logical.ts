@@ -6,7 +6,7 @@ import { exactInteger } from '../scalars.ts';
 import type { AvroType } from './types.ts';
 
 const DAY_MS = 86_400_000;
-/** The number of fractional-second digits. */
+/** The number of fractional-second digits for each logical timestamp type. */
 const DIGITS: ReadonlyMap<unknown, number> = new Map([
   ['timestamp-millis', 3],
   ['timestamp-micros', 6],
@@ -49,7 +49,7 @@ export function timeOf(type: AvroType, text: string): bigint | undefined {
   return BigInt(instant.seconds) * 10n ** BigInt(digits) + BigInt(instant.nanos / 10 ** (9 - digits));
 }
 
-/** Describes what `timeOf` accepts, to complete a "must be …" message. */
+/** Describes the format that `timeOf` accepts for this type. The text follows "must be" in an error message. */
 export function timeAdvice(type: AvroType): string | undefined {
   if (isDate(type)) return 'a valid date, such as "2024-02-29"';
   const digits = digitsOf(type);
@@ -84,7 +84,7 @@ export function decimalText(type: AvroType, bytes: Buffer, scale: number): strin
   return `${value < 0n ? '-' : ''}${digits.slice(0, point)}${scale > 0 ? '.' : ''}${digits.slice(point)}`;
 }
 
-/** Undefined if the text is not a number that the type can hold without rounding. */
+/** Encodes a decimal. Returns undefined if the text is not a number that the type can hold without rounding. */
 export function decimalOf(type: AvroType, text: string, scale: number): Buffer | undefined {
   const value = exactInteger(text, scale);
   if (value === undefined || BigInt.asIntN(MAX_DECIMAL_BYTES * 8, value) !== value) return undefined;

@@ -40,7 +40,7 @@ export type AvroType =
   | (Written & { readonly kind: 'union'; readonly branches: readonly AvroType[] });
 
 const NAME = /^[\p{L}_][\p{L}\p{Nd}_]*$/u;
-/** Limits name length, because a name is repeated wherever its type is used. */
+/** The maximum length of a type name. It is limited because the name is repeated wherever the type is used. */
 const MAX_NAME_LENGTH = 1000;
 const MAX_ALIASES_LENGTH = 2_000_000;
 const NO_JSON: JsonMap = new Map();
@@ -58,7 +58,9 @@ export class TypeReader {
     return this.#type(tree, '');
   }
 
-  /** Lists the invalid names and defaults in the types. These do not prevent data from being read. */
+  /**
+   * Lists the invalid names and invalid default values in the types. These flaws do not prevent data from being read.
+   */
   flawsOf(types: Iterable<NamedType>): string[] {
     const flaws: string[] = [];
     for (const each of types) {
@@ -167,7 +169,7 @@ export class TypeReader {
     const namespace = fullName.slice(0, Math.max(dot, 0));
     if (fullName.length > MAX_NAME_LENGTH) throw invalidSchema(`a name has more than ${MAX_NAME_LENGTH} characters`);
     const written = aliasesOf(json);
-    // Each alias gets a copy of the namespace.
+    // Limit the total size of the aliases, because each one is expanded to a full name that repeats the namespace.
     if (written.length * namespace.length > MAX_ALIASES_LENGTH) {
       throw invalidSchema(`it is too complex: the aliases of ${given} have more than ${MAX_ALIASES_LENGTH} characters`);
     }
@@ -233,18 +235,18 @@ function aliasesOf(json: JsonMap): string[] {
 interface Branches {
   /** Branch indexes, keyed by branch name. */
   readonly indexes: ReadonlyMap<string, number>;
-  /** The indexes of the records and maps. */
+  /** The indexes of the union's record and map branches. */
   readonly objects: readonly number[];
   /**
-   * The indexes of branches other than records and maps. An untagged value uses the first branch that represents it
-   * exactly.
+   * The indexes of all branches other than records and maps. A value that does not name its branch is encoded with the
+   * first of these that represents it exactly.
    */
   readonly others: readonly number[];
 }
 
 /**
- * The order in which union branches are tried, so that text stays text and integers stay integers. The default rank is
- * 1.
+ * The order in which union branches are tried, lowest rank first, so that strings are encoded as text and integers as
+ * integers where possible. Types that are not listed have rank 1.
  */
 const RANK: Partial<Record<AvroType['kind'], number>> = { enum: 0, string: 0, double: 2, float: 3 };
 

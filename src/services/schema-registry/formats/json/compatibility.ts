@@ -127,7 +127,8 @@ function combinationProblems(pairs: Pairs, reader: Shape, writer: Shape): Incomp
   if (writer.kind !== 'allOf' && parts.length < before.length) {
     return [problem('SUM_TYPE_NARROWED', '', 'There are fewer alternatives in {reader} than in {writer}')];
   }
-  // Each subschema needs a distinct counterpart, so find a maximum matching with augmenting paths.
+  // Each writer subschema needs its own compatible reader subschema. This is a bipartite matching problem, solved here
+  // with augmenting paths.
   const partners = new Map<Shape, Shape>();
   function place(written: Shape, tried: Set<Shape>, depth: number): boolean {
     checkDepth(depth);

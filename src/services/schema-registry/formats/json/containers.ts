@@ -82,8 +82,8 @@ function restOfObject(object: Shape, name: string): Shape {
 }
 
 /**
- * Checks a property or item that only the reader lists. The writer may have written any value that its `rest` schema
- * allows.
+ * Checks a property or item that only the reader schema defines. Data from the writer may contain any value there that
+ * `rest`, the writer's schema for unlisted properties or items, allows.
  */
 function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Shape): Incompatibility[] {
   if (pairs.fits(listed, rest)) return [];
@@ -92,7 +92,10 @@ function added(pairs: Pairs, what: string, path: string, listed: Shape, rest: Sh
   return [problem(`${what}_ADDED_${model}_CONTENT_MODEL`, path, why)];
 }
 
-/** Checks a property or item that only the writer lists. The reader's `rest` schema must accept its values. */
+/**
+ * Checks a property or item that only the writer schema defines. Its values must be accepted by `rest`, the reader's
+ * schema for unlisted properties or items.
+ */
 function removed(pairs: Pairs, what: string, path: string, rest: Shape, listed: Shape): Incompatibility[] {
   if (pairs.fits(rest, listed)) return [];
   const model = rest.kind === 'never' ? 'FROM_CLOSED' : 'NOT_COVERED_BY_PARTIALLY_OPEN';

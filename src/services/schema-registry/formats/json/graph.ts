@@ -44,7 +44,10 @@ export class SchemaGraph {
     return this.#targets.get(schema);
   }
 
-  /** @param name the reference name; empty for the schema itself */
+  /**
+   * Adds a schema to the graph.
+   * @param name the name under which the schema is referenced, or an empty string for the main schema
+   */
   add(name: string, tree: JsonTree): Subschema {
     const url = urlOf(name, ROOT) ?? ROOT;
     this.#named.set(name, tree).set(url, tree);
@@ -53,7 +56,7 @@ export class SchemaGraph {
 
   /** Resolves every `$ref`. Call it after all schemas have been added. */
   link(): void {
-    // Visiting a target may add entries to the map during iteration.
+    // Resolving a `$ref` may add entries to the map; this loop visits them as well.
     for (const [schema, base] of this.#bases) {
       const ref = schema.get('$ref');
       if (typeof ref === 'string') this.#targets.set(schema, this.#resolve(ref, base));

@@ -64,15 +64,15 @@ const ASSERTIONS =
 
 /**
  * Returns a function that validates values with Ajv and throws `RegistryError` for invalid ones. Ajv receives a copy of
- * the schema in a single dialect, with references resolved and `uniqueItems` replaced, since Ajv's check for it is
- * quadratic.
+ * the schema that is converted to a single JSON Schema dialect and has its references resolved. The `uniqueItems`
+ * keyword is replaced with a custom one, because Ajv's implementation takes quadratic time.
  */
 function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown) => void {
   const regExp = (source: string) => {
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
-      // An unusable pattern must throw. Assuming a match or a mismatch could accept invalid values, for example under
-      // `not`.
+      // Throw if the pattern cannot be evaluated. Assuming either a match or a mismatch could let invalid values
+      // through, for example under `not`.
       if (pattern === undefined)
         throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
       return pattern(text);
@@ -104,7 +104,7 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
     try {
       if (validate(value)) return;
     } catch (failure) {
-      // Includes stack overflows caused by a recursive schema.
+      // This also catches stack overflows caused by a recursive schema.
       throw invalidValue(`the value cannot be checked: ${messageOf(failure)}`, failure);
     }
     const { instancePath, message, params } = validate.errors!.at(-1)!;
@@ -135,7 +135,7 @@ function flattened(graph: SchemaGraph, root: Subschema): object {
   };
   const $ref = refTo(root);
   const $defs: Record<number, unknown> = {};
-  // Copying may add entries to the map during iteration.
+  // Copying a subschema may add entries to the map; this loop visits them as well.
   for (const [target, number] of numbers) $defs[number] = copy(target);
   return { $ref, $defs };
 }

@@ -1,9 +1,8 @@
 /**
- * Matches JSON Schema regular expressions without backtracking. RE2 handles most of them. For the rest, such as
- * lookarounds, each part of the pattern maps a set of start positions to a set of end positions.
- *
- * JavaScript's regex engine must never run a whole pattern, even in the sandbox: its compiler cannot be terminated, can
- * take exponential time, and crashes the process if its stack overflows (ADR 0077).
+ * Matches JSON Schema regular expressions without backtracking. RE2 handles most patterns. Those that it does not
+ * support, such as lookarounds, are evaluated here: each part of the pattern maps a set of start positions to a set of
+ * end positions. JavaScript's regex engine must never run a whole pattern, even in the sandbox, because its compiler
+ * cannot be interrupted, can take exponential time, and crashes the process if its stack overflows (ADR 0077).
  */
 import { compileRe2 } from '../../../../common/patterns/re2.ts';
 import { MAX_DEPTH } from '../format.ts';
@@ -18,12 +17,13 @@ const QUANTIFIER = /^(?:[*+?]|\{(\d+)(,?)(\d*)\})/;
 const BACKREFERENCE = /^\\[1-9k]/;
 const MAX_LENGTH = 10_000;
 
-/** Undefined if the pattern is invalid, too long, or has a backreference. */
+/** Compiles a pattern. Returns undefined if the pattern is invalid, is too long, or contains a backreference. */
 export function patternOf(source: string): Pattern | undefined {
   const linear = unlessInvalid(() => compileRe2(source));
   if (linear !== undefined) return (text) => linear.matcher(text).find();
   if (source.length > MAX_LENGTH) return undefined;
-  // Unicode mode rejects unnecessary escapes such as `\_`, which Java allows.
+  // Try Unicode mode first, and fall back to non-Unicode mode for unnecessary escapes such as `\_`, which Java allows
+  // but Unicode mode rejects.
   const flags = ['uy', 'y'].find((each) => unlessInvalid(() => new RegExp(source, each)));
   const tokens = source.match(TOKEN) ?? [];
   if (flags === undefined || tokens.some((each) => BACKREFERENCE.test(each))) return undefined;
@@ -47,7 +47,7 @@ function alternatives(tokens: string[], flags: string, depth: number): Part {
   };
 }
 
-/** One character, or an assertion such as `^`. */
+/** Builds a pattern part that matches a single character or an assertion such as `^`. */
 function atom(sticky: RegExp): Part {
   return (starts, text) => {
     const ends = new Set<number>();

@@ -1,6 +1,7 @@
 /**
- * Subschemas as Confluent's registry models them for comparison: each has exactly one kind. A subschema with keywords
- * of several kinds becomes an `allOf`, and one with several types becomes an `anyOf`.
+ * Models subschemas for comparison in the same way as Confluent's registry, where each subschema has exactly one kind
+ * (such as string, object or `allOf`). A subschema with keywords of several kinds becomes an `allOf`, and one with
+ * several types becomes an `anyOf`.
  */
 
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
@@ -53,7 +54,7 @@ export class Shape {
     return COMBINATIONS.some((each) => each === this.kind);
   }
 
-  /** The subschemas of a combination. */
+  /** The subschemas of a combination such as `allOf` or `anyOf`. */
   get parts(): Shape[] {
     return this.#parts.map((part) => (part instanceof Shape ? part : this.#shapes.of(part)));
   }

@@ -74,7 +74,7 @@ function mergedOneofs(now: ReadonlyMap<number, Member>, before: ReadonlyMap<numb
     const plain = [...from].filter((each) => typeof each === 'number');
     const type = plain.length > 1 ? 'MULTIPLE_FIELDS_MOVED_TO_ONEOF' : 'FIELD_MOVED_TO_EXISTING_ONEOF';
     return from.size > 1
-      ? problem(type, `/${oneof}`, 'The oneof of {reader} has fields that {writer} may set together')
+      ? problem(type, `/${oneof}`, 'A oneof in {reader} groups fields that {writer} allows to be set at the same time')
       : [];
   });
 }
@@ -100,12 +100,15 @@ function fieldProblems(messages: Messages, read: Member, written: Member, path: 
   return (!isImported && !isInImport) || messages.fits(type, before) ? [] : changed('FIELD_NAMED_TYPE_CHANGED');
 }
 
-/** Returns the schema's own file, whose declarations come before those of its imports. */
+/** Returns the schema's own file, as opposed to an imported one. Its declarations are always listed first. */
 function firstFile({ all }: Declaration): FileDescriptor | undefined {
   return all.values().next().value?.file;
 }
 
-/** Undefined if the field has no explicit label. */
+/**
+ * Returns the label (such as optional or repeated) that is written in the schema, or undefined if the field has no
+ * explicit label.
+ */
 function writtenLabel({ field, owner, oneof }: Member): string | undefined {
   const isImplicit =
     field.label === 'LABEL_OPTIONAL' && owner.file.syntax !== 'proto2' && field.proto3Optional !== true;

@@ -59,11 +59,11 @@ export function* wireFields(bytes: Buffer): Generator<WireField> {
   }
 }
 
-/** The occurrences of each field that is set. */
+/** Maps each field that is set to its occurrences in the encoded message. */
 type Occurrences = Map<protobuf.Field, WireField[]>;
 
 class Decoder {
-  /** Bounds the output, since field names appear in the text but not in the bytes. */
+  /** Limits the length of the output, which can be much larger than the input because the JSON includes field names. */
   readonly #limit: TextLimit;
 
   constructor(limit: TextLimit) {
@@ -96,7 +96,7 @@ class Decoder {
         continue;
       }
       if (field.partOf !== null) {
-        // The last member of a oneof replaces the others.
+        // If several members of a oneof are present, the last one wins.
         const earlier = oneofs.get(field.partOf);
         if (earlier !== undefined && earlier !== field) known.delete(earlier);
         oneofs.set(field.partOf, field);
@@ -167,7 +167,8 @@ class Decoder {
     if (textType !== undefined) {
       const values = type.fieldsArray.slice(0, 2).map(({ id }): unknown => JSON.parse(field(id)));
       const text = textType.print(values[0], values[1]);
-      // Not every value has a text form: nanos can be out of range, and a path can contain uppercase letters.
+      // Check that the text parses back to the same value. Some values have no text form: `nanos` can be out of range,
+      // and a FieldMask path can contain uppercase letters.
       const plain = (each: unknown) => (Array.isArray(each) ? each : Number(each));
       if (JSON.stringify(textType.parse(text)?.map(plain)) === JSON.stringify(values.map(plain)))
         return this.#text(text);
@@ -198,8 +199,8 @@ class Decoder {
 }
 
 /**
- * Merges the occurrences of a singular field as Protobuf specifies: messages are merged, the last scalar wins, and a
- * missing value is zero.
+ * Merges repeated occurrences of a non-repeated field as Protobuf specifies: messages are merged, the last scalar value
+ * wins, and a missing value defaults to zero.
  */
 function merged(type: ValueType, wireType: number, all: readonly WireField[]): Buffer {
   const wrong = all.find((each) => each.wireType !== wireType);

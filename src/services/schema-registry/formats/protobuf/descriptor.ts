@@ -18,7 +18,7 @@ export interface FieldDescriptor extends Declared {
   label?: string;
   /** An enum name such as `TYPE_INT32`. Undefined for messages and enums until names are resolved. */
   type?: string | undefined;
-  /** Has a leading dot once resolved. */
+  /** The name of the field's type. After name resolution, it is fully qualified and starts with a dot. */
   typeName?: string | undefined;
   extendee?: string | undefined;
   defaultValue?: string | undefined;
@@ -29,7 +29,7 @@ export interface FieldDescriptor extends Declared {
 
 export interface Range {
   start?: number;
-  /** Exclusive in messages, inclusive in enums. */
+  /** The end of the range: exclusive for message field numbers, inclusive for enum values. */
   end?: number;
 }
 

@@ -159,7 +159,10 @@ class Encoder {
     if (isPacked) this.#writer.ldelim();
   }
 
-  /** @param field undefined for the key and value of a map entry, which are always written */
+  /**
+   * Writes a single value.
+   * @param field undefined for the key and value of a map entry, which are written even if they have the default value
+   */
   #single(number: number, type: ValueType, value: JsonTree, depth: number, field?: protobuf.Field): void {
     if (!(type instanceof protobuf.Type)) {
       const scalar = this.#scalar(type, value);
@@ -178,7 +181,7 @@ class Encoder {
   }
 
   #scalar(type: ValueType, value: JsonTree): Scalar {
-    // Numbers may be in quotes.
+    // Protobuf's JSON mapping also allows numbers to be written as strings.
     const text = value instanceof JsonNumber ? value.text : typeof value === 'string' ? value : '';
     const checked = (scalar: Scalar | undefined, expected: () => string): Scalar => {
       if (scalar === undefined) throw this.#mismatch(`must be ${expected()}`);
@@ -239,7 +242,7 @@ function kindOf(value: JsonTree): number {
   return typeof value === 'string' ? 3 : 4;
 }
 
-/** Whether the scalar is its type's default value. Negative zero is not. */
+/** Whether the scalar equals its type's default value. Negative zero does not count as the default. */
 function isZero(scalar: Scalar): boolean {
   return typeof scalar === 'object' ? scalar.length === 0 : !scalar && !Number.isNaN(scalar) && !Object.is(scalar, -0);
 }

@@ -3,7 +3,7 @@ import protobuf from 'protobufjs';
 import { getOrInsert } from '../../../../common/collections/get-or-insert.ts';
 import { invalidValue } from '../../errors.ts';
 
-/** The JSON property that holds undeclared fields: their tags and values in base64. */
+/** The JSON property that holds any fields that the schema does not declare, as their base64-encoded wire format. */
 export const UNKNOWN_FIELDS = '@unknown';
 /** The same recursion limit as in the official Protobuf libraries. */
 export const MAX_MESSAGE_DEPTH = 100;
@@ -40,7 +40,10 @@ export function wireTypeOf(type: ValueType): number {
   return (typeof type === 'string' ? Reflect.get(protobuf.types.basic, type) : undefined) ?? WireType.LEN;
 }
 
-/** Whether the enum declares the number or is open, as in proto3. */
+/**
+ * Whether the number is valid for the enum: either the enum declares it, or the enum is open and accepts any number, as
+ * in proto3.
+ */
 export function allows(type: protobuf.Enum, number: number): boolean {
   return type.valuesById[number] !== undefined || Reflect.get(type, '_features').enum_type !== 'CLOSED';
 }
@@ -57,7 +60,9 @@ interface Fields {
 
 const cache = new WeakMap<protobuf.Type, Fields>();
 
-/** Throws if two fields have the same JSON name, which proto2 allows. */
+/**
+ * Returns lookup tables for a message type's fields. Throws if two fields have the same JSON name, which proto2 allows.
+ */
 export function fieldsOf(type: protobuf.Type): Fields {
   return getOrInsert(cache, type, () => {
     const all = type.fieldsArray;

@@ -1,6 +1,6 @@
 /**
- * Resolves the names in a file and its imports using Protobuf's scoping rules. protobufjs would also search unrelated
- * messages.
+ * Resolves the type names in a file and its imports using Protobuf's scoping rules. The resolver in protobufjs is not
+ * used, because it also searches unrelated messages.
  */
 import protobuf from 'protobufjs';
 import { invalidSchema } from '../../errors.ts';
@@ -31,7 +31,10 @@ export interface Declaration {
   readonly all: ReadonlyMap<string, Declaration>;
 }
 
-/** The imports of the standard `.proto` files, which are missing from the copies bundled with protobufjs. */
+/**
+ * The import statements of the standard `.proto` files. They are listed here because the copies bundled with protobufjs
+ * omit them.
+ */
 const IMPORTS: Readonly<Record<string, string[]>> = {
   'google/protobuf/api.proto': ['google/protobuf/type.proto'],
   'google/protobuf/type.proto': ['google/protobuf/any.proto', 'google/protobuf/source_context.proto'],
@@ -43,7 +46,8 @@ export class Linker {
   /** Keyed by the full name of the extended message, then by the extension's full name. */
   readonly extensions = new Map<string, Map<string, FieldDescriptor>>();
   /**
-   * Imports that no reference provides. As in Confluent's registry, they cause an error only if a type is unresolved.
+   * Imports that none of the schema's references provides. As in Confluent's registry, a missing import is an error
+   * only if it leaves a type unresolved.
    */
   readonly missing = new Set<string>();
   /** Holds the types of all files, for encoding and decoding. */
@@ -59,7 +63,7 @@ export class Linker {
   /** Links the schema's own file with its imports. Call only once. */
   link(own: ProtoFile): void {
     this.#files.push(own);
-    // Imports are appended to the list during iteration.
+    // Each imported file is appended to the list, so this loop also processes transitive imports.
     for (const { descriptor } of this.#files) for (const path of descriptor.dependency ?? []) this.#import(path);
     for (const file of this.#files) this.#declare(file);
     for (const { fullName, message } of this.declarations.values()) {
@@ -105,7 +109,7 @@ export class Linker {
     if (found === undefined) this.missing.add(path);
     else if (typeof found === 'string') this.#files.push(parseFile(found));
     else {
-      // Some standard files duplicate each other's types.
+      // Skip types that were already imported, because some standard files declare the same types.
       const types = found.filter(({ name }) => !this.#imported.has(`.${name}`));
       for (const { name } of types) this.#imported.add(`.${name}`);
       this.#files.push({

@@ -11,10 +11,10 @@ import { integerOf, type Option, type OptionValue } from './tokens.ts';
 
 /** A field or extension of an option's message type. */
 interface Member {
-  /** Same format as `Option.name`. */
+  /** The member's name, in the same format as `Option.name`. */
   readonly name: string;
   readonly field: FieldDescriptor;
-  /** Undefined for scalars. */
+  /** The member's message or enum type, or undefined if it is a scalar. */
   readonly type: Declaration | undefined;
 }
 
@@ -35,7 +35,10 @@ export class OptionCodec {
     this.#linkers = linkers;
   }
 
-  /** Sets `optionBytes` throughout a file. Equivalent options produce identical bytes. */
+  /**
+   * Encodes the options of every declaration in the file into `optionBytes`. Equivalent options produce identical
+   * bytes.
+   */
   encodeAll(file: FileDescriptor): void {
     for (const { owner, type, scope } of optionOwners(file)) {
       const bytes = owner.options && this.#encode(owner.options, this.#declared(type), scope, owner.name);
@@ -43,7 +46,7 @@ export class OptionCodec {
     }
   }
 
-  /** Sets `options` throughout a file. */
+  /** Decodes the `optionBytes` of every declaration in the file into `options`. */
   decodeAll(file: FileDescriptor): void {
     for (const { owner, type } of optionOwners(file)) {
       if (owner.optionBytes === undefined) continue;
@@ -61,7 +64,7 @@ export class OptionCodec {
     const parts: Buffer[][] = [];
     for (const [member, values] of [...byMember].sort(([a], [b]) => a.field.number! - b.field.number!)) {
       const isRepeated = member.field.label === 'LABEL_REPEATED';
-      // `(a).b = 1, (a).c = 2` sets two fields of one message.
+      // Merge message values, because `(a).b = 1, (a).c = 2` sets two fields of the same message.
       const merged = values.every(Array.isArray) ? [values.flat()] : values.slice(-1);
       const items: Buffer[] = [];
       for (const value of isRepeated ? values : merged) items.push(this.#encodeField(member, value, scope, place));
@@ -92,7 +95,7 @@ export class OptionCodec {
     this.skipped.push(text);
   }
 
-  /** Reads to the end of the reader or of a group. */
+  /** Decodes options until the end of the input or of the current Protobuf group. */
   #decode(reader: protobuf.Reader, type: Declaration, depth: number): Option[] {
     const options: Option[] = [];
     while (reader.pos < reader.len) {
@@ -164,7 +167,7 @@ export class OptionCodec {
   }
 }
 
-/** Undefined if the value is not of this type. */
+/** Writes a scalar option value. Returns undefined if the value does not match the scalar type. */
 function writeScalar(writer: protobuf.Writer, scalar: string, value: OptionValue): protobuf.Writer | undefined {
   if (scalar === 'string' || scalar === 'bytes') return Buffer.isBuffer(value) ? writer.bytes(value) : undefined;
   if (typeof value !== 'string') return undefined;

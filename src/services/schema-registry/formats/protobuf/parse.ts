@@ -19,8 +19,8 @@ interface Statement {
 /** Statements that affect how declarations are interpreted. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
 /**
- * The token limit per declaration, since protobufjs takes time quadratic in the number of fields. A field has five or
- * six tokens.
+ * The maximum number of tokens per declaration. A limit is needed because protobufjs's parsing time is quadratic in the
+ * number of fields. Each field takes five or six tokens.
  */
 const MAX_TOKENS = 6000;
 const MAX_ENUM_TOKENS = 24_000;

@@ -37,8 +37,8 @@ function message(type: MessageDescriptor, syntax: string): string[] {
   const { field: fields = [], nestedType = [], oneofDecl = [] } = type;
   const lines = [...optionLines(type.options), ...reserved(type, 1)];
   const entries = new Set<MessageDescriptor>();
-  // Use `map<>` syntax only for trailing map entries. Otherwise it would change the nested message indexes that encoded
-  // values refer to.
+  // Use the `map<>` syntax only for map entry types that come after all regular nested messages. Using it for an
+  // earlier one would change the indexes of the nested messages, which encoded values refer to.
   const lastRegular = nestedType.findLastIndex((each) => !isMapEntry(each));
   const implicit = nestedType.slice(lastRegular + 1);
   const printedOneofs = new Set<number>();

@@ -34,8 +34,8 @@ function linked(text: string, references: Source['references']) {
 }
 
 /**
- * Converts a descriptor to `.proto` text. Custom options are identified only by number, so naming them takes a second
- * pass after linking.
+ * Converts a descriptor to `.proto` text. A descriptor identifies custom options only by field number, so their names
+ * are filled in by a second pass after linking.
  */
 function textOf(file: FileDescriptor, references: Source['references'], standard: Linker): string {
   const options = new OptionCodec([standard]);
@@ -73,7 +73,8 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   normalized() {
-    // Move map entries last, because normalizing clients skip them when they compute a nested message's index.
+    // Move map entry types to the end, because clients that normalize a schema do not count them when computing the
+    // index of a nested message.
     const isShifted = [...scopesIn(this.file)].some(([, { nestedType = [] }]) =>
       nestedType.some((each, at) => !isMapEntry(each) && isMapEntry(nestedType[at - 1])),
     );
@@ -96,8 +97,9 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   /**
-   * Strips the message indexes (a count followed by that many indexes) from the data. The first message type is
-   * selected if the count is 0 or the indexes are invalid or absent, as with `@kafkajs/confluent-schema-registry`.
+   * Splits the bytes into the message type and the payload. The type is given by a prefix of message indexes: a count
+   * followed by that many indexes. If the count is 0, or the prefix is invalid or absent (as in data from
+   * `@kafkajs/confluent-schema-registry`), the first message type is used.
    */
   #split(bytes: Buffer): { readonly name: string; readonly data: Buffer } {
     const scope = scopeOf(this.file);

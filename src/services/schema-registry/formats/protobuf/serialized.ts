@@ -51,9 +51,11 @@ export function encodeDescriptor(file: FileDescriptor, missing: ReadonlySet<stri
 }
 
 /**
- * Hashes a file, ignoring import order and oneof position, which Java clients change when they print a schema.
+ * Computes a hash that identifies a file. It ignores the order of imports and the position of oneofs, because Java
+ * clients change both when they print a schema.
  * @param skipped the options that could not be encoded
- * @param isNormalized also ignores the order of fields, enum values and ranges, and whether map entries are explicit
+ * @param isNormalized whether to also ignore the order of fields, enum values and ranges, and whether map entry types
+ * are declared explicitly
  */
 export function identityOf(file: FileDescriptor, skipped: readonly string[], isNormalized: boolean): string {
   const { messageType = [], enumType = [], ...rest } = withImports(file, [...new Set(file.dependency)].sort());

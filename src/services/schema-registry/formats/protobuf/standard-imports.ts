@@ -88,7 +88,10 @@ export const BUILT_IN_OPTIONS = [
   ),
 ].join('');
 
-/** The text of a standard file, or its types if it is in `google/protobuf`. Undefined for other paths. */
+/**
+ * Looks up a standard import. Returns its parsed types if it is in `google/protobuf`, its source text if it is any
+ * other standard file, and undefined if the path is not a standard file.
+ */
 export function standardImport(path: string): string | protobuf.ReflectionObject[] | undefined {
   const [, folder, name = ''] = /^google\/(protobuf|type)\/(\w+)\.proto$/.exec(path) ?? [];
   if (folder === 'protobuf') {

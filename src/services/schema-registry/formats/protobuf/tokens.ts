@@ -5,7 +5,10 @@
 import { invalidSchema, type RegistryError } from '../../errors.ts';
 import { checkDepth } from '../format.ts';
 
-/** An identifier or number as written, the bytes of a string, or the fields of a message. */
+/**
+ * The value of an option: the source text of an identifier or number, the bytes of a string, or the fields of a
+ * message.
+ */
 export type OptionValue = string | Buffer | Option[];
 
 /** An option, or a field of a message-valued option. Extension names are in brackets. */
@@ -146,8 +149,9 @@ function unescaped(literal: string): Buffer {
 }
 
 /**
- * Escapes bytes for a string literal, without the quotes.
- * @param isText leaves non-ASCII characters unescaped; Java clients would read each escaped byte as one character
+ * Escapes bytes for use in a string literal, without the quotes.
+ * @param isText whether to leave non-ASCII characters unescaped. This is needed for text, because Java clients would
+ * read each escaped byte as a separate character.
  */
 export function escaped(bytes: Buffer, isText: boolean): string {
   const octal = (character: string): string => `\\${character.charCodeAt(0).toString(8).padStart(3, '0')}`;

@@ -16,7 +16,7 @@ interface TextType {
 /** Timestamps cover the years 1 to 9999; durations are limited to 10,000 years. */
 const [MIN_TIMESTAMP_S, MAX_TIMESTAMP_S, MAX_DURATION_S] = [-62_135_596_800, 253_402_300_799, 315_576_000_000];
 
-/** Prints 0, 3, 6 or 9 fractional digits. */
+/** Formats nanoseconds as a fraction of a second with 0, 3, 6 or 9 digits. */
 const fractionOf = (nanos: number): string => `.${String(nanos).padStart(9, '0')}`.replace(/\.?(000)+$/, '');
 
 export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextType>([
@@ -61,8 +61,8 @@ export const TEXT_TYPES: ReadonlyMap<string, TextType> = new Map<string, TextTyp
 const WRAPPER = /^(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/;
 
 /**
- * The unqualified name of a well-known type; undefined for other types. Avoids `fullName`, which would build a long
- * string for each value.
+ * Returns the unqualified name of a well-known type, or undefined for other types. It does not use protobufjs's
+ * `fullName`, which would build a long string for every value.
  */
 export function wellKnownName(type: protobuf.ReflectionObject | null): string | undefined {
   const google = type?.parent?.parent;

@@ -64,7 +64,7 @@ test('balances members and partitions as evenly as Apache Kafka', () => {
   expect(spreads('ours').partitions).toBeLessThanOrEqual(partitions);
 });
 
-test('preserves as much of the previous assignment as Apache Kafka', () => {
+test('preserves as much of the previous assignment as Apache Kafka does', () => {
   const kept = (kind: 'ours' | 'kafkas'): number =>
     sum(
       groups.flatMap(({ previous, [kind]: assignment }) =>

@@ -42,7 +42,7 @@ it('a repartition topic gets the partition count of the topic that it is joined 
   );
 });
 
-it('a repartition topic that is not part of a join gets the partition count of its largest upstream input, in any subtopology order', () => {
+it('a repartition topic that is not part of a join gets the partition count of its largest upstream input, regardless of subtopology order', () => {
   const chain = topologyOf(
     { repartitionSourceTopics: [internal('second')] },
     { repartitionSourceTopics: [internal('first')], repartitionSinkTopics: ['second'] },
@@ -60,7 +60,7 @@ it('the external topics of a join must exist and have equal partition counts', (
   );
 });
 
-it('resolving a topology is not quadratic in the number of joins and topics', () => {
+it('resolving a topology does not take time quadratic in the number of joins and topics', () => {
   const repartitionSourceTopics = Array.from({ length: 300 }, (_, i) => internal(`r${i}`, 1));
   const join = { sourceTopics: [], sourceTopicRegex: [], repartitionSourceTopics: [0] };
   let lookups = 0;

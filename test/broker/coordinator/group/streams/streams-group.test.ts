@@ -30,7 +30,7 @@ describe('tasks', () => {
     expect(await group.describe()).toMatchObject({ groupState: 'Stable', groupEpoch: 3, assignorName: 'sticky' });
   });
 
-  it('change role without being revoked from the member', async () => {
+  it('can switch between active and standby without being revoked from the member', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a');
     expect(await group.enter('b')).toMatchObject({ tasks: 's0_0' });
@@ -41,7 +41,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 3)).toMatchObject({ memberEpoch: 4, tasks: 'a0_0 a0_1' });
   });
 
-  it('have no standby in the same process as the active task', async () => {
+  it('never have their standby replica in the same process as the active task', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a', { processId: 'one' });
     await group.enter('b', { processId: 'one' });
@@ -58,7 +58,7 @@ describe('tasks', () => {
     expect(await group.report('b', 3, '')).toMatchObject({ tasks: 'a0_1' });
   });
 
-  it('are resent until the member reports them in the correct roles', async () => {
+  it('are resent until the member reports each one in its assigned role (active or standby)', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a');
     await group.report('a', 2, 'a0_0 a0_1');
@@ -113,11 +113,12 @@ describe('tasks', () => {
     await group.enter('a');
     await fixture.clock.advance(100);
     await group.beat('a', 1);
-    // The background time slice is used up, so the next computation yields before it starts.
+    // The time slice for background work is used up, so the next assignment computation has to wait for a later event
+    // loop turn.
     await fixture.clock.advance(100);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
     await expect(group.enter('b')).rejects.toMatchObject({ error: 'COORDINATOR_NOT_AVAILABLE' });
-    // This heartbeat bumps the group to the epoch that the lost join would have had.
+    // This heartbeat bumps the group epoch to the same value that the reverted join had set.
     await group.beat('a', 2, { rackId: 'east' });
     await fixture.clock.advance(100);
     const { members } = await group.describe();
@@ -148,7 +149,7 @@ describe('members', () => {
     expect(await group.describe()).toMatchObject({ groupState: 'Empty', members: [] });
   });
 
-  it('regain their tasks without an epoch bump if they are static, even in a full group', async () => {
+  it('that are static get their tasks back on rejoining without an epoch bump, even if the group is full', async () => {
     const { group } = await start({ streamsMaxSize: 1 });
     const one = { instanceId: 'one', processId: 'p' };
     await group.enter('a', one);
@@ -161,7 +162,7 @@ describe('members', () => {
     expect(await group.enter('c', { ...one, processId: 'q' })).toMatchObject({ memberEpoch: 3, tasks: 'a0_0 a0_1' });
   });
 
-  it('are notified of an application shutdown until the group is empty', async () => {
+  it('keep being told that the application is shutting down until the group is empty', async () => {
     const { group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -206,7 +207,7 @@ describe('a streams group', () => {
     expect(await group.report('a', 2, '')).toMatchObject({ tasks: 'a0_0 a0_1', status: [] });
   });
 
-  it('detects a topic change again if its epoch bump was not persisted', async () => {
+  it('detects a topic change a second time if the resulting epoch bump was not persisted', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ orders: 3, store: 3 });
@@ -238,7 +239,7 @@ describe('a streams group', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('converts from classic to streams and back while empty, keeping its offsets', async () => {
+  it('can be converted from a classic group and back again while empty, and keeps its offsets', async () => {
     const { fixture, group } = await start();
     await fixture.commit({ 'orders-0': 5 });
     await group.enter('a');
