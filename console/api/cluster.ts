@@ -6,7 +6,6 @@ import { get, post } from './request.ts';
 
 export type Cluster = FromSchema<typeof cluster>;
 export type ClusterNode = Cluster['nodes'][number];
-export type Finding = Cluster['findings'][number];
 export type LogDir = ClusterNode['logDirs'][number];
 /** The broker that serves this page. */
 export type Broker = FromSchema<typeof broker>;
