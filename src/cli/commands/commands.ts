@@ -222,13 +222,13 @@ function addUserCommands(program: Command, run: Run): void {
     .description('create a user, or change a password')
     .argument('<name>')
     .option('--password <text>', 'the password (default: SAMSA_PASSWORD, or a line on standard input)')
-    .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
+    .option('--mechanism <name>', "SCRAM-SHA-256 or SCRAM-SHA-512 (default: the latter, and the user's others)")
     .option('--iterations <n>', 'hash iterations; higher values slow down password guessing', integer, 4096)
     .action(run((actions) => actions.addUser));
   withClientOptions(user.command('remove'))
-    .description('remove the credential of a user for one mechanism')
+    .description('remove the credentials of a user')
     .argument('<name>')
-    .option('--mechanism <name>', 'SCRAM-SHA-256 or SCRAM-SHA-512', 'SCRAM-SHA-512')
+    .option('--mechanism <name>', 'remove only the credential for SCRAM-SHA-256 or SCRAM-SHA-512')
     .action(run((actions) => actions.removeUser));
   withClientOptions(user.command('quota'))
     .description('show quotas, set them with key=value, or remove them with key=')

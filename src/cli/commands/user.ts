@@ -5,9 +5,11 @@ import { describeUsers, removePassword, setPassword } from '../../admin/users.ts
 import { byText } from './output.ts';
 import { parseConfig, type Session, UsageError } from './session.ts';
 
+const DEFAULT_MECHANISM = 'SCRAM-SHA-512';
+
 export interface AddUserFlags {
   readonly password?: string;
-  readonly mechanism: string;
+  readonly mechanism?: string;
   readonly iterations: number;
 }
 
@@ -21,21 +23,33 @@ export async function listUsers({ cluster, output }: Session): Promise<void> {
 
 export async function addUser(session: Session, name: string, flags: AddUserFlags): Promise<void> {
   const { output, env } = session;
-  const mechanism = mechanismOf(flags.mechanism);
+  const chosen = mechanismOf(flags.mechanism ?? DEFAULT_MECHANISM);
   const password = flags.password ?? env.SAMSA_PASSWORD ?? (await firstLine(session));
   if (password === '')
     throw new UsageError('the password is empty: set it with --password, SAMSA_PASSWORD or a line on stdin');
-  const { minIterations } = mechanism;
+  const { minIterations } = chosen;
   if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
-  await setPassword(session.cluster, name, password, mechanism, flags.iterations);
-  output.json({ user: name, mechanism: flags.mechanism });
-  output.line(`${name} can now authenticate with ${flags.mechanism}`);
+  // Otherwise the old password would stay valid for the other mechanism.
+  const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
+  const mechanisms = new Set([...existing, chosen]);
+  for (const mechanism of mechanisms) await setPassword(session.cluster, name, password, mechanism, flags.iterations);
+  const names = [...mechanisms].map((each) => each.name);
+  output.json({ user: name, mechanism: names.join(',') });
+  output.line(`${name} can now authenticate with ${names.join(' or ')}`);
 }
 
-export async function removeUser(session: Session, name: string, flags: { mechanism: string }): Promise<void> {
-  await removePassword(session.cluster, name, mechanismOf(flags.mechanism));
-  session.output.json({ user: name, mechanism: flags.mechanism, removed: true });
-  session.output.line(`${name} can no longer authenticate with ${flags.mechanism}`);
+export async function removeUser(session: Session, name: string, flags: { mechanism?: string }): Promise<void> {
+  const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
+  const mechanisms = existing.length > 0 ? existing : [mechanismOf(flags.mechanism ?? DEFAULT_MECHANISM)];
+  for (const mechanism of mechanisms) await removePassword(session.cluster, name, mechanism);
+  const names = mechanisms.map((each) => each.name);
+  session.output.json({ user: name, mechanism: names.join(','), removed: true });
+  session.output.line(`${name} can no longer authenticate with ${names.join(' or ')}`);
+}
+
+async function mechanismsOfUser({ cluster }: Session, name: string): Promise<ScramMechanism[]> {
+  const user = (await describeUsers(cluster)).find((each) => each.name === name);
+  return scramMechanisms.filter((each) => user?.credentials.some(({ mechanism }) => mechanism === each.name));
 }
 
 function mechanismOf(text: string): ScramMechanism {

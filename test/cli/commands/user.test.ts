@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest';
+import { startBroker } from '../../../src/index.ts';
+import { cli } from './support.ts';
+
+test('without --mechanism, samsa user add and remove leave no old password behind', async () => {
+  await using broker = await startBroker({ init: { users: [{ name: 'ada', password: 'old' }] } });
+  const user = async (...args: string[]) => JSON.parse((await cli(broker.port, ['user', ...args, '--json'])).stdout);
+  await user('add', 'ada', '--password', 'new', '--iterations', '5000');
+  expect(await user('list')).toEqual([
+    { user: 'ada', mechanism: 'SCRAM-SHA-256', iterations: 5000 },
+    { user: 'ada', mechanism: 'SCRAM-SHA-512', iterations: 5000 },
+  ]);
+  await user('remove', 'ada');
+  expect(await user('list')).toEqual([]);
+});
