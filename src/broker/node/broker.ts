@@ -1,6 +1,7 @@
 /** A running broker. See `open-broker.ts` for the startup sequence. */
 
 import type { BrokerReports, ReportName } from '../../../protocol/broker-reports.ts';
+import type { ScramMechanism } from '../../../protocol/sasl/scram.ts';
 import type { LocalClient } from '../../client/local/local-client.ts';
 import type { Scheduler } from '../../common/async/scheduler.ts';
 import type { Settings } from '../../common/config/settings.ts';
@@ -11,6 +12,7 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import type { Sandbox } from '../../common/platform/workers/sandbox.ts';
 import { resetMetadata } from '../metadata/control/reset-control.ts';
 import type { Endpoint } from '../metadata/image/image.ts';
+import { type ScramCredential, scramKey } from '../metadata/image/scram-credentials.ts';
 import type { ReplicaManager } from '../replication/replica-manager.ts';
 import type { Authorizer } from '../security/authorizer.ts';
 import type { Quotas } from '../security/quotas/quotas.ts';
@@ -79,6 +81,10 @@ export class Broker {
    */
   localClient(options: LocalClientOptions = {}): LocalClient {
     return this.#opened.localClients.open(options);
+  }
+
+  scramCredential({ type }: ScramMechanism, user: string): ScramCredential | undefined {
+    return this.credentials.image().scramCredentials.get(scramKey(type, user));
   }
 
   /** A logger for code outside the broker, with a level that can be changed at runtime. */

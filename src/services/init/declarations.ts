@@ -101,13 +101,17 @@ const validate = new Ajv({
 function validated(source: Source): InitState {
   const { content } = source;
   if (validate(content)) return content;
-  const { instancePath, params } = validate.errors!.at(-1)!;
+  const { instancePath, keyword, params } = validate.errors!.at(-1)!;
   const path = instancePath.split('/').slice(1);
   const indexed = path.map((name) => (/^\d+$/.test(name) ? Number(name) : name));
   if (path[0] === 'users' && path[2] === 'password') {
     throw new InitError(`${placeIn(source, indexed)} must be a non-empty quoted string`);
   }
   const location = source.locate([...indexed, ...(params.additionalProperty ? [params.additionalProperty] : [])]);
+  // The usual message quotes the offending text, which here may be part of a password.
+  if (path[0] === 'users' && path.length <= 2 && keyword !== 'required') {
+    throw new InitError(`${location}: users must be a list of { name, password, mechanisms }; put passwords in quotes`);
+  }
   throw new InitError(`${location}: ${invalid(validate.errors, 'the declared state').message}`);
 }
 

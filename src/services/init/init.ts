@@ -4,8 +4,9 @@
  */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
+import { type ScramMechanism, saltPasswordAsync, scramMechanisms, serverKeysOf } from '../../../protocol/sasl/scram.ts';
 import { createAcls } from '../../admin/acls.ts';
-import { describeUsers, setPassword } from '../../admin/users.ts';
+import { setPassword } from '../../admin/users.ts';
 import type { BrokerFacade } from '../../broker/node/facade.ts';
 import { isTransientFailure, TROUBLE_AFTER_MS } from '../../client/cluster.ts';
 import { alterConfigs, describeConfigs } from '../../client/configs.ts';
@@ -29,6 +30,13 @@ import { environmentSource, fileSource, objectSource } from './source.ts';
 export interface InitBroker extends Pick<BrokerFacade, 'localClient' | 'scheduler' | 'sandbox'> {
   readonly settings: Settings;
   loggerNamed(name: string): Logger;
+  scramCredential(mechanism: ScramMechanism, user: string): StoredPassword | undefined;
+}
+
+interface StoredPassword {
+  readonly salt: Buffer;
+  readonly iterations: number;
+  readonly storedKey: Buffer;
 }
 
 export interface ApplyOptions {
@@ -53,6 +61,8 @@ const SUPER_USER_ADVICE =
 
 export class Init {
   readonly #declared: Declarations;
+  /** Shared by all runs, because `createTopics` may precede `apply`. */
+  readonly #createdTopics = new Set<string>();
 
   /**
    * Reads and validates the declared state. Rejects with an `InitError` that gives the location of the first error.
@@ -94,7 +104,7 @@ export class Init {
     const close = (): void => void client.close();
     signal?.addEventListener('abort', close);
     try {
-      await work(new InitRun(this.#declared, broker, client, options));
+      await work(new InitRun(this.#declared, this.#createdTopics, broker, client, options));
     } finally {
       signal?.removeEventListener('abort', close);
       await client.close();
@@ -141,11 +151,18 @@ class InitRun {
   readonly #client: LocalClient;
   readonly #options: ApplyOptions;
   readonly #logger: Logger;
-  readonly #createdTopics = new Set<string>();
+  readonly #createdTopics: Set<string>;
   #registry: Promise<SchemaRegistry> | undefined;
 
-  constructor(declared: Declarations, broker: InitBroker, client: LocalClient, options: ApplyOptions) {
+  constructor(
+    declared: Declarations,
+    createdTopics: Set<string>,
+    broker: InitBroker,
+    client: LocalClient,
+    options: ApplyOptions,
+  ) {
     this.#declared = declared;
+    this.#createdTopics = createdTopics;
     this.#broker = broker;
     this.#client = client;
     this.#options = options;
@@ -214,10 +231,14 @@ class InitRun {
     const { cluster } = this.#client;
     for (const user of this.#declared.users) {
       await this.#step(user, async () => {
-        const existing = (await describeUsers(cluster)).find(({ name }) => name === user.name);
+        const stored = new Map(scramMechanisms.map((each) => [each, this.#broker.scramCredential(each, user.name)]));
+        // Adding a mechanism after a password change would make the old password valid again.
+        for (const [mechanism, credential] of stored) {
+          if (credential === undefined || (await isPassword(user.password, mechanism, credential))) continue;
+          return this.#warnKept(user, `${user.name} already has another password`);
+        }
         for (const mechanism of user.mechanisms) {
-          if (existing?.credentials.some((each) => each.mechanism === mechanism.name)) continue;
-          await setPassword(cluster, user.name, user.password, mechanism);
+          if (stored.get(mechanism) === undefined) await setPassword(cluster, user.name, user.password, mechanism);
         }
       });
     }
@@ -262,9 +283,15 @@ class InitRun {
   async #seed(topic: DeclaredTopic): Promise<void> {
     if (topic.records.length === 0) return;
     const records = { place: () => topic.place('records') };
-    await this.#unlessOffline(topic.name, () =>
-      this.#step(records, () => seedRecords(this.#client.cluster, topic, () => this.#encode(topic))),
-    );
+    try {
+      await this.#unlessOffline(topic.name, () =>
+        this.#step(records, () => seedRecords(this.#client.cluster, topic, () => this.#encode(topic))),
+      );
+    } catch (failure) {
+      // An existing topic may be a read-only mirror, or have other settings. That must not prevent a restart.
+      if (!(failure instanceof InitError) || this.#createdTopics.has(topic.name)) throw failure;
+      this.#logger.warn({}, `${failure.message}; skipped, since ${topic.name} already existed`);
+    }
   }
 
   async #encode(topic: DeclaredTopic): Promise<readonly Message[]> {
@@ -321,6 +348,11 @@ class InitRun {
       `${place()}: ${difference}; leaving it unchanged, because declared state never modifies existing resources`,
     );
   }
+}
+
+async function isPassword(password: string, mechanism: ScramMechanism, stored: StoredPassword): Promise<boolean> {
+  const salted = await saltPasswordAsync(mechanism, password, stored.salt, stored.iterations);
+  return serverKeysOf(mechanism, salted).storedKey.equals(stored.storedKey);
 }
 
 function adviceFor(error: string): string {

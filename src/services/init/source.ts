@@ -36,7 +36,7 @@ export async function fileSource(file: string): Promise<Source> {
   // Disable `prettyErrors`, which would quote the surrounding lines in error messages and could reveal passwords.
   const document = parseDocument(text, { lineCounter, prettyErrors: false, merge: true });
   const [problem] = [...document.errors, ...document.warnings];
-  if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${problem.message}`);
+  if (problem !== undefined) throw new InitError(`${at(problem.pos[0])}: ${withoutSource(problem.message)}`);
   visit(document, {
     Scalar(_, { value, range }) {
       if (typeof value !== 'number' || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return;
@@ -54,8 +54,13 @@ export async function fileSource(file: string): Promise<Source> {
     return { content: document.toJS() ?? {}, directory: dirname(file), locate: (path) => at(offsetOf(path)) };
   } catch (cause) {
     // A YAML alias is undefined, or expands to too many nodes.
-    throw new InitError(`${file}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+    throw new InitError(`${file}: ${withoutSource(cause instanceof Error ? cause.message : String(cause))}`);
   }
+}
+
+/** The parser quotes the offending text after a colon. It may be a password that starts with `!`, `*` or `|`. */
+function withoutSource(message: string): string {
+  return message.replace(/(?<! ): .*/s, '; if the value is text, put it in quotes');
 }
 
 /**

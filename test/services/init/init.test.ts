@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { CREATE_PARTITIONS } from '../../../protocol/schema/37-create-partitions.ts';
@@ -16,6 +17,7 @@ import {
   startCluster,
 } from '../../../src/index.ts';
 import { Init } from '../../../src/services/init/init.ts';
+import { cli } from '../../cli/commands/support.ts';
 import * as api from '../../support/apis.ts';
 // Preload these modules. They are normally imported lazily, which is slow in tests because each module must be compiled
 // first.
@@ -202,6 +204,30 @@ describe('a broker', () => {
     expect((await admin.fetchTopicOffsets('orders')).map(({ high }) => high).sort()).toEqual(['1', '1', '2']);
   });
 
+  test.each([
+    ['completes a user that still has the declared password', 'declared', ['SCRAM-SHA-256', 'SCRAM-SHA-512']],
+    ['does not give the declared password to a user that has another one', 'rotated', ['SCRAM-SHA-512']],
+  ])('a restart %s', async (_, password, expected) => {
+    const storage = { directory: directory() };
+    const first = await start({ storage, init: { users: [{ name: 'ada', password, mechanisms: ['SCRAM-SHA-512'] }] } });
+    await first.close();
+    const second = await start({ storage, init: { users: [{ name: 'ada', password: 'declared' }] } });
+    const listed: { mechanism: string }[] = JSON.parse((await cli(second.port, ['user', 'list', '--json'])).stdout);
+    expect(listed.map(({ mechanism }) => mechanism)).toEqual(expected);
+    expect(second.warnings.join().includes('ada already has another password')).toBe(password === 'rotated');
+  });
+
+  test.each([
+    ['has too few partitions', { partitions: 1 }, 'has no partition 1'],
+    ['rejects them', { partitions: 3, configs: { 'cleanup.policy': 'compact' } }, 'key'],
+  ])('a restart skips the seed records if the existing topic %s', async (_, existing, warning) => {
+    const storage = { directory: directory() };
+    await (await start({ storage, init: { topics: [{ name: 'orders', ...existing }] } })).close();
+    const broker = await start({ storage, init: { topics: [ORDERS] } });
+    expect(await contentOf(broker)).toEqual([]);
+    expect(broker.warnings[0]).toContain(warning);
+  });
+
   test('a startup that is waiting for more brokers can be aborted', async () => {
     const { config } = loadBrokerConfig({ set: [`log.dirs=${directory()}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
     const stopping = new AbortController();
@@ -281,6 +307,17 @@ describe('errors report their location in the declared state', () => {
     );
     expect(failure).toMatchObject({ name: 'InitError', message: expect.stringMatching(/init\.yaml:\d/) });
     expect(failure.message).toMatch(message);
+  });
+
+  test.each([
+    ...['!hunter2', '*hunter2', '|hunter2'].map((password) => `users:\n  - name: a\n    password: ${password}`),
+    'users: [{name: a, password: x,hunter2}]',
+    'users: ["a:hunter2"]',
+    'users: a:hunter2',
+  ])('a password is not quoted in the error for %j', async (text) => {
+    const failure = await Init.load(join(directory({ 'init.yaml': text }), 'init.yaml')).catch((error) => error);
+    expect(failure.name).toBe('InitError');
+    expect(inspect(failure)).not.toContain('hunter2');
   });
 
   test('declaring ACLs requires a super user, because the ACLs could otherwise deny access during the next startup', async () => {
