@@ -82,16 +82,19 @@ export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn
  * Returns the ACLs to create. The ACLs of a restored topic are applied to its new name, unless the cluster already has
  * ACLs for that name. All other ACLs are restored only when the whole backup is restored.
  * @param names the new name of each restored topic
+ * @param surviving the topics that still exist. Their current ACLs are used, so that revoked access stays revoked.
  */
 export function aclsToRestore(
   archived: readonly Acl[],
   existing: readonly Acl[],
   names: ReadonlyMap<string, string>,
+  surviving: ReadonlySet<string>,
   isWhole: boolean,
 ): Acl[] {
   const isOfTopic = (acl: Acl) => acl.resourceType === ResourceType.TOPIC && acl.patternType === PatternType.LITERAL;
   const governed = new Set(existing.filter(isOfTopic).map(({ resourceName }) => resourceName));
-  return archived.flatMap((acl) => {
+  const isOfSurviving = (acl: Acl) => isOfTopic(acl) && surviving.has(acl.resourceName);
+  return [...archived.filter((acl) => !isOfSurviving(acl)), ...existing.filter(isOfSurviving)].flatMap((acl) => {
     const name = isOfTopic(acl) ? names.get(acl.resourceName) : undefined;
     if (name === undefined) return isWhole ? [acl] : [];
     return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];

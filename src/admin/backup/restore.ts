@@ -235,7 +235,8 @@ async function planRestore(
   const schemasTopic = options.schemasTopic ?? SCHEMAS_TOPIC;
   // When restoring into the original cluster, its schema registry is newer than the backup, and schemas that were
   // deleted since then must stay deleted.
-  const isSameCluster = (await cluster.retrying(() => cluster.metadata([]))).clusterId === source.clusterId;
+  const current = await cluster.retrying(() => cluster.metadata(null));
+  const isSameCluster = current.clusterId === source.clusterId;
   const skipsSchemas =
     options.schemasTopic === null || (isSameCluster && (await readSchemas(cluster, schemasTopic)).length > 0);
   const schemaLog = skipsSchemas ? [] : partitionsOf(({ role }) => role === 'schemas');
@@ -271,7 +272,10 @@ async function planRestore(
   }));
 
   const existingAcls = await readAcls(cluster);
-  const acls = aclsToRestore(source.state.acls, existingAcls ?? [], names, isWhole);
+  // A rebuilt cluster may reuse the cluster ID, so only topic IDs show that this is still the original one.
+  const topicIds = new Set(current.topics.map(({ topicId }) => topicId));
+  const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
+  const acls = aclsToRestore(source.state.acls, existingAcls ?? [], names, surviving, isWhole && surviving.size === 0);
   if (existingAcls === null && acls.length > 0) {
     warn('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }

@@ -226,6 +226,29 @@ test('a restore from tiered storage has no partial transactions if a whole parti
   expect([await read('whole'), await read('partial')]).toEqual([[], ['0:0:a']]);
 });
 
+test.each([[['--topics', 'orders']], [[]]])(
+  'a restore beside the original grants no revoked ACL: %j',
+  async (flags) => {
+    const { cluster, json } = await startNode({ topics: { orders: 1 }, configs: SECURED });
+    const directory = temporaryDirectory();
+    const rules = ['--topic', '--group'].map((resource) => [
+      resource,
+      'orders',
+      '--principal',
+      'mallory',
+      '-o',
+      'read',
+    ]);
+    for (const rule of rules) await json('acl', 'add', ...rule);
+    await json('backup', '--to', directory);
+    for (const rule of rules) await json('acl', 'remove', ...rule);
+    await json('acl', 'add', '--topic', 'orders', '--principal', 'alice', '-o', 'read');
+    await json('restore', '--from', directory, '--rename', 'orders=copy', ...flags);
+    const granted = (await readAcls(cluster))!.map(({ principal, resourceName }) => `${principal} ${resourceName}`);
+    expect(granted.sort()).toEqual(['User:alice copy', 'User:alice orders']);
+  },
+);
+
 test('a backup and a restore work over TLS and SASL, and a backup needs only the documented ACLs', async () => {
   const ca = authority();
   const { cert, key } = ca.issue({ CN: 'broker' });
