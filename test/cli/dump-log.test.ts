@@ -226,7 +226,7 @@ describe('index validation', () => {
     const { exitCode, stderr } = await dump([join(directory, `${name}.index`)]);
     expect(exitCode).toBe(1);
     expect(stderr).toMatch(
-      /wrong: at byte 0 the entry for offset \d+ points to the batch that ends at offset \d+\. Startup does not detect this/,
+      /wrong: at byte 0 the entry for offset \d+ points to the batch that ends at offset \d+\. The broker does not detect this at startup/,
     );
     expect(stderr).toContain('Mismatches in :');
   });
@@ -287,7 +287,7 @@ describe('index validation', () => {
     });
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain('wrong: its checksum is invalid. If startup needs it, the broker deletes it');
+    expect(stderr).toContain('wrong: its checksum is invalid. If the broker needs this snapshot at startup, it deletes the file');
   });
 });
 

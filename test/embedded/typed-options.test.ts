@@ -42,7 +42,7 @@ test('produce encodes keys and values with a schema, and registers the schema if
   const misfit = broker.produce('prices', [{ value: { cents: 1 } }, { value: { cents: 'x' } }], {
     valueSchema: { id: 2 },
   });
-  await expect(misfit).rejects.toThrow('messages[1].value does not fit version 1 of prices-value');
+  await expect(misfit).rejects.toThrow('messages[1].value does not match version 1 of prices-value');
   await expect(broker.produce('prices', { value: 1 }, { valueSchema: { schema: '"int"' } })).rejects.toMatchObject({
     error: 'INVALID_REQUEST',
     message: expect.stringContaining('incompatible'),

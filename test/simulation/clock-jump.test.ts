@@ -39,7 +39,7 @@ it('a clock jump is reported, and retention uses the new time only after the gra
   expect(await world.metric('samsa_clock_jump_seconds')).toBeCloseTo(8 * 86_400, 0);
   await world.run(2 * MINUTE_MS);
   expect(logStart()).toBe(3);
-  expect(world.logged(/^warn accepting the system clock/)).toHaveLength(1);
+  expect(world.logged(/^warn accepting the new system clock time/)).toHaveLength(1);
   expect(world.node(1).broker.problems()).toEqual([]);
 });
 

@@ -118,7 +118,7 @@ test('if the first machine loses its data and bootstraps a new cluster, both clu
   await world.up('a', { brokers: 1, host: 'a', set: ['log.dirs=/empty'] });
   await world.run(WHILE_MS);
   expect(world.lines.join('\n')).toContain("it is not in this node's cluster");
-  expect(world.lines.join('\n')).toContain('it has bootstrapped a second cluster');
+  expect(world.lines.join('\n')).toContain('it has mistakenly bootstrapped a second cluster');
   world.machine('b').kill();
   expect(await world.up('b')).toEqual([201]);
   expect(world.lines.join('\n')).toContain('This machine stays in its cluster');

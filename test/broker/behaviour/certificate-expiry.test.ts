@@ -89,8 +89,8 @@ test('metrics, cluster health and samsa doctor report certificate expiry for the
   for await (const finding of diagnose({ host: '127.0.0.1', port }, config, ports)) diagnosed.push(finding);
   for (const found of [findings, diagnosed]) {
     expect(found.filter(({ text }) => text.includes('certificate'))).toMatchObject([
-      { status: 'warning', text: expect.stringContaining('listener SSL on node 1 expires') },
       { status: 'problem', text: expect.stringContaining('listener https on node 1 expired') },
+      { status: 'warning', text: expect.stringContaining('listener SSL on node 1 expires') },
     ]);
   }
 });

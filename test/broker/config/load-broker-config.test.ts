@@ -198,7 +198,7 @@ describe('startup fails with a descriptive error', () => {
     ],
     [
       [SASL, 'sasl.enabled.mechanisms=SCRAM-SHA-256', 'sasl.mechanism.inter.broker.protocol=PLAIN'],
-      /^sasl\.mechanism\.inter\.broker\.protocol=PLAIN must be one of sasl\.enabled\.mechanisms of the listener SASL_PLAINTEXT, which are SCRAM-SHA-256\.$/,
+      /^sasl\.mechanism\.inter\.broker\.protocol=PLAIN must be one of the mechanisms in sasl\.enabled\.mechanisms for listener SASL_PLAINTEXT: SCRAM-SHA-256\.$/,
     ],
     [
       [
@@ -212,7 +212,7 @@ describe('startup fails with a descriptive error', () => {
     [['listeners=CONTROLLER://:9093'], /has no listener for clients/],
     [['listeners=PLAINTEXT://0.0.0.0:9092'], /^listeners would tell clients to connect to 0\.0\.0\.0/],
     [['advertised.listeners=OTHER://a:1'], /^advertised\.listeners has OTHER, which is not in listeners/],
-    [['controller.listener.names=CTRL'], /^controller\.listener\.names=CTRL names CTRL, which is not in listeners/],
+    [['controller.listener.names=CTRL'], /^controller\.listener\.names=CTRL includes CTRL, which is not in listeners/],
     [['inter.broker.listener.name=INTERNAL'], /is not an advertised listener\. Use one of PLAINTEXT/],
     [['listener.security.protocol.map=PLAINTEXT:TLS'], /PLAINTEXT:TLS is invalid; expected NAME:PROTOCOL/],
     [['early.start.listeners=OTHER'], /contains OTHER, which is in neither listeners nor controller\.listener\.names/],
@@ -224,7 +224,7 @@ describe('startup fails with a descriptive error', () => {
     [['process.roles=broker', 'controller.quorum.voters=1@a:1'], /must not include this node, .* than 1\.$/],
     [
       ['process.roles=broker', 'controller.quorum.voters=2@a:1', 'listeners=PLAINTEXT://:1,CONTROLLER://:2'],
-      /^listeners=.* has CONTROLLER, which is a controller listener .* remove it from listeners\.$/,
+      /^listeners=.* includes CONTROLLER, which is a controller listener .* remove it from listeners\.$/,
     ],
     [['process.roles=controller'], /must contain only controller listeners .* such as CONTROLLER:\/\/:9093/],
     [['node.id=1', 'broker.id=2'], /broker\.id=2 and node\.id=1 must be the same/],

@@ -19,12 +19,12 @@ test.each([
   [
     'the first broker of a ZooKeeper cluster',
     { ...ZOOKEEPER, KAFKA_BROKER_ID: '1', KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka1:9092' },
-    /^zookeeper\.connect is set.*remove it/,
+    /^zookeeper\.connect is set.*remove that setting/,
   ],
   [
     'a broker configured with several ZooKeeper servers',
     { ...ZOOKEEPER, KAFKA_ZOOKEEPER_CONNECT: 'zoo1:2181,zoo2:2181,zoo3:2181' },
-    /^zookeeper\.connect is set.*remove it/,
+    /^zookeeper\.connect is set.*remove that setting/,
   ],
   [
     'the second broker of a ZooKeeper cluster',

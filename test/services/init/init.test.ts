@@ -289,7 +289,7 @@ describe('errors report their location in the declared state', () => {
     ['configs:\n  log.retention.ms: 9223372036854775807', ':2:21: this number would lose precision'],
     ['configs:\n  log.retention.m: 1', ':2:3: configs.log.retention.m is not a broker config'],
     ['schemas:\n  - subject: a', ':2:5: schemas[0] needs either schema or file'],
-    ['users:\n  - name: a\n    password: 1234', /:3:5: users\[0\].password must be quoted text that is not empty$/],
+    ['users:\n  - name: a\n    password: 1234', /:3:5: users\[0\].password must be a non-empty quoted string$/],
     ['topics:\n  - name: _schemas', ':2:5: topics[0]: _schemas is a system topic'],
     ['topics:\n  - {name: a, replicationFactor: 2}', /:2:5: topics\[0\]: .*replication factor/],
     [

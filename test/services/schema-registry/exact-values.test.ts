@@ -80,7 +80,7 @@ describe('Avro', () => {
     ['string', '"\\ud800"', 'unpaired surrogate'],
     [{ type: 'map', values: 'int' }, '{"\\udc00":1}', 'unpaired surrogate'],
     [{ type: 'map', values: 'int' }, '{"a":1,"a":2}', 'the property a is repeated'],
-    [events, '{"id":"7"}', 'fits both Created and Deleted; name its type'],
+    [events, '{"id":"7"}', 'matches both Created and Deleted; specify its type'],
   ])('%j: %s is rejected', (schema, json, message) => {
     expect(() => avro(schema).encode(json)).toThrow(message);
   });

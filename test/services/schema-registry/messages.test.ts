@@ -74,7 +74,7 @@ describe('HTTP', () => {
   });
 
   test.each([
-    [{ id: 1 }, '{"city":"Graz"}', 'records[1].value does not fit version 1 of orders-value: count is missing'],
+    [{ id: 1 }, '{"city":"Graz"}', 'records[1].value does not match version 1 of orders-value: count is missing'],
     [{ id: 1 }, 'Graz', 'records[1].value is not JSON'],
     [{ subject: 'other' }, '{}', "Subject 'other' not found"],
   ])('writes nothing if schema %j cannot encode the value %s', async (schema, value, detail) => {
@@ -93,7 +93,7 @@ test('samsa produce encodes values with their schema, and samsa consume decodes 
   const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
   await samsa('produce orders --schema orders-value@1', line);
   expect((await broker.records('orders'))[0]?.value).toEqual(GRAZ);
-  expect((await samsa('produce orders --schema 1', `${line}{}\n`)).stderr).toContain('line 2: the value does not fit');
+  expect((await samsa('produce orders --schema 1', `${line}{}\n`)).stderr).toContain('line 2: the value does not match');
   expect((await samsa('consume orders -e')).stdout).toBe(line);
   expect((await samsa('consume orders -e --no-decode')).stdout).toBe(`${GRAZ}\n`);
   expect(JSON.parse((await samsa('consume orders -e --json')).stdout).value).toBe(GRAZ.toString());

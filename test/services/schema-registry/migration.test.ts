@@ -191,7 +191,7 @@ describe('settings', () => {
     const reserving = (names: string) => ({ metadata: { properties: { 'confluent:reserved': names } } });
     await send('PUT /config', { validateFields: true });
     expect(await register('a', { ...V1, ...reserving('note, old') })).toMatchObject({ id: 1 });
-    expect((await register('a', V2)).message).toContain('has the field note');
+    expect((await register('a', V2)).message).toContain('has a field named note');
     expect((await register('a', { ...V1, ...reserving('note') })).message).toContain('reserves the field old');
   });
 

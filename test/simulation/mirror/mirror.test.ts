@@ -105,7 +105,7 @@ describe('a mirror', () => {
     await world.run(30_000);
     expect(await world.metric('samsa_mirror_stalled')).toBe(0);
     expect(await status()).toMatchObject({
-      ...{ lag: 0, problems: [], notes: ['the source has deleted 1 topic, kept here: orders'] },
+      ...{ lag: 0, problems: [], notes: ['the source has deleted 1 topic that this cluster still has: orders'] },
       topics: [{ problem: null }],
     });
     expect(await world.finish(promoteMirror(destination, 'old'))).toEqual(['orders']);

@@ -139,7 +139,7 @@ it('failed remote reads are reported until a read succeeds', async () => {
   const findings = () => world.within(tierFindings(world.client, [1]));
   world.store.faults.lostBefore = 1;
   expect((await world.fetch([0]))[0]!.errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-  expect(await findings()).toMatchObject([{ text: expect.stringContaining('1 partition cannot use it') }]);
+  expect(await findings()).toMatchObject([{ text: expect.stringContaining('1 partition cannot use remote storage') }]);
   world.store.heal();
   expect(await world.readAll()).toEqual(world.written[0]);
   expect(await findings()).toEqual([]);
