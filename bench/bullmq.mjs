@@ -46,7 +46,7 @@ const TITLES = { samsa: 'Samsa', bullmq: 'BullMQ' };
 const CONCURRENCIES = [1, 10, 100];
 const BULK = 1000;
 const PICKUP_INTERVAL_MS = 5;
-/** About 100 bytes of JSON. */
+/** Creates a job payload of about 100 bytes of JSON. */
 const job = () => ({
   to: 'ada@example.com',
   template: 'order-shipped',
@@ -79,7 +79,7 @@ const SYSTEMS = {
     const { Queue, Worker } = createRequire(folder('bullmq', 'package.json'))('bullmq');
     const connection = { host: '127.0.0.1', port: await freePort() };
     const dir = mkdtempSync(join(options.folder, 'samsa-bench-redis-'));
-    // No snapshots and no rewrites of the log, so that Redis does not fork during a measurement.
+    // Disable snapshots and log rewrites, so that Redis does not fork during a measurement.
     const config = { bind: connection.host, port: connection.port, dir, save: '', appendonly: 'yes', appendfsync };
     const args = Object.entries({ ...config, 'auto-aof-rewrite-percentage': 0 }).flatMap(([key, value]) => [
       `--${key}`,
@@ -110,8 +110,8 @@ const SYSTEMS = {
 };
 
 /**
- * Measures the growth rate of `count()`, and the CPU time per job of the server and of this process. Ends early if most
- * of the `available` jobs are used up.
+ * Measures how fast `count()` grows, and how much CPU time the server and this process each spend per job. The
+ * measurement ends early if most of the `available` jobs have been consumed.
  */
 async function rateOf(label, pid, count, available = Number.POSITIVE_INFINITY) {
   const sample = () => ({

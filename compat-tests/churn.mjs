@@ -163,7 +163,7 @@ async function http(method, path, body) {
   return text;
 }
 
-/** Asserts that no result has an error, and returns the first. */
+/** Asserts that none of the results has an error, and returns the first result. */
 function succeeded(...results) {
   for (const { errorCode, errorMessage } of results) assert.equal(errorCode, 0, `error ${errorCode}: ${errorMessage}`);
   return results[0];

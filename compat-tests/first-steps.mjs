@@ -71,7 +71,7 @@ async function follow(page, clone, printed) {
     for (const line of printed) if (!done.stdout.includes(line)) throw new Error(`nothing printed ${line}`);
   };
   if (page === 'docs/quick-start-node.md') return paste();
-  // The README's first block also has `npm test`, which CI runs anyway.
+  // The README's first code block also contains `npm test`. It is skipped here, because CI runs it anyway.
   const [, , start] = blocks.shift();
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
   if (start.replaceAll(/ +#.*/g, '') !== expected) throw new Error(`the first block is ${start}`);

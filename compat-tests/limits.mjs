@@ -25,11 +25,11 @@ const starts = 9;
 const startLimitMs = 400;
 const emptyNodeMs = 150;
 const idleLimitMb = 90;
-/** The delay between startup and measuring idle memory. */
+/** How long to wait after startup before measuring the idle broker's memory usage. */
 const settleMs = 2_000;
 const rate = 100_000;
 const p95LimitMs = 10;
-// 45 s of load, of which the tool excludes the first 15 s as warm-up.
+// Enough records for 45 s of load. The tool treats the first 15 s as warm-up and excludes them from its results.
 const records = 4_500_000;
 
 ensureInstalled();
@@ -63,7 +63,10 @@ const summary = produced.trim().split('\n').at(-1);
 const [, perSecond] = /([\d.]+) records\/sec/.exec(summary) ?? [];
 const [, p95] = /(\d+) ms 95th/.exec(summary) ?? [];
 console.log(`# ${summary}`);
-check(`produced ${perSecond} records/s, at least 99% of ${rate}`, Number(perSecond) >= 0.99 * rate);
+check(
+  `the producer achieved ${perSecond} records/s (must be at least 99% of ${rate})`,
+  Number(perSecond) >= 0.99 * rate,
+);
 check(`the p95 produce latency is ${p95} ms (must be below ${p95LimitMs} ms)`, Number(p95) < p95LimitMs);
 const [header, figures] = consumed
   .trim()
@@ -71,7 +74,7 @@ const [header, figures] = consumed
   .slice(-2)
   .map((line) => line.split(',').map((cell) => cell.trim()));
 const read = Object.fromEntries(header.map((name, index) => [name, Number(figures[index])]));
-check(`consumed ${read['nMsg.sec']} records/s, at least ${rate}`, read['nMsg.sec'] >= rate);
+check(`the consumer achieved ${read['nMsg.sec']} records/s (must be at least ${rate})`, read['nMsg.sec'] >= rate);
 console.log(`${passed} passed, ${failed} failed`);
 process.exitCode = failed === 0 ? 0 : 1;
 
@@ -83,7 +86,7 @@ async function emptyNode() {
   return performance.now() - startedAt;
 }
 
-/** Starts a broker on an empty directory, including formatting, and stops it. */
+/** Starts a broker on an empty directory, which it has to format first, and then stops it. */
 async function startOnce() {
   const data = mkdtempSync(join(tmpdir(), 'samsa-limits-'));
   const port = await freePort();

@@ -22,7 +22,7 @@ const ticksPerSecond = 100;
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 
@@ -129,7 +129,7 @@ async function produce(client, topics, numPartitions) {
   for (const { partitionResponses } of responses) expectNone(partitionResponses);
 }
 
-/** @param type 2 for topics, 4 for brokers */
+/** @param type the config resource type: 2 for topics, 4 for brokers */
 async function alterConfigs(client, type, resources, name, value) {
   const configs = [{ name, configOperation: 0, value }];
   const body = {

@@ -20,7 +20,7 @@ const readyLimitMs = 5_000;
 const idleLimitMb = 400;
 /** `samsa.log.max.open.files` plus other descriptors: sockets, the metadata log, and Node's own. */
 const descriptorLimit = 4_096 + 100;
-/** The delay between startup and measuring idle memory. */
+/** How long to wait after startup before measuring the idle broker's memory usage. */
 const settleMs = 3_000;
 /**
  * These timeouts are well above the target times, so that a slow run is reported with its measured time instead of
@@ -30,7 +30,7 @@ const limits = { startLimitMs: 120_000, stopLimitMs: 120_000 };
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { buildBatch } = await import('../dist/protocol/index.js');
 const { Raw } = await import('./support/raw.mjs');
 let [passed, failed] = [0, 0];
@@ -41,12 +41,12 @@ const createdMs = await timed(createAll);
 console.log(`# created ${partitions} partitions in ${seconds(createdMs)}; resident ${residentMb()} MB`);
 const producedMs = await timed(() => produceAll(0));
 console.log(`# a record to each in ${seconds(producedMs)}; resident ${residentMb()} MB, ${descriptors()} descriptors`);
-check(`file descriptors after producing: ${descriptors()}, at most ${descriptorLimit}`, isBounded());
+check(`the broker has ${descriptors()} open file descriptors after producing (limit ${descriptorLimit})`, isBounded());
 
 const stoppedMs = await timed(() => broker.stop({ keepData: true }));
 broker = await startSamsa({ home: broker.home, ...limits });
 console.log(`# SIGTERM: stopped after ${seconds(stoppedMs)}`);
-check(`ready ${seconds(broker.readyMs)} after a clean stop, at most ${seconds(readyLimitMs)}`, isQuick());
+check(`restarting after a clean shutdown takes ${seconds(broker.readyMs)} (limit ${seconds(readyLimitMs)})`, isQuick());
 await new Promise((resolve) => setTimeout(resolve, settleMs));
 check(
   `the idle broker uses ${residentMb()} MB of resident memory (limit ${idleLimitMb} MB)`,
@@ -54,7 +54,7 @@ check(
 );
 console.log(`# idle: ${descriptors()} descriptors`);
 await verifyAll('after SIGTERM', 1);
-check(`file descriptors after consuming: ${descriptors()}, at most ${descriptorLimit}`, isBounded());
+check(`the broker has ${descriptors()} open file descriptors after consuming (limit ${descriptorLimit})`, isBounded());
 
 await produceAll(1);
 await broker.kill();

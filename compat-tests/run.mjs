@@ -23,13 +23,17 @@ import { folder, newestLtsNode } from './support/tools.mjs';
  * standard library that was compiled for franz-go.
  */
 const clients = ['franz-go', 'java', 'kafkajs', 'librdkafka', 'kafka-python', 'aiokafka', 'platformatic', 'sarama'];
-/** Suites that need a specially started broker. */
+/** Suites that need the broker to be started in a nonstandard way. */
 const special = {
   'node-lts': { does: 'the broker on the newest LTS version of Node', run: smokeOnNewestLts },
   tls: { does: 'kafkajs over TLS, with server and client certificates', run: overTls },
   lock: {
     does: 'Samsa and Apache Kafka lock each other out of a log directory',
-    run: () => scenario('lock: Samsa and Apache Kafka lock each other out of a log directory', lockedByOneAtATime),
+    run: () =>
+      scenario(
+        'lock: neither Samsa nor Apache Kafka can use a log directory that the other has locked',
+        lockedByOneAtATime,
+      ),
   },
 };
 const descriptions = {
@@ -66,7 +70,7 @@ const isWanted = (name) => named.length === 0 || named.includes(name);
 // retry against Apache Kafka, but not against Samsa.
 const clientEnvironment = { ...process.env, COMPAT_EVENTUAL: options.against === undefined ? '' : '1' };
 let passed = 0;
-/** Each entry is `SUITE: SCENARIO: why`. */
+/** The failed scenarios, each formatted as `SUITE: SCENARIO: reason`. */
 const failures = [];
 ensureInstalled();
 await ensureBuilt();
@@ -77,14 +81,14 @@ const installed = new Map();
 await inParallel(
   clients
     .filter((name) => isWanted(name) || isWanted('matrix'))
-    .map((name) => () => scenario(`${name}: install`, () => install(name))),
+    .map((name) => () => scenario(`${name}: the client installs successfully`, () => install(name))),
 );
 console.log(`# installed after ${seconds()} s`);
 
 const jobs = [];
 if (options.against === undefined) {
   if (isWanted('npm-start'))
-    await scenario('npm start: serves requests, and stops when npm is stopped', startAndStopByNpm);
+    await scenario('npm start: the broker serves requests, and exits when npm is stopped', startAndStopByNpm);
   for (const [name, suite] of Object.entries(suites)) {
     if (named.length === 0 ? suite.short === undefined : !named.includes(name)) continue;
     const run = () => runPrograms(name, suite);
@@ -146,7 +150,7 @@ async function overTls() {
 
 /** Runs the broker on the latest Node LTS, and kafkajs on the current Node. */
 async function smokeOnNewestLts() {
-  await scenario('node-lts: install', async () => newestLtsNode());
+  await scenario('node-lts: the latest Node LTS release installs successfully', async () => newestLtsNode());
   const { default: kafkajs } = await import('./kafkajs/suite.mjs');
   await withBroker('node-lts', (address) => runClient('node-lts', kafkajs.install(), ['suite', address]), {
     node: newestLtsNode(),
@@ -186,7 +190,7 @@ async function withBroker(name, work, how = {}) {
     console.log(`# ${name}: broker ready after ${broker.readyMs.toFixed(0)} ms`);
   });
   if (broker === undefined) return;
-  await scenario(`${name}: suite`, () => work(broker.address), { quiet: true });
+  await scenario(`${name}: the suite runs to completion`, () => work(broker.address), { quiet: true });
   // Other suites run concurrently, so check only this suite's failures.
   if (failures.some((failure) => failure.startsWith(`${name}: `))) {
     console.log(`# ${name}: the broker's log ends with\n${broker.log().slice(-20_000)}`);

@@ -42,7 +42,7 @@ export function aclCodeName(codes: Readonly<Record<string, number>>, code: numbe
 
 /** The fixed name of the CLUSTER resource. */
 export const CLUSTER_NAME = 'kafka-cluster';
-/** Matches every name, host or user. */
+/** In an ACL, this value matches every resource name, host or user. */
 export const WILDCARD = '*';
 
 export interface Acl {

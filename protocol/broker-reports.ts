@@ -13,9 +13,9 @@ export interface BrokerReports {
   readonly certificates: readonly Finding[];
   /** Findings about clock jumps, and about log truncations that may have removed acknowledged records. */
   readonly dataSafety: readonly Finding[];
-  /** Corrupt segments, and recent repairs. */
+  /** Findings about corrupt segments and about segments that were recently repaired. */
   readonly corruption: readonly Finding[];
-  /** Null if the broker has neither remote storage nor tiered topics. */
+  /** The status of tiered storage, or null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
   /**
    * The mirrors for which this broker copies data or syncs metadata. Only brokers that support mirror topics provide
@@ -63,7 +63,10 @@ export interface Finding {
   readonly topics?: readonly string[];
   /** Identifies a root cause, such as `brokers-down`. Findings with the same cause are listed together. */
   readonly cause?: string;
-  /** Whether this follows from its cause, which an earlier finding describes. */
+  /**
+   * Whether this finding describes a consequence of `cause` rather than the root cause itself, which an earlier finding
+   * describes.
+   */
   readonly isConsequence?: boolean;
 }
 

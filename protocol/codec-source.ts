@@ -16,7 +16,9 @@ import {
 import { DecodeError, EncodeError } from './wire/decode-error.ts';
 import { ZERO_UUID } from './wire/uuid-text.ts';
 
-/** Compiles an encoder or a decoder. With `inSteps`, the result is a generator function. */
+/**
+ * Compiles an encoder or a decoder. If `inSteps` is true, the result is a generator function that yields periodically.
+ */
 export function compileSource(
   direction: 'decoder' | 'encoder',
   message: Message,
@@ -59,7 +61,9 @@ class SourceGenerator {
   readonly #version: number;
   readonly #exact: boolean;
   readonly #hasLimits: boolean;
-  /** Whether functions that handle arrays are generators. */
+  /**
+   * Whether the functions that process arrays are emitted as generator functions, so that they can yield periodically.
+   */
   #inSteps: boolean;
 
   constructor(message: Message, version: number, exact: boolean, inSteps: boolean) {
@@ -182,7 +186,10 @@ class SourceGenerator {
 
   // Decoding
 
-  /** @param hasSteps pass true to emit a generator even if it never yields */
+  /**
+   * Emits the function that encodes a struct.
+   * @param hasSteps pass true to emit a generator function even if it never yields
+   */
   decoder(fields: Fields, path: string, hasSteps = this.#hasSteps(fields)): string {
     const members = Object.entries(fields).map(([name, field]) => {
       const at = `${path}.${name}`;
@@ -286,7 +293,10 @@ ${cases.join('\n')}
 
   // Encoding
 
-  /** @param hasSteps pass true to emit a generator even if it never yields */
+  /**
+   * Emits the function that encodes a struct.
+   * @param hasSteps pass true to emit a generator function even if it never yields
+   */
   encoder(fields: Fields, path: string, hasSteps = this.#hasSteps(fields)): string {
     const lines: string[] = [];
     for (const [name, field] of Object.entries(fields)) {

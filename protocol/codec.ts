@@ -21,7 +21,10 @@ export interface Codec<M extends Message = Message> {
   readonly flexible: boolean;
   /** Reads a message. Throws `DecodeError`. Does not check for trailing bytes. */
   decode(reader: Reader): Decoded<M>;
-  /** Appends a message. Throws `EncodeError` for a value that the version cannot represent. */
+  /**
+   * Encodes a message and appends it to the writer. Throws `EncodeError` for a value that this version cannot
+   * represent.
+   */
   encode(value: Encodable<M>, writer: Writer): void;
   /** Like `decode`, for messages with many elements: yields periodically so that other work can run. */
   decodeInSteps(reader: Reader): Generator<undefined, Decoded<M>>;
@@ -34,7 +37,9 @@ export interface Codec<M extends Message = Message> {
  * @example codec(metadataRequest, 12, { exact: true });
  */
 export interface CodecOptions {
-  /** Represents all int64 fields as `bigint`, so that no precision is lost (`samsa wire`). */
+  /**
+   * Represents all int64 fields as `bigint`, so that no precision is lost. The `samsa wire` command uses this option.
+   */
   readonly exact?: boolean;
 }
 

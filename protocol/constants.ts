@@ -1,12 +1,15 @@
-/** Kafka's enums and sentinel values, under Kafka's names. See also `errors.ts`, `acls.ts` and `records/record.ts`. */
+/**
+ * Kafka's enums and sentinel values, with the same names as in Kafka's source code. See also `errors.ts`, `acls.ts` and
+ * `records/record.ts`.
+ */
 
-/** `ConfigResource.Type`, in the config APIs and in ConfigRecord. */
+/** Kafka's `ConfigResource.Type` enum, which is used in the config APIs and in ConfigRecord. */
 export const ConfigResourceType = { TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8, CLIENT_METRICS: 16, GROUP: 32 } as const;
 
-/** `AlterConfigOp.OpType`, in IncrementalAlterConfigs. */
+/** Kafka's `AlterConfigOp.OpType` enum, which is used in IncrementalAlterConfigs. */
 export const AlterConfigOp = { SET: 0, DELETE: 1, APPEND: 2, SUBTRACT: 3 } as const;
 
-/** `DescribeConfigsResponse.ConfigSource`. */
+/** Kafka's `DescribeConfigsResponse.ConfigSource` enum, which says where a config value comes from. */
 export const ConfigSource = {
   UNKNOWN: 0,
   TOPIC_CONFIG: 1,
@@ -32,7 +35,7 @@ export const LeaderRecoveryState = { RECOVERED: 0, RECOVERING: 1 } as const;
 /** The type of node that DescribeCluster lists. */
 export const EndpointType = { BROKER: 1, CONTROLLER: 2 } as const;
 
-/** `FeatureUpdate.UpgradeType`. */
+/** Kafka's `FeatureUpdate.UpgradeType` enum, which is used in UpdateFeatures. */
 export const UpgradeType = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const;
 
 /** How a DescribeClientQuotas filter matches entity names. */
@@ -49,7 +52,7 @@ export const ShareAcquireMode = { BATCH_OPTIMIZED: 0, RECORD_LIMIT: 1 } as const
 export const LATEST_TIMESTAMP = -1;
 export const EARLIEST_TIMESTAMP = -2;
 export const MAX_TIMESTAMP = -3;
-/** The first offset that is still on the broker's local disk. */
+/** Requests the first offset that is still stored on the broker's local disk. */
 export const EARLIEST_LOCAL_TIMESTAMP = -4;
 export const LATEST_TIERED_TIMESTAMP = -5;
 export const EARLIEST_PENDING_UPLOAD_TIMESTAMP = -6;
@@ -61,9 +64,9 @@ export const NO_LEADER = -1;
 
 /** The session ID of a fetch without a session. */
 export const INVALID_SESSION_ID = 0;
-/** Opens a fetch session or a share session. */
+/** The session epoch that a client sends to open a fetch session or a share session. */
 export const INITIAL_EPOCH = 0;
-/** Closes a fetch session or a share session. */
+/** The session epoch that a client sends to close a fetch session or a share session. */
 export const FINAL_EPOCH = -1;
 
 /** The epoch of a session's next request. It wraps around to 1, because 0 would open a new session. */

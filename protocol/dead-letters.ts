@@ -14,7 +14,10 @@ export const TIMESTAMP_HEADER = 'samsa-dlq-timestamp';
 /** Error messages are truncated to this length. */
 export const MAX_ERROR_LENGTH = 1000;
 
-/** Whether the header describes the dead letter, rather than coming from the original record. */
+/**
+ * Whether a header was added by the broker when it dead-lettered the record, as opposed to copied from the original
+ * record.
+ */
 export function isDeadLetterHeader({ key }: { readonly key: string }): boolean {
   return key.startsWith(DLQ_HEADER_PREFIX) || key === ERROR_HEADER || key === TIMESTAMP_HEADER;
 }

@@ -7,7 +7,7 @@ import type { Decoded, Encodable, Message } from './schema/table.ts';
 import { Reader } from './wire/reader.ts';
 import { Writer } from './wire/writer.ts';
 
-/** Throws an `EncodeError` for values that the version does not support. */
+/** Encodes a request's header and body. Throws `EncodeError` for values that the API version does not support. */
 export function encodeRequest<Req extends Message>(
   request: Req,
   { apiVersion, correlationId, clientId }: Omit<RequestHeader, 'apiKey'>,
@@ -22,7 +22,7 @@ export function encodeRequest<Req extends Message>(
   return writer.toBuffer();
 }
 
-/** Throws `DecodeError` for a malformed frame. */
+/** Decodes a response frame and returns its body. Throws `DecodeError` if the frame is malformed. */
 export function decodeResponse<Res extends Message>(response: Res, apiVersion: number, frame: Buffer): Decoded<Res> {
   const reader = new Reader(frame);
   codec(responseHeader, responseHeaderVersion(response, apiVersion)).decode(reader);

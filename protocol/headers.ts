@@ -18,7 +18,10 @@ export interface RequestHeader {
 
 const firstFlexible = new WeakMap<Message, number>();
 
-/** Versions newer than the schema are assumed to be flexible. */
+/**
+ * Whether a message version uses the flexible encoding (KIP-482). Versions that are newer than any in the schema are
+ * assumed to use it.
+ */
 function isFlexible(message: Message, version: number): boolean {
   let first = firstFlexible.get(message);
   if (first === undefined) {

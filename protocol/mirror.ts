@@ -17,7 +17,10 @@ export interface MirrorTopicState {
 /** The mirror name given to the topics that `samsa restore` writes to. */
 export const RESTORE_MIRROR = 'restore';
 
-/** Whether a restore is still copying records, in which case consumers could see a partial transaction (ADR 0104). */
+/**
+ * Whether a restore is still copying records into the topic. Until it finishes, consumers could see only part of a
+ * transaction (ADR 0104).
+ */
 export function isBeingRestored(state: MirrorTopicState | null): boolean {
   return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;
 }
@@ -46,8 +49,8 @@ export function mirrorOperationOf(transactionalId: string | null): MirrorOperati
 const FIRST_MIRRORED_PRODUCER_ID = 2 ** 52;
 
 /**
- * Maps a source producer ID to the ID under which its mirrored batches are stored. Mapping an ID twice gives the same
- * result, so mirrors can be chained.
+ * Maps a source producer ID to the ID under which its mirrored batches are stored. The mapping is idempotent, so a
+ * mirror topic can itself be mirrored.
  */
 export function mirroredProducerId(producerId: number): number {
   return producerId < 0 ? producerId : FIRST_MIRRORED_PRODUCER_ID + (producerId % FIRST_MIRRORED_PRODUCER_ID);

@@ -11,7 +11,7 @@ import type { Field, Message } from './schema/table.ts';
  * for V8 to hash in full.
  */
 export const MAX_NAME_LENGTH = 4096;
-/** The length limit for IDs that consist of a name and a UUID. */
+/** The maximum length of an ID that is formed by combining a name with a UUID. */
 const MAX_DERIVED_ID_LENGTH = MAX_NAME_LENGTH + 128;
 /**
  * The length limit for topic names. It is lower than for other names, because request handlers repeat the topic name in
@@ -20,13 +20,18 @@ const MAX_DERIVED_ID_LENGTH = MAX_NAME_LENGTH + 128;
 const MAX_TOPIC_NAME_LENGTH = 1024;
 const MAX_PATTERN_LENGTH = 16_000;
 
-/** Fields that are never used as map keys. */
+/**
+ * Matches the paths of string fields that are never used as map keys, and are therefore exempt from the length limits.
+ */
 const VALUES = /\.(committedMetadata|reason|configs\.value|topicConfigs\.value)$/;
 const PATTERNS = /(Regex|Pattern)$/;
 const DERIVED_IDS = /\.memberId$|^FindCoordinatorRequest\./;
 const PARTITION_INDEXES = /\.(index|partition|partitionIndex)$/;
 
-/** Limits apply to requests and to the payloads that classic consumers embed in them, but not to stored records. */
+/**
+ * Whether the limits apply to a message. They apply to requests and to the payloads that classic consumers embed in
+ * requests, but not to stored records.
+ */
 export function hasLimits({ name }: Message): boolean {
   return name.endsWith('Request') || name.startsWith('ConsumerProtocol');
 }

@@ -3,9 +3,15 @@
  * headers, a reserved base offset and a reserved ListOffsets timestamp.
  */
 
-/** Delivers the record this many milliseconds after the broker accepts it. The value is a decimal integer. */
+/**
+ * The header that delays a record. Its value is a decimal integer: the number of milliseconds between the broker
+ * accepting the record and delivering it.
+ */
 export const DELAY_HEADER = 'samsa-delay-ms';
-/** Delivers the record at this time: milliseconds since the epoch, or ISO 8601 with a time zone. */
+/**
+ * The header that sets a record's delivery time, either in milliseconds since the epoch or as an ISO 8601 date with a
+ * time zone.
+ */
 export const DELIVER_AT_HEADER = 'samsa-deliver-at';
 /**
  * The header that cancels the scheduled message with the given number. It is valid only in a scheduler request (see
@@ -53,8 +59,8 @@ export const RETRY_HEADERS = {
 
 export const RETRY_TOPIC_PREFIX = 'samsa.retry.';
 /**
- * The maximum number of characters taken from the queue name. It leaves room for the prefix and the hash within the
- * 249-character limit for topic names.
+ * The maximum number of characters of the queue name that are used in the retry topic's name. This leaves room for the
+ * prefix and the hash within the 249-character limit for topic names.
  */
 const MAX_NAME_LENGTH = 200;
 
@@ -65,7 +71,7 @@ const MAX_NAME_LENGTH = 200;
 export function retryTopicOf(queue: string): string {
   const name = queue.replace(/[^a-zA-Z0-9.-]/g, '_').slice(0, MAX_NAME_LENGTH);
   if (name === queue && !name.includes('_')) return RETRY_TOPIC_PREFIX + name;
-  // 64-bit FNV-1a.
+  // Hash the queue name with 64-bit FNV-1a.
   let hash = 0xcbf29ce484222325n;
   for (const byte of Buffer.from(queue)) hash = BigInt.asUintN(64, (hash ^ BigInt(byte)) * 0x100000001b3n);
   return `${RETRY_TOPIC_PREFIX}${name}_${hash.toString(16)}`;

@@ -3,7 +3,10 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
-/** Identifies a partition by topic ID, which distinguishes a topic from a deleted topic of the same name. */
+/**
+ * Identifies a partition by topic ID. Unlike a name, the ID distinguishes a topic from an earlier, deleted topic with
+ * the same name.
+ */
 export interface PartitionId {
   readonly topicId: string;
   readonly partition: number;
@@ -25,7 +28,7 @@ export function partitionKey({ topicId, partition }: PartitionId): string {
   return `${topicId}:${partition}`;
 }
 
-/** Groups partition indexes by topic, the shape that many requests require. */
+/** Groups partition indexes by topic, which is the structure that many requests use. */
 export function byTopic(partitions: Iterable<TopicPartition>): [topic: string, indexes: number[]][] {
   return groupByTopic(Array.from(partitions, ({ topic, partition }) => [topic, partition]));
 }

@@ -35,11 +35,12 @@ export function ensureInstalled() {
 /** Runs npm in a directory, and exits if it fails. */
 export function npm(given, cwd) {
   const args = [...given, '--no-audit', '--no-fund', '--loglevel=warn'];
-  // npm passes its own path to child processes. Outside npm, fall back to the one on the PATH.
+  // When this script is run through npm, `npm_execpath` holds the path of that npm. Otherwise, use the npm on the PATH.
   const cli = process.env.npm_execpath;
   const viaNpm = cli !== undefined && /npm-cli\.[cm]?js$/.test(cli);
   const command = viaNpm ? process.execPath : process.platform === 'win32' ? 'npm.cmd' : 'npm';
-  // Standard output is reserved for the command's own output (the broker log, the test summary).
+  // Redirect npm's output to stderr, because stdout is reserved for the output of the user's command, such as the
+  // broker log or the test summary.
   const stdio = ['ignore', 2, 2];
   const done = spawnSync(command, viaNpm ? [cli, ...args] : args, {
     cwd,

@@ -69,7 +69,7 @@ const intoBroker = {
   },
 };
 
-/** No source maps are needed: the output is readable, and each section names its source file. */
+/** Source maps are not generated, because the output is readable and each section of it names its source file. */
 const settings = {
   absWorkingDir: root,
   outdir: 'dist',
@@ -140,5 +140,6 @@ async function main() {
   if (process.argv.includes('--types')) await (await import('./build/types.mjs')).buildTypes(entries);
 }
 
-// Not awaited: `ensureBuilt` imports this module, so its evaluation must finish first.
+// `main` must not be awaited. It calls `ensureBuilt`, which imports this module, and that import cannot complete until
+// this module has finished evaluating.
 if (process.argv[1] === import.meta.filename) main();

@@ -19,7 +19,7 @@ const folders = {
 export function refreshIndexes() {
   return Object.entries(folders).flatMap(([folder, pattern]) => {
     const files = readdirSync(join(root, folder)).filter((name) => pattern.test(name));
-    // Sorted without the extension, as the linter requires.
+    // Sort the names after removing the extension, to get the order that the linter expects.
     const names = files.map((name) => name.slice(0, -'.ts'.length)).sort();
     const exported = names.map((name) => `export * from './${name}.ts';\n`);
     const text = `// Written by scripts/indexes.mjs from the names of the files.\n${exported.join('')}`;

@@ -28,7 +28,10 @@ const { values: options, positionals } = parseArgs({
   allowPositionals: true,
 });
 const out = resolve(options.out);
-/** The modules parse the tag as a Confluent Platform version, and use KRaft from 8.0.0 on (ADR 0111). */
+/**
+ * The Testcontainers modules interpret the image tag as a Confluent Platform version, and use KRaft mode for version
+ * 8.0.0 and later (ADR 0111).
+ */
 const TESTCONTAINERS_TAG = 'samsa-testcontainers:8.0.0';
 const imageRoot = join(out, 'image-root');
 /** The single executables built in this run, by target. */
@@ -108,7 +111,7 @@ async function buildWheel(target) {
   for (const name of readdirSync(out)) if (name.endsWith(`-${wheel}.whl`)) writeSbom(name, components);
 }
 
-/** Returns the components of each image. */
+/** Builds the files that go into the container images, and returns each image's SBOM components. */
 async function buildRoot() {
   toolOf('image', ['dpkg-query']);
   const { path, program, components } = await singleFile(ownTarget());
@@ -155,7 +158,7 @@ function writeSums() {
   writeFileSync(join(out, 'SHA256SUMS'), names.map((name) => `${sumOf(name)}  ${name}\n`).join(''));
 }
 
-/** The first of these programs that is installed. */
+/** Returns the first of the named programs that is installed. */
 function toolOf(part, names) {
   const found = names.find((name) => spawnSync(name, ['--help']).error === undefined);
   return found ?? stop(`the ${part} needs ${names.join(' or ')}. Install it, or name the other parts.`);

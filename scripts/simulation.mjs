@@ -64,13 +64,14 @@ await build({
 });
 
 /**
- * Simulated processes that are killed during log compaction stay in memory, so each OS process runs a limited number of
- * seeds.
+ * The maximum number of seeds per OS process. A limit is needed because a simulated broker that is killed during log
+ * compaction is never garbage-collected.
  */
 const SEEDS_A_PROCESS = 250;
 const isPlanted = kind === 'planted';
 const isOne = values.seed !== undefined;
-// The search for deliberately planted bugs runs in a single process, so it is limited to that process's share of seeds.
+// The search for deliberately planted bugs runs in a single process, so it cannot use more than `SEEDS_A_PROCESS`
+// seeds.
 const count = isPlanted ? Math.min(values.seeds, SEEDS_A_PROCESS) : Number(values.seeds);
 const end = isOne ? Number(values.seed) + 1 : Number(values.first) + count;
 let next = Number(values.seed ?? values.first);

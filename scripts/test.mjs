@@ -14,7 +14,7 @@ ensureInstalled();
 await ensureBuilt();
 
 const folder = mkdtempSync(join(inMemory() ?? tmpdir(), 'samsa-test-'));
-// Some tests run programs as another user.
+// Make the folder readable by everyone, because some tests run programs as another user.
 chmodSync(folder, 0o755);
 const countsFile = join(folder, 'counts.json');
 const vitest = join(root, 'node_modules', 'vitest', 'vitest.mjs');
@@ -36,8 +36,8 @@ process.exitCode = failed === 0 && counts.passed > 0 ? 0 : 1;
 console.log(`${counts.passed} passed, ${failed} failed`);
 
 /**
- * Returns `/dev/shm` if it has enough free space. Tests start hundreds of brokers, and each flushes its files several
- * times.
+ * Returns `/dev/shm` if it has enough free space. An in-memory file system speeds up the tests, which start hundreds of
+ * brokers that each flush their files several times.
  */
 function inMemory() {
   const path = '/dev/shm';

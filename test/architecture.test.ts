@@ -1,4 +1,4 @@
-/** `docs/architecture.md` and the folder READMEs name files and functions, all of which must exist. */
+/** Checks that every file and function mentioned in `docs/architecture.md` or in a folder's README exists. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';

@@ -1,4 +1,7 @@
-/** Some pages repeat samples that a compat suite runs from another file. The copies must not drift. */
+/**
+ * Some documentation pages contain copies of code samples that a compatibility suite runs from another file. These
+ * tests check that the copies match the originals.
+ */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
@@ -16,7 +19,10 @@ test.each([
   expect(read(source)).toContain(samples[0]![2]);
 });
 
-test.each(['quick-start-node', 'quick-start-java', 'installing'])('docs/%s.md names the current version', (page) => {
-  const versions = read(`docs/${page}.md`).match(/(?<=samsa-(junit-)?)\d+\.\d+\.\d+/g);
-  expect(new Set(versions)).toEqual(new Set([JSON.parse(read('package.json')).version]));
-});
+test.each(['quick-start-node', 'quick-start-java', 'installing'])(
+  'docs/%s.md refers to the current Samsa version',
+  (page) => {
+    const versions = read(`docs/${page}.md`).match(/(?<=samsa-(junit-)?)\d+\.\d+\.\d+/g);
+    expect(new Set(versions)).toEqual(new Set([JSON.parse(read('package.json')).version]));
+  },
+);

@@ -14,7 +14,7 @@ const rows = read('docs/guarantees.md')
 const cited = (pattern: RegExp): string[][] =>
   rows.flatMap(({ evidence }) => Array.from(evidence.matchAll(pattern), (match) => match.slice(1)));
 
-test('each guarantee cites a test', () => {
+test('each documented guarantee cites a test as evidence', () => {
   const unproven = rows.filter(({ evidence }) => !/`|\.test\.ts\)/.test(evidence));
   expect(unproven.map(({ promise }) => promise)).toEqual(['**Everything is lost.**', 'As for [one node](#one-node).']);
 });

@@ -26,7 +26,7 @@ test('the compatibility suites use only Apache Kafka jars from the tracked relea
   expect(versions.filter((version) => !/^\$\{kafka\.version\}$/.test(version!))).toEqual([]);
 });
 
-test('the docs name the tracked release', () => {
+test('the documentation refers to the tracked Kafka release', () => {
   const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)]
     // Skip the performance page, which names the release that was benchmarked instead.
     .filter((path) => path.endsWith('.md') && path !== 'docs/performance.md');

@@ -141,7 +141,7 @@ describe('layering', () => {
     readFileSync(join(root, path), 'utf8'),
   );
 
-  test('reads the imports of every file', () => {
+  test('the import scan covers every file', () => {
     expect(graph.get('src/common/platform/files/file-system.ts')).toBeDefined();
     expect(graph.get('protocol/codec.ts')).toContain('protocol/wire/reader.ts');
     for (const imports of graph.values()) {
@@ -200,7 +200,7 @@ describe('layering', () => {
     expect(forbiddenImports(new Map([[`src/${from}`, [`src/${to}`]]]))).toEqual([`src/${from} imports src/${to}`]);
   });
 
-  test('a new folder inside broker/ needs an import rule', () => {
+  test('a new folder inside broker/ is reported unless it has an import rule', () => {
     expect(forbiddenImports(graphOf({ 'src/broker/logs/a.ts': '' }))).toEqual([
       'src/broker/logs/a.ts has no import rule',
     ]);
@@ -295,7 +295,7 @@ function isInternal(path: string): boolean {
   return path.endsWith('.ts');
 }
 
-/** Whether the file is one of `folders`, or inside one. */
+/** Returns true if the path equals one of `folders` or is inside one of them. */
 function isIn(path: string, folders: readonly string[]): boolean {
   return folders.some((folder) => `${path.replace(/^src\//, '')}/`.startsWith(`${folder}/`));
 }
@@ -322,7 +322,10 @@ function forbiddenImports(graph: Graph): string[] {
   });
 }
 
-/** `folders` is undefined for a module or global that is not restricted. */
+/**
+ * Returns true if the file is outside the allowed `folders`. `folders` is undefined for a module or global that any
+ * file may use.
+ */
 function isRestricted(path: string, folders: readonly string[] | undefined): boolean {
   return folders !== undefined && !isIn(path, folders);
 }
@@ -379,7 +382,10 @@ function isSyntaxNode(value: unknown): value is SyntaxNode {
   return typeof value === 'object' && value !== null && 'type' in value;
 }
 
-/** The `restrictedGlobals` key for an expression, if it could be a global. */
+/**
+ * Returns the key under which an expression would appear in `restrictedGlobals`, or undefined if the expression cannot
+ * refer to a global.
+ */
 function globalIn(node: SyntaxNode): string | undefined {
   const nameOf = (part: unknown): string => (isSyntaxNode(part) && typeof part.name === 'string' ? part.name : '');
   if (node.type === 'Identifier') return nameOf(node);
@@ -389,7 +395,7 @@ function globalIn(node: SyntaxNode): string | undefined {
   return object === 'globalThis' ? property : `${object}.${property}`;
 }
 
-/** Finds each cycle once by depth-first search, as a chain of files. */
+/** Finds the import cycles by depth-first search. Each cycle is reported once, as a chain of files. */
 function cycles(graph: Graph): string[] {
   const found: string[] = [];
   const done = new Set<string>();

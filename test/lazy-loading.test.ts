@@ -8,7 +8,10 @@ import { parseSync } from 'oxc-parser';
 import { describe, expect, test } from 'vitest';
 
 const root = join(import.meta.dirname, '..');
-/** The libraries for HTTP, metrics, tracing, regular expressions, S3 and init files. */
+/**
+ * Matches the libraries that must be loaded lazily: those for HTTP, metrics, tracing, regular expressions, S3 and init
+ * files.
+ */
 const LATER = /^(re2js$|@aws-sdk\/|hpagent$|protobufjs|fastify|@fastify\/|ajv|yaml$|ws$|@opentelemetry\/|node:https?$)/;
 
 interface Loaded {

@@ -26,7 +26,7 @@ function anchorsOf(page: string): string[] {
   );
 }
 
-test('every relative link in the Markdown files has a target', () => {
+test('every relative link in the Markdown files points to an existing file or heading', () => {
   const links = pagesIn('').flatMap((page) => {
     const text = proseOf(page).replaceAll(/`[^`\n]*`/g, '');
     return [...text.matchAll(/\]\(([^)\s#:]*)(?:#([^)\s]*))?\)/g)].map(([link, path, anchor]) => ({
@@ -52,6 +52,6 @@ test('docs/README.md lists every page', () => {
 test('the npm package contains exactly the pages and images that the README links to', () => {
   const { files }: { files: string[] } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   const linked = new Set(proseOf('README.md').match(/(?<=\]\()[^)#:]+(?=[)#])/g));
-  // npm always packs the license.
+  // npm always includes the LICENSE file in a package.
   expect(linked).toEqual(new Set(['LICENSE', ...files.filter((path) => !/^!?dist/.test(path))]));
 });

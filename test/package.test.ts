@@ -29,7 +29,7 @@ test('no production dependency has an install script', () => {
   expect(withScripts.map(([path]) => path)).toEqual([]);
 });
 
-test('the koffi binaries match the version that tests use', () => {
+test('the koffi binaries have the same version as the koffi package that the tests use', () => {
   expect(locked['node_modules/koffi']?.optionalDependencies).toMatchObject(packageJson.optionalDependencies);
 });
 

@@ -26,7 +26,7 @@ const EXPORTS = {
     QueueOptions QueueSettings Reject Retry SaslOptions SendOptions TlsOptions Worker WorkerEvents WorkerOptions queue`,
 };
 
-/** The variables that examples may use without declaring them. */
+/** Declarations of the variables that documentation examples may use without declaring them. */
 const EXAMPLE_GLOBALS = `
   declare const broker: import('samsa').EmbeddedBroker;
   declare const cluster: import('samsa').EmbeddedCluster;
@@ -85,7 +85,7 @@ describe.each(Object.entries(EXPORTS))('%s', (entry, list) => {
     expect([...bindings(fileOf(entry), 'export').keys()].sort()).toEqual(names);
   });
 
-  test('has less than 80 KB of declarations, including shared files', () => {
+  test('has less than 80 KB of type declarations, including the files that it shares with other entry points', () => {
     expect(Buffer.byteLength([...withImports(fileOf(entry))].map(read).join(''))).toBeLessThan(MAX_BYTES);
   });
 
@@ -103,7 +103,7 @@ describe.each(Object.entries(EXPORTS))('%s', (entry, list) => {
 });
 
 test('all examples type-check against the published declarations', async () => {
-  // Write the examples inside the package, so that `samsa` resolves to it.
+  // Write the examples to a directory inside the package, so that their imports of `samsa` resolve to this package.
   mkdirSync(join(root, '.cache'), { recursive: true });
   const project = mkdtempSync(join(root, '.cache', 'examples-'));
   onTestFinished(() => rmSync(project, { recursive: true }));

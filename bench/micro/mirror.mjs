@@ -17,7 +17,7 @@ import { cpuSeconds } from '../support/proc.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { Raw } = await import('../../compat-tests/support/raw.mjs');
 const { buildBatch } = await import('../../dist/protocol/index.js');
 

@@ -56,7 +56,7 @@ for (const [from, compressionType] of CODECS) {
 }
 await executor.close();
 
-/** The records compress to about a third, like JSON. */
+/** Builds a batch whose records compress to about a third of their size, as typical JSON does. */
 function batchOf(bytes, compression) {
   const rows = [];
   for (let size = 0, n = 0; size < bytes; n++) {

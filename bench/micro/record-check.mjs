@@ -33,7 +33,7 @@ for (const batchBytes of BATCH_BYTES) {
   }
 }
 
-/** CPU microseconds per call of each function. */
+/** Measures each of the given functions, and returns its CPU time per call in microseconds. */
 function compared(calls) {
   const times = calls.map(() => []);
   for (let round = 0; round < ROUNDS; round++) {
@@ -49,7 +49,7 @@ function compared(calls) {
   return times.map(median);
 }
 
-/** The records compress to about a third, like JSON. */
+/** Builds a batch whose records compress to about a third of their size, as typical JSON does. */
 function batchOf(batchBytes, recordBytes, compression) {
   const rows = [];
   for (let n = 0; n < batchBytes / recordBytes; n++) {

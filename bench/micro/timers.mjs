@@ -23,7 +23,7 @@ for (const { waiting, delays, delayOf } of cases) {
   console.log(`${`${waiting}`.padStart(7)}  ${delays.padStart(6)}   ${columns.join('')}`);
 }
 
-/** The nanoseconds needed to create one timer and cancel the oldest. */
+/** Measures how many nanoseconds it takes to create a new timer and cancel the oldest pending one. */
 function nanoseconds(clock, waiting, delayOf) {
   const ring = Array.from({ length: waiting + 1 }, (_, i) => clock.after(delayOf(i), () => {}));
   const startedAt = performance.now();

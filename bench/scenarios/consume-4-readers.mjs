@@ -1,4 +1,6 @@
-/** Four consumers read one partition from its start, repeatedly. The log is 30 times the size of Samsa's own cache. */
+/**
+ * Four consumers repeatedly read one partition from the beginning. The log is 30 times as large as Samsa's own cache.
+ */
 import { tmpdir } from 'node:os';
 import { startBroker } from '../support/brokers.mjs';
 import { batchOf } from '../support/frames.mjs';

@@ -1,6 +1,6 @@
 /**
- * Compares Samsa when it flushes writes to disk with Samsa and Apache Kafka when they do not. This is the only scenario
- * that measures disk performance.
+ * Compares Samsa with disk flushing enabled against Samsa and Apache Kafka with flushing disabled. This is the only
+ * scenario that measures disk performance.
  */
 import { tmpdir } from 'node:os';
 import { startBroker } from '../support/brokers.mjs';

@@ -29,7 +29,7 @@ export default {
   run: produce,
 };
 
-/** Each node gets its own load, on a topic whose partitions it leads. */
+/** Runs a separate load generator for each node. It writes to a topic whose partitions are all led by that node. */
 async function produce({ nodes, topics }, timing, { folder }) {
   holdMemory(folder);
   const made = await Promise.all(

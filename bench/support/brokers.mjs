@@ -5,7 +5,7 @@ import { startSamsa } from '../../compat-tests/support/broker.mjs';
 import { startKafka } from '../../compat-tests/support/kafka.mjs';
 import { Topics } from './topics.mjs';
 
-/** These settings free the memory of deleted data before the next run. */
+/** These settings make the broker remove deleted segments promptly, which frees their memory before the next run. */
 export const settings = [
   'log.segment.delete.delay.ms=0',
   'log.retention.check.interval.ms=1000',

@@ -9,7 +9,9 @@ import { offsetMark, positionOfMark } from './offset-marks.mjs';
 
 const FETCH_VERSION = 17;
 const FLEXIBLE_HEADER = 2;
-/** A consumer's defaults: `max.partition.fetch.bytes`, `fetch.max.bytes`, `fetch.max.wait.ms`. */
+/**
+ * The default values of the consumer settings `max.partition.fetch.bytes`, `fetch.max.bytes` and `fetch.max.wait.ms`.
+ */
 const PARTITION_BYTES = 1024 * 1024;
 const RESPONSE_BYTES = 50 * 1024 * 1024;
 const WAIT_MS = 500;
@@ -34,7 +36,7 @@ export class FetchConnection {
   requests = 0;
   #socket;
   #frame;
-  /** Per partition: the next offset, and its byte position in the request. */
+  /** For each partition, the next offset to fetch and the byte position of that offset in the encoded request. */
   #partitions = new Map();
   #read;
   #readBytes = 0;

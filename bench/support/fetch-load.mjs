@@ -1,4 +1,4 @@
-/** Consumer load process: its connections repeatedly read a log from the start. */
+/** A child process that generates consumer load. Each of its connections repeatedly reads a log from the beginning. */
 import { FetchConnection } from './fetch-connection.mjs';
 import { Histogram } from './histogram.mjs';
 import { serveLoad } from './load-process.mjs';

@@ -105,7 +105,7 @@ export class GroupMember {
     }
   }
 
-  /** Round-robin assignment. */
+  /** Assigns the partitions to the members in round-robin order. */
   #assign(members) {
     return members.map(({ memberId }, place) => {
       const all = Array.from({ length: this.#topic.partitions }, (_, index) => index);

@@ -8,7 +8,7 @@ import { batchOf } from './frames.mjs';
 import { GroupMember } from './group-member.mjs';
 import { serveLoad } from './load-process.mjs';
 
-/** Batches per partition in each of the two rounds. */
+/** The number of batches produced to each partition in each of the two rounds. */
 const BATCHES = 20;
 const LIMIT_MS = 120_000;
 

@@ -2,7 +2,7 @@
 import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The most data that a three-second run is expected to write, plus a safety margin. */
+/** The maximum number of bytes that a three-second run is expected to write, plus a safety margin. */
 const BYTES = 5 * 1024 ** 3;
 const PAGE_BYTES = 4096;
 /** Linux returns free memory to the host in 2 MB blocks. The gaps between retained pages are smaller than that. */

@@ -15,7 +15,7 @@ export class Histogram {
     return this.#total;
   }
 
-  /** `milliseconds` is a difference of `performance.now()` values. */
+  /** Records a latency. `milliseconds` is the difference between two `performance.now()` values. */
   record(milliseconds) {
     const value = Math.min(LARGEST, milliseconds * 1000) | 0;
     const shift = Math.max(0, 31 - SUB_BUCKET_BITS - Math.clz32(value));
@@ -41,7 +41,7 @@ export class Histogram {
     this.#total = 0;
   }
 
-  /** Serializes the non-empty buckets as `[bucket, count]`, for another process. */
+  /** Serializes the non-empty buckets as `[bucket, count]` pairs, so that they can be sent to another process. */
   toJSON() {
     return [...this.#counts.entries()].filter(([, count]) => count > 0);
   }

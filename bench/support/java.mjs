@@ -6,7 +6,7 @@ import { benchClassPath } from '../../compat-tests/support/tools.mjs';
 import { holdMemory } from './held-memory.mjs';
 import { cpuSeconds, residentMb } from './proc.mjs';
 
-/** Unmeasured time at the start of a run, to warm up its new topic and connections. */
+/** The warm-up period at the start of each run. It is not measured, because the run's topic and connections are new. */
 const LATENCY_WARMUP_SECONDS = 2;
 const LATENCY_SECONDS = 5;
 /**
@@ -60,7 +60,10 @@ export function javaTransactionsScenario({ title, records }) {
   };
 }
 
-/** Share consumers, run by bench/java/Queues.java. The backlog is `backlogPerSecond` times `--seconds` records. */
+/**
+ * Defines a scenario in which share consumers, run by bench/java/Queues.java, process a backlog. The number of records
+ * in the backlog is `backlogPerSecond` multiplied by `--seconds`.
+ */
 export function javaQueueScenario({ title, consumers, backlogPerSecond }) {
   let client;
   const run = async (broker, timing) => {
@@ -83,7 +86,7 @@ export function javaQueueScenario({ title, consumers, backlogPerSecond }) {
   };
 }
 
-/** A single JVM shared by all runs. */
+/** The Java client that takes the measurements. All runs share one JVM. */
 class MeasuringClient {
   #child;
   #responses;
@@ -170,7 +173,10 @@ function producerFigures(output, recordBytes) {
   };
 }
 
-/** Records per second of fetch time, excluding the rebalance. */
+/**
+ * Returns the consumer's rate in records per second. Only the time spent fetching counts, not the time spent on the
+ * rebalance.
+ */
 function consumerRate(output, records) {
   const [header, figures] = output
     .trim()

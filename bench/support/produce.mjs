@@ -1,4 +1,4 @@
-/** Scenarios that use the raw load generator. */
+/** Scenarios whose load generator sends raw protocol requests instead of using a client library. */
 import { until } from '../../compat-tests/support/scenarios.mjs';
 import { holdMemory } from './held-memory.mjs';
 import { figuresOf, runLoads } from './load.mjs';

@@ -1,4 +1,4 @@
-/** The generated part of docs/performance.md. */
+/** Generates the results section of docs/performance.md. */
 import { median, ratiosOf } from './stats.mjs';
 import { columns, number } from './table.mjs';
 
@@ -21,7 +21,7 @@ const HEADLINES = {
   start: ['firstRecordMs', 'idleMb'],
 };
 
-/** Returns the document with the text between its markers replaced. */
+/** Returns the document with the new results in place of the text between its marker comments. */
 export function withResults(document, { commit, machine, node, java, kafka, minutes, scenarios }) {
   const lines = [
     `Commit \`${commit}\` on Node ${node}, beside Apache Kafka ${kafka} on Java ${java}.`,

@@ -1,4 +1,4 @@
-/** A results file holds one run of one commit on one machine. */
+/** Results files. Each file holds the results of one benchmark run, for one commit on one machine. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism, cpus, release, totalmem } from 'node:os';

@@ -59,7 +59,7 @@ function spreadOf(values) {
   return width === null ? '' : ` ±${((width / 2) * 100).toFixed(0)}%`;
 }
 
-/** Three significant digits, with thousands separators. */
+/** Formats a number with three significant digits and thousands separators. */
 export function number(value) {
   if (value === null || value === undefined) return '-';
   const digits = Math.max(0, 2 - Math.floor(Math.log10(Math.abs(value) || 1)));

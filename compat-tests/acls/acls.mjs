@@ -14,7 +14,7 @@ import { logIn, populate, startGuarded } from './world.mjs';
 
 const expectedFile = new URL('expected.txt', import.meta.url);
 const NAMES = /^(name|topic|topicName|groupId|transactionalId|resourceName|resourceType|key|principalName)$/;
-/** For these lists, the comparison checks only whether they are empty and ignores their contents. */
+/** Matches the names of list fields that are compared only by whether they are empty. Their contents are ignored. */
 const FILLED = /^(configs|members|brokers|nodes|acls|apiKeys|currentVoters|records)$/;
 const IGNORED =
   /^(nodeEndpoints|supportedFeatures|finalizedFeatures|abortedTransactions|acquiredRecords|activeProducers|unknownTaggedFields)$/;

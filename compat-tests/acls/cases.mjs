@@ -15,7 +15,7 @@ const TRANSACTIONS = ['a-txn', 'a-missing', 'secret'];
 const METADATA = '__cluster_metadata';
 const METADATA_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
 const timeoutMs = 30_000;
-/** No node, producer or member has these IDs. */
+/** IDs that do not belong to any existing node, producer or group member. */
 const UNKNOWN_NODE_ID = 77;
 const producer = { producerId: 987_654, producerEpoch: 0 };
 
@@ -175,7 +175,8 @@ function newGroupCases({ topics, own }) {
         more,
       ],
       ['ShareGroupHeartbeat', { ...member, groupId: own('share') }, more],
-      // Targets a group of another type, since all members of a streams group need the same topology.
+      // This request is sent to a group of a different type, because all members of a streams group must have the same
+      // topology.
       ['StreamsGroupHeartbeat', joining('a-consumer', name, topology), more],
     ];
   });
@@ -351,7 +352,7 @@ function adminCases({ hmac }) {
   ];
 }
 
-/** Inter-node requests, sent as an unknown node or from another cluster. */
+/** Test cases for inter-node requests. The sender claims to be an unknown node or a node of another cluster. */
 function nodeCases({ topics }) {
   const clusterId = 'another';
   const quorum = { clusterId, topics: topics({ partitionIndex: 0, partition: 0 }, [METADATA]) };

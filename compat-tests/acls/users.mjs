@@ -1,8 +1,8 @@
 /** The users of the suite, and their ACLs. A user's name describes its permissions. */
 
-/** Codes of Kafka's `ResourceType`. */
+/** The numeric codes of Kafka's `ResourceType` enum. */
 const TYPES = { topic: 2, group: 3, cluster: 4, txn: 5, token: 6, user: 7 };
-/** Codes of Kafka's `AclOperation`. */
+/** The numeric codes of Kafka's `AclOperation` enum. */
 const OPERATIONS = {
   ALL: 2,
   READ: 3,
@@ -80,7 +80,7 @@ function namesOf(type, id) {
   }[type];
 }
 
-/** The entries of CreateAcls for a user. */
+/** Returns the entries of the CreateAcls request that creates a user's ACLs. */
 export function aclsOf({ name, id }) {
   const acl = (type, resourceName, more) => ({
     resourceType: TYPES[type],

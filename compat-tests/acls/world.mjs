@@ -67,7 +67,10 @@ export async function logIn(port, { id }) {
   return raw;
 }
 
-/** Creates the resources and the ACLs. Resolves with the `topicIds` by name, and the `hmac` of a token of `User:owner`. */
+/**
+ * Creates the resources and the ACLs. Resolves with `topicIds`, which maps topic names to IDs, and `hmac`, which
+ * identifies a delegation token owned by `User:owner`.
+ */
 export async function populate({ ports }) {
   const admin = await logIn(ports.broker, superUser);
   const request = (...args) => admin.request(...args);
@@ -149,7 +152,7 @@ export async function populate({ ports }) {
   return { topicIds: Object.fromEntries(created.topics.map(({ name, topicId }) => [name, topicId])), hmac };
 }
 
-/** A member joins a group, and sends heartbeats until it has a partition or a task. */
+/** Joins a group as a new member, and sends heartbeats until the member is assigned a partition or a task. */
 async function assigned(done, type, groupId, first) {
   let body = { groupId, memberId: 'member', memberEpoch: 0, ...first };
   await until(`the assignment of ${groupId}`, async () => {

@@ -66,7 +66,9 @@ function checkLists(out) {
   return `${ofImage.length} components in the image`;
 }
 
-/** Simulates a user who has only Node. The npx cache is empty, and npm's download cache is warm. */
+/**
+ * Simulates a user who has only Node installed. The npx cache is empty, but npm's download cache is already populated.
+ */
 async function npx(out, cwd) {
   mkdirSync(cwd);
   const [port, httpPort] = [await freePort(), await freePort()];

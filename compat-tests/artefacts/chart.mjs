@@ -102,7 +102,7 @@ export async function chartScenarios(out, isFull) {
   });
   const simple = { 'the default values': {}, 'static voters': { quorum: 'static' }, 'one pod': alone };
   for (const [name, values] of Object.entries(simple)) {
-    await scenario(`chart: deploys with ${name}`, async () => {
+    await scenario(`chart: deploys successfully with ${name}`, async () => {
       const samsa = await runPods(out, values, secret);
       await samsa(['produce', 'orders'], 'tea\n');
       assert.equal(await samsa(['consume', 'orders', '-e', '-f', '%s']), 'tea');

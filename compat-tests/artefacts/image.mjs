@@ -45,17 +45,20 @@ export async function imageScenarios(out, isFull) {
     },
   );
 
-  await scenario('image: any UID can reuse the volume in a locked-down container, even after a kill', async () => {
-    await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '54321']);
-    await kafkajs('produce', ADDRESS, ['second.lz4']);
-    await podman('kill', 'broker');
-    await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '1000670000:0']);
-    await kafkajs('consume', ADDRESS, ['first.snappy', 'second.lz4']);
-    await stopCleanly('broker');
-  });
+  await scenario(
+    'image: a locked-down container can reuse the volume under any UID, even after the broker was killed',
+    async () => {
+      await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '54321']);
+      await kafkajs('produce', ADDRESS, ['second.lz4']);
+      await podman('kill', 'broker');
+      await start([...PORTS, ...volume, ...LOCKED_DOWN, '--user', '1000670000:0']);
+      await kafkajs('consume', ADDRESS, ['first.snappy', 'second.lz4']);
+      await stopCleanly('broker');
+    },
+  );
 
   await scenario(
-    'image: a user in any group can use a new volume, and gets instructions on how to access an existing volume',
+    'image: a user with any group ID can use a new volume, and is told how to get access to an existing one',
     async () => {
       const user = ['--network=none', '--user', '2345:6789'];
       await start([...user, '--volume', 'new:/bitnami/kafka']);
@@ -65,7 +68,7 @@ export async function imageScenarios(out, isFull) {
     },
   );
 
-  await scenario('image: upgrades a volume written by an older Apache Kafka', () => upgrade(out));
+  await scenario('image: upgrades a volume written by an older version of Apache Kafka', () => upgrade(out));
   if (!isFull) return;
 
   await scenario('image: the release archive contains the same image', async () => {

@@ -43,7 +43,7 @@ export async function singleFileScenarios(out, isFull) {
   const chroot = run('sh', ['-c', 'command -v chroot']).trim();
   const samsa = (...args) => [chroot, `--userspec=${USER}:${USER}`, system, '/samsa', ...args];
   const start = (data, ...args) => samsa('--set', `log.dirs=/tmp/${data}`, ...args);
-  // No home directory and no environment variables.
+  // The executable runs without a home directory or any environment variables.
   const bare = { env: {} };
   const cache = join(system, 'tmp', `samsa-${USER}`);
 
@@ -96,7 +96,7 @@ export async function singleFileScenarios(out, isFull) {
     }
   });
 
-  await scenario('single file: startup time', async () => {
+  await scenario('single file: starts, and the startup time is reported', async () => {
     const timed = async (data) => {
       const startedAt = performance.now();
       const broker = await started(start(data), /ready after/, bare);
@@ -145,7 +145,7 @@ function bareSystem(out) {
   cpSync('/etc/hosts', join(system, 'etc', 'hosts'));
   for (const name of ['tmp', 'proc', 'dev']) mkdirSync(join(system, name));
   chmodSync(join(system, 'tmp'), 0o1777);
-  // The mounts disappear with this namespace.
+  // These mounts need no cleanup, because they are removed when the namespace is destroyed.
   run('mount', ['-t', 'proc', 'none', join(system, 'proc')]);
   run('mount', ['--bind', '/dev', join(system, 'dev')]);
   assert.ok(!existsSync(join(system, 'bin')));
@@ -154,7 +154,7 @@ function bareSystem(out) {
 
 /** Linux on arm64 runs in an emulator. The release workflow runs the other platforms natively. */
 async function otherPlatforms(out) {
-  await scenario('single file: linux-arm64 under QEMU', async () => {
+  await scenario('single file: the linux-arm64 build runs under QEMU', async () => {
     const command = ['qemu-aarch64', '-L', '/usr/aarch64-linux-gnu', join(out, 'samsa-linux-arm64')];
     const env = { ...process.env, SAMSA_CACHE_DIR: join(out, '..', 'arm64') };
     const tried = await output([process.execPath, join(root, 'scripts', 'release', 'try.mjs'), ...command], { env });

@@ -21,7 +21,7 @@ export async function scenario(name, work) {
   }
 }
 
-/** Resolves with the standard output. */
+/** Runs a command and resolves with its standard output. */
 export async function output([command, ...args], { input = '', ...options } = {}) {
   const running = promisify(execFile)(command, args, { timeout: 300_000, maxBuffer: 1 << 26, ...options });
   running.child.stdin.on('error', () => {}).end(input);
@@ -33,7 +33,10 @@ export async function output([command, ...args], { input = '', ...options } = {}
   }
 }
 
-/** Uses kafkajs to write records derived from their offsets, or to read and verify them. */
+/**
+ * Uses kafkajs either to write records whose contents are derived from their offsets, or to read such records back and
+ * verify them.
+ */
 export function kafkajs(action, address, topics, env = {}) {
   const command = [process.execPath, folder('kafkajs', 'client.mjs'), action, address, ...topics];
   return output(command, { env: { ...process.env, KAFKAJS_NO_PARTITIONER_WARNING: '1', ...env } });

@@ -70,24 +70,27 @@ async function run(source, url) {
     });
   });
   await using(startSamsa, async (broker) => {
-    await step(`the restore has complete transactions, the compacted topic, the group, ACLs and schemas`, async () => {
-      await samsa(broker, 'restore', '--from', url);
-      const count = await check(broker, 'orders', committed);
-      assert.ok(count >= completeBeforeLast, `${count} of ${completeBeforeLast} transactions`);
-      const latest = new Map((await read(broker, 'state')).map(({ key, value }) => [key, value]));
-      assert.deepEqual(latest, new Map(committed.slice(0, count).map(({ n }) => [String(n % 5), String(n)])));
-      const [{ offset }] = await offsetsOf(broker, 'input');
-      assert.equal(Number(offset), committed[count - 1].n + 1);
-      assert.match(await samsa(broker, 'acl', 'list'), /User:alice/);
-      assert.deepEqual(
-        (await read(broker, '_schemas')).map(({ key, value }) => ({ key, value })),
-        [SCHEMA],
-      );
-      console.log(`# ${count} transactions`);
-    });
+    await step(
+      'the restored cluster contains only complete transactions, as well as the compacted topic, the group, the ACLs and the schemas',
+      async () => {
+        await samsa(broker, 'restore', '--from', url);
+        const count = await check(broker, 'orders', committed);
+        assert.ok(count >= completeBeforeLast, `${count} of ${completeBeforeLast} transactions`);
+        const latest = new Map((await read(broker, 'state')).map(({ key, value }) => [key, value]));
+        assert.deepEqual(latest, new Map(committed.slice(0, count).map(({ n }) => [String(n % 5), String(n)])));
+        const [{ offset }] = await offsetsOf(broker, 'input');
+        assert.equal(Number(offset), committed[count - 1].n + 1);
+        assert.match(await samsa(broker, 'acl', 'list'), /User:alice/);
+        assert.deepEqual(
+          (await read(broker, '_schemas')).map(({ key, value }) => ({ key, value })),
+          [SCHEMA],
+        );
+        console.log(`# ${count} transactions`);
+      },
+    );
     for (const share of [0.2, 0.5, 0.8]) {
       await step(
-        `a restore to ${100 * share}% of the run contains exactly the transactions committed by then`,
+        `restoring to a point ${100 * share}% into the run yields exactly the transactions committed by then`,
         async () => {
           const index = Math.floor(share * completeBeforeLast);
           // The coordinator responds to a commit before all of its markers are written.
@@ -105,7 +108,8 @@ async function run(source, url) {
             ...renames,
           );
           const count = await check(broker, `orders-${index}`, committed);
-          // A transaction's markers follow its commit request, and precede the records of the next one.
+          // A transaction's markers are written after its commit request and before the records of the next
+          // transaction.
           assert.ok(count >= index && committed[count - 1].requestedMs <= atMs, `${count} transactions, not ${index}`);
           const [{ offset }] = await offsetsOf(broker, `input-${index}`);
           assert.equal(Number(offset), committed[count - 1].n + 1);

@@ -50,12 +50,12 @@ try {
     ),
   );
   for (const command of Object.keys(responses.kafka ?? {})) {
-    await scenario(`${command} gives the same result on Samsa and Apache Kafka`, () => {
+    await scenario(`${command} gives the same result against Samsa and Apache Kafka`, () => {
       assert.deepEqual(responses.samsa?.[command], responses.kafka[command]);
     });
   }
   await scenario('samsa produce and consume interoperate with the Kafka console tools', () => consoles(kafka.address));
-  await scenario('a KIP-848 group is described with its member and its lag', () => modernGroup(kafka.address));
+  await scenario('describing a KIP-848 group shows its member and its lag', () => modernGroup(kafka.address));
   await scenario('SASL: PLAIN and SCRAM-SHA-256/512 work, and a wrong password fails', () => sasl(kafka.address));
   await scenario('TLS: a PEM CA and a client certificate work, and an untrusted certificate is rejected', tls);
   await scenario('samsa doctor distinguishes TLS, SASL and controller listeners', doctor);

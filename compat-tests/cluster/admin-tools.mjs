@@ -47,13 +47,16 @@ try {
     'min.insync.replicas=2',
   );
 
-  await scenario('the internal topic grows to three replicas once there are enough brokers', async () => {
-    const lines = await eventually(
-      async () => (await describe('--topic', '__consumer_offsets')).split('\n'),
-      (all) => all.filter((line) => /Isr: \d,\d,\d\s/.test(line)).length === 50,
-    );
-    assert.match(lines[0], /ReplicationFactor: 3/);
-  });
+  await scenario(
+    "the internal topic's replication factor increases to three once there are enough brokers",
+    async () => {
+      const lines = await eventually(
+        async () => (await describe('--topic', '__consumer_offsets')).split('\n'),
+        (all) => all.filter((line) => /Isr: \d,\d,\d\s/.test(line)).length === 50,
+      );
+      assert.match(lines[0], /ReplicationFactor: 3/);
+    },
+  );
 
   const states = ['under-replicated', 'at-min-isr', 'under-min-isr', 'unavailable'];
   const partitionsIn = async (state) =>
@@ -78,7 +81,7 @@ try {
     for (const id of [2, 3, 4]) await start(id);
     const isWhole = (text) => text.match(/Isr: \d,\d,\d\s/g)?.length === 2;
     const before = await eventually(() => describe('--topic', 'foo'), isWhole);
-    // After all replicas have failed, only the last ISR member is eligible to lead.
+    // After all replicas have failed, only the replica that was last in the ISR is eligible to become leader.
     assert.deepEqual(before.match(/Leader: \w+/g), ['Leader: 2', 'Leader: 2']);
     assert.match(await elect('preferred', '--topic', 'foo', '--partition', '1'), /Successfully completed.*foo-1/);
     assert.deepEqual((await describe('--topic', 'foo')).match(/Leader: \w+/g), ['Leader: 2', 'Leader: 3']);

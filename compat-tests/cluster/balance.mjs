@@ -51,7 +51,9 @@ async function run(kind) {
     }
     await step(`${kind}: a broker is removed`, () => remove(on, 5));
     await step(`${kind}: a voter is removed`, () => remove(on, 3));
-    await step(`${kind}: removed nodes leave no trace`, () => expectOnly(on, { brokers: [1, 2, 4], voters: [1, 2] }));
+    await step(`${kind}: Apache Kafka's tools no longer list the removed nodes`, () =>
+      expectOnly(on, { brokers: [1, 2, 4], voters: [1, 2] }),
+    );
     await step(`${kind}: each acknowledged record is stored exactly once`, async () => {
       await writer.ask('resume 3');
       console.log(`# ${await writer.ask('check')} records`);
@@ -148,7 +150,7 @@ async function directoryOfVoter(on, id) {
   return directory;
 }
 
-/** The output of one of Apache Kafka's tools. */
+/** Runs one of Apache Kafka's command-line tools and returns its output. */
 async function tool({ tools }, line) {
   const { code, out, err } = await tools.run(line, { isPrivate: true });
   assert.equal(code, 0, `${line}: ${out}${err}`);

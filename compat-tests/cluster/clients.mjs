@@ -45,7 +45,7 @@ const services = new Map();
 let java;
 try {
   await cluster.start(...Array.from({ length: size }, (_, at) => kinds[at % kinds.length]));
-  // The Java client also administers the cluster.
+  // The Java client is also used for administrative operations on the cluster.
   java = startJavaService(clusterClassPath(), 'Writer', [], [cluster.address]);
   await step('clients produce and consume', async () => {
     for (const topic of ['java', ...names]) await java.ask(`create ${topic} 6 ${size} min.insync.replicas=2`);

@@ -4,7 +4,10 @@ import { Raw } from '../support/raw.mjs';
 
 const responseTimeoutMs = 2000;
 
-/** Lines of text: each broker's view of each partition, the leader's end offset, and whether the leader accepts a record. */
+/**
+ * Returns a report as an array of lines. It shows each broker's view of each partition, the leader's end offset, and
+ * whether the leader accepts a new record.
+ */
 export async function diagnose(nodes) {
   const lines = [];
   for (const node of nodes.filter(({ isBroker, isRunning }) => isBroker && isRunning)) {

@@ -107,7 +107,7 @@ function report(isRight, what) {
   console.log(`${isRight ? 'ok' : 'not ok'} ${what}`);
 }
 
-/** The longest pause of any partition since the last call: `{ ms, what }`. */
+/** Returns the longest time that writes to any partition have stalled since the last call, as `{ ms, what }`. */
 async function longestPause() {
   const pauses = (await writer.ask('pauses')).split(' ').map((pause, partition) => {
     const [ms, endedAtMs] = pause.split('@').map(Number);
@@ -116,7 +116,7 @@ async function longestPause() {
   return pauses.reduce((longest, each) => (each.ms > longest.ms ? each : longest));
 }
 
-/** Formats a time as in the nodes' logs. */
+/** Formats a timestamp the same way as the nodes' log output. */
 function timeOf(ms) {
   return new Date(ms).toISOString().slice(11, 23);
 }
@@ -181,7 +181,7 @@ async function silenceBroker() {
   try {
     await writer.ask(`resume ${size - 1}`);
   } finally {
-    // The node still considers itself the leader.
+    // At this point, the reconnected node still believes that it is the leader.
     victim.restore();
   }
   return `node ${victim.id} of kind ${victim.kind}, controller ${active}`;

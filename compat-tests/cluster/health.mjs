@@ -26,7 +26,10 @@ const singleNode = { roles: ['broker,controller'], replicas: '1' };
  * broker.
  */
 const limitMs = 180_000;
-/** A follower that has not caught up for this long is lagging. Healthy followers fetch twice per second. */
+/**
+ * A follower is considered to be lagging if it has not caught up within this time. Healthy followers fetch twice per
+ * second.
+ */
 const mostLagMs = 5000;
 
 /**
@@ -153,7 +156,7 @@ writeFileSync(adminProperties, 'request.timeout.ms=4000\ndefault.api.timeout.ms=
 
 ensureInstalled();
 await ensureBuilt();
-// This module needs the build output, so it is imported dynamically after the build.
+// This module depends on the build output, so it is imported dynamically once the build has finished.
 const { Raw } = await import('../support/raw.mjs');
 const tools = startToolbox({ home: files });
 const rows = [];

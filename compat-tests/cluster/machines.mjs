@@ -104,7 +104,7 @@ class Machine {
     return { text: stdout + stderr, code };
   }
 
-  /** The record bytes on disk for each of the machine's brokers. */
+  /** Returns the size in bytes of the log segments on disk for each of the machine's brokers. */
   bytes() {
     const isLog = (path) => /^(?!__cluster_metadata)[^/]*-\d+\/\d+\.log$/.test(path);
     const sizeOf = (path) => statSync(path, { throwIfNoEntry: false })?.size ?? 0;
@@ -133,7 +133,10 @@ function votersOn(...wanted) {
   return until(`voters on ${hosts}`, areThere, timeoutMs);
 }
 
-/** All partitions, including internal ones. `hosts` are the distinct hosts of their live replicas. */
+/**
+ * Returns all partitions, including those of internal topics. Each partition's `hosts` lists the distinct hosts of its
+ * live replicas.
+ */
 async function partitionsAt(machine) {
   const { brokers, topics } = await machine.request('Metadata', 12, { topics: null });
   const hostOf = (id) => brokers.find(({ nodeId }) => nodeId === id)?.host ?? [];
@@ -184,18 +187,21 @@ async function joinWithTls() {
       ...settings.flatMap((each) => ['--set', each]),
     ]).ready();
   };
-  await step('two machines join the first concurrently, with TLS, and each gets a voter', async () => {
-    const first = await start(1);
-    const others = await Promise.all([2, 3].map((number) => start(number, '--join', first.host)));
-    await votersOn(first, ...others);
-    await until(
-      'three brokers',
-      async () => (await first.request('Metadata', 12, { topics: [] })).brokers.length === 3,
-    );
-    const created = await first.samsa('topic', 'create', 'spread');
-    assert.equal(created.code, 0, created.text);
-    await replicasOn(3, first);
-  });
+  await step(
+    'two machines join the first one concurrently over TLS, and each of them runs a quorum voter',
+    async () => {
+      const first = await start(1);
+      const others = await Promise.all([2, 3].map((number) => start(number, '--join', first.host)));
+      await votersOn(first, ...others);
+      await until(
+        'three brokers',
+        async () => (await first.request('Metadata', 12, { topics: [] })).brokers.length === 3,
+      );
+      const created = await first.samsa('topic', 'create', 'spread');
+      assert.equal(created.code, 0, created.text);
+      await replicasOn(3, first);
+    },
+  );
   await Promise.all(machines.splice(0).map((machine) => machine.kill()));
 }
 
@@ -244,7 +250,7 @@ async function growUnderLoad(place) {
       await sleep(15_000);
       usualMs = Number(await writer.ask('p99'));
     });
-    await step('a third machine joins, and each machine gets a voter', async () => {
+    await step('after a third machine joins, every machine runs a quorum voter', async () => {
       third = await start(3, '--join', second.host);
       await votersOn(first, second, third);
     });
@@ -296,11 +302,14 @@ async function growUnderLoad(place) {
       await writer.ask('resume 4');
       await replicasOn(2, second);
     });
-    await step('a fourth machine joins, and automatically replaces the lost voter and replicas', async () => {
-      const fourth = await start(4, '--join', third.host);
-      await votersOn(second, third, fourth);
-      await replicasOn(3, fourth);
-    });
+    await step(
+      "a fourth machine joins and automatically takes over the failed machine's voter role and replicas",
+      async () => {
+        const fourth = await start(4, '--join', third.host);
+        await votersOn(second, third, fourth);
+        await replicasOn(3, fourth);
+      },
+    );
     await step('no client saw an error, and all records are stored once, in order', async () => {
       console.log(`# ${await writer.ask('check')} records`);
     });

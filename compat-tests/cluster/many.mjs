@@ -35,7 +35,7 @@ try {
   });
   console.log(`# ${residentMb()} MB of memory in all`);
   for (const node of cluster.nodes) {
-    await step(`node ${node.id} (${node.roles}) is killed, and rejoins`, async () => {
+    await step(`node ${node.id} (${node.roles}) rejoins the cluster after being killed`, async () => {
       await node.kill();
       await writer.ask(`resume ${brokers - 1}`);
       console.log(`# longest pause of a partition: ${await longestPause()} ms`);
@@ -58,7 +58,7 @@ async function longestPause() {
   return Math.max(...(await writer.ask('pauses')).split(' ').map((pause) => Number.parseInt(pause, 10)));
 }
 
-/** Resident memory, summed over all nodes. */
+/** Returns the total resident memory of all nodes, in MB. */
 function residentMb() {
   const sizes = cluster.nodes.map(({ pid }) => /VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]);
   return Math.round(sizes.reduce((sum, kb) => sum + Number(kb), 0) / 1024);

@@ -142,10 +142,10 @@ function ofKind(description) {
   return options.kafka ? description.replace('samsa', 'kafka') : description;
 }
 
-/** Reassigns partitions in both directions between two brokers, each of which leads half of them. */
+/** Reassigns all partitions to each of the two brokers in turn. Initially, each broker leads half of the partitions. */
 async function moveBothWays({ cluster, step, ask }) {
   const topics = codecs.map((codec) => `moved.${codec}`);
-  await step('a Java client writes with every codec', () => client('produce', cluster, topics));
+  await step('a Java client writes records with every compression codec', () => client('produce', cluster, topics));
   for (const id of options.short ? [2, 1] : [2, 1, 2]) {
     await step(`all partitions move to node ${id} (${cluster.node(id).kind})`, async () => {
       await move(cluster, [...topics, 'load'], [id]);
@@ -198,12 +198,12 @@ async function takeOver({ cluster, step, ask }) {
 async function migrate({ cluster, step, ask }, kind) {
   const [old] = cluster.nodes;
   let added;
-  await step('a node joins', async () => {
+  await step('a new node joins the cluster', async () => {
     added = await cluster.add(ofKind(kind));
     tools.connect({ address: added.address, settles() {} });
     await ask('settle 2');
   });
-  await step('the new node receives all partitions', async () => {
+  await step('all partitions are reassigned to the new node', async () => {
     const topics = (await tool('kafka-topics --list')).trim().split('\n');
     await move(cluster, topics, [added.id]);
   });

@@ -28,7 +28,7 @@ const data = mkdtempSync(join(tmpdir(), 'one-machine-'));
 ensureInstalled();
 await ensureBuilt();
 
-/** The running command, with its log output and exit status. */
+/** Represents the running `samsa start` process, with its log output and exit status. */
 class Nodes {
   lines = [];
   #onLine = new Set();
@@ -118,7 +118,7 @@ const isGone = (pid) => {
 
 let nodes;
 try {
-  await step('three nodes start, and a record reaches three replicas', async () => {
+  await step('three nodes start, and a record is replicated to all three', async () => {
     const startedAt = performance.now();
     nodes = new Nodes(3);
     await write('first', 3);
@@ -167,7 +167,7 @@ try {
     assert.equal(await nodes.ended, 2);
     assert.match(nodes.lines.join('\n'), /has the data of 4 nodes, so start 4/);
   });
-  await step('a single broker grows into a three-node cluster', async () => {
+  await step('a single broker can be expanded to a three-node cluster', async () => {
     rmSync(data, { recursive: true });
     nodes = new Nodes();
     await nodes.waitForOutput('ready after');

@@ -25,7 +25,8 @@ const settings = [
   'replica.fetch.max.bytes=1024',
   'auto.leader.rebalance.enable=false',
   'offsets.topic.num.partitions=1',
-  // In Apache Kafka, a throttled follower waits for this backoff period even after the throttle rate has been raised.
+  // In Apache Kafka, a throttled follower waits out this backoff even if the throttle rate has been raised in the
+  // meantime, so keep it short.
   'replica.fetch.backoff.ms=100',
 ];
 

@@ -40,7 +40,7 @@ function compare(name, one, other) {
   return both;
 }
 
-/** The batches of a log's segments, in order. */
+/** Returns the record batches from all segments of a log, in order. */
 function batchesOf(directory) {
   const segments = readdirSync(directory).filter((file) => file.endsWith('.log'));
   return segments.sort().flatMap((file) => {

@@ -22,7 +22,7 @@ export const settings = [
  */
 export async function upgrade(run, { newer, active, isShort }) {
   const { cluster, step, ask, tool } = run;
-  await step('a transactional client copies the produced records', async () => {
+  await step('a transactional client copies records as they are produced', async () => {
     await ask(`create copy 4 ${cluster.nodes.length}`);
     await ask('copy copy');
     await ask(`settle ${cluster.nodes.length}`);
@@ -47,11 +47,13 @@ export async function upgrade(run, { newer, active, isShort }) {
     assert.match(levels, new RegExp(`metadata\\.version.*FinalizedVersionLevel: ${featureRelease}-`));
     assert.match(levels, /share\.version.*FinalizedVersionLevel: 2/);
   });
-  await step('an ACL for a range of host addresses reaches all brokers', () => limitByRange(run));
+  await step('an ACL for a range of host addresses propagates to all brokers', () => limitByRange(run));
   await step('a removed controller is unregistered', () => unregisterOne(run));
 }
 
-/** Restarts the active controller until each of these node kinds has been active. */
+/**
+ * Repeatedly restarts the active controller, until a node of each of the given kinds has been the active controller.
+ */
 async function untilActive(run, kinds, check) {
   const { cluster, step, ask } = run;
   for (let time = 1; ; time++) {
@@ -68,7 +70,7 @@ async function untilActive(run, kinds, check) {
   }
 }
 
-/** Expects the error messages of Apache Kafka's `FeatureControlManager`. */
+/** Asserts that the upgrade is rejected with the error messages of Apache Kafka's `FeatureControlManager`. */
 async function expectRefusal({ tools }) {
   const { code, out, err } = await tools.run(`kafka-features upgrade --release-version ${featureRelease}`, {
     isPrivate: true,

@@ -26,16 +26,16 @@ export interface Run {
   readonly wasCleanlyClosed: boolean;
   /** Batches to append as a follower. */
   readonly appended: readonly Buffer[];
-  /** The first dirty offset, where compaction starts, or −1 to skip compaction. */
+  /** The offset of the first uncompacted record, where compaction starts, or −1 to skip compaction. */
   readonly from: number;
   readonly mapBytes: number;
-  /** Whether to compact in a worker thread, using the built code. */
+  /** Whether to compact in a worker thread, which runs the compiled code from `dist/`. */
   readonly isInWorker: boolean;
 }
 
 const workers = new WorkerExecutor({ file: packageFile('dist/samsa-worker.js')!, errors: jobErrors });
 
-/** The counterpart of `KafkaLog.run`. */
+/** Runs the same steps on Samsa's log as `KafkaLog.run` does on Apache Kafka's. */
 export async function runSamsa({
   directory,
   config,
@@ -191,7 +191,7 @@ export class RandomBatches {
 
   #marker(producer: Producer, nowMs: number): Buffer {
     producer.isInTransaction = false;
-    // Transaction version 2 bumps the epoch.
+    // Sometimes bump the producer epoch, as transaction version 2 does at the end of a transaction.
     if (this.chance(0.3)) {
       producer.epoch++;
       producer.sequence = 0;

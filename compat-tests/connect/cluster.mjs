@@ -27,7 +27,10 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
     return until(`${method} ${path}`, attempt, limitMs);
   }
 
-  /** Every connector and task that is or should be running, with its worker. */
+  /**
+   * Returns the status of every connector and task that is or should be running, including the worker it is assigned
+   * to.
+   */
   async function statuses() {
     const all = await rest(1, 'GET', '/connectors?expand=status');
     return Object.values(all).map(({ status }) => status);

@@ -78,21 +78,24 @@ async function run() {
     assert.deepEqual(listed, { groupId, protocolType: 'connect' });
     assert.equal((await observer.group(groupId)).protocol, 'sessioned');
   });
-  await step('the internal topics are compacted, with the requested partition counts', async () => {
+  await step('the internal topics are compacted and have the requested number of partitions', async () => {
     for (const [what, partitions] of Object.entries({ config: 1, offset: 5, status: 2 })) {
       const topic = `${groupId}-${what}`;
       assert.equal((await observer.ends(topic)).size, partitions, topic);
       assert.equal((await observer.topicConfigs(topic))['cleanup.policy'], 'compact', topic);
     }
   });
-  await step('connectors are created through either worker, and their tasks run on both', async () => {
-    for (const [index, name] of Object.keys(sources).entries()) {
-      lines.write(name, 200);
-      await cluster.rest(1 + (index % 2), 'PUT', `/connectors/${name}/config`, sourceConfig(name));
-    }
-    await cluster.rest(2, 'PUT', '/connectors/sink/config', sinkConfig());
-    await cluster.tasksRun(allTasks, [1, 2]);
-  });
+  await step(
+    'connectors can be created through either worker, and their tasks are spread across both workers',
+    async () => {
+      for (const [index, name] of Object.keys(sources).entries()) {
+        lines.write(name, 200);
+        await cluster.rest(1 + (index % 2), 'PUT', `/connectors/${name}/config`, sourceConfig(name));
+      }
+      await cluster.rest(2, 'PUT', '/connectors/sink/config', sinkConfig());
+      await cluster.tasksRun(allTasks, [1, 2]);
+    },
+  );
   await step('every line reaches its topic once and in order, and arrives in the sink', async () => {
     await lines.areWhole({ once: true });
     for (const [name, partitions] of Object.entries(sources)) {
@@ -101,7 +104,7 @@ async function run() {
     }
   });
 
-  await step('a worker is killed mid-run: its tasks move, and nothing is lost', async () => {
+  await step('when a worker is killed mid-run, its tasks move to the other worker and no lines are lost', async () => {
     await lines.whileWritten(async () => {
       await cluster.kill(2);
       await cluster.groupHas(1);
@@ -109,7 +112,7 @@ async function run() {
     });
     await lines.areWhole();
   });
-  await step('a worker rejoins: the tasks are rebalanced', async () => {
+  await step('tasks are rebalanced when a worker rejoins the group', async () => {
     await lines.whileWritten(async () => {
       await cluster.start(2);
       await cluster.groupHas(2);
@@ -119,7 +122,7 @@ async function run() {
   });
   // Apache Kafka's data directory is temporary here, so only Samsa is restarted.
   if (!againstKafka) {
-    await step('the broker is killed mid-run and restarted: nothing is lost', async () => {
+    await step('no lines are lost when the broker is killed mid-run and restarted', async () => {
       await lines.whileWritten(async () => {
         await broker.kill();
         broker = await startSamsa({ home: broker.home, settings: brokerSettings });
@@ -130,7 +133,7 @@ async function run() {
     });
   }
 
-  await step('a paused source writes nothing, and continues when resumed', async () => {
+  await step('a paused source connector writes nothing until it is resumed', async () => {
     await cluster.bring('lines-a', 'pause', 'PAUSED');
     const before = await observer.ends('lines-a');
     const others = (await observer.ends('lines-c')).get(0);
@@ -146,26 +149,29 @@ async function run() {
     "a sink connector's offsets are those of its consumer group, and altering or resetting them also changes the group's offsets",
     sinkOffsets,
   );
-  await step('deleted connectors leave status tombstones and an empty group', async () => {
-    for (const name of [...Object.keys(sources), 'sink']) await cluster.rest(1, 'DELETE', `/connectors/${name}`);
-    await until('no connector to be left', async () => (await cluster.rest(2, 'GET', '/connectors')).length === 0);
-    await until('tombstones', async () => {
-      const statuses = new Map();
-      for (const records of (await observer.read(`${groupId}-status`)).values()) {
-        for (const { key, value } of records) statuses.set(String(key), value);
-      }
-      const connectors = [...statuses].filter(([key]) => key.startsWith('status-connector-'));
-      assert.equal(connectors.length, Object.keys(sources).length + 1);
-      // The worker that used to run a task may write the task's final status after the tombstone has been written.
-      const tasks = [...statuses].filter(([key]) => key.startsWith('status-task-'));
-      return (
-        connectors.every(([, value]) => value === null) &&
-        tasks.every(([, value]) => value === null || JSON.parse(value).state === 'UNASSIGNED')
-      );
-    });
-    await until('the sink group to be empty', async () => (await observer.group('connect-sink')).state === 'Empty');
-    await observer.admin.deleteGroups(['connect-sink']);
-  });
+  await step(
+    "deleting the connectors writes tombstones to the status topic and leaves the sink's consumer group empty",
+    async () => {
+      for (const name of [...Object.keys(sources), 'sink']) await cluster.rest(1, 'DELETE', `/connectors/${name}`);
+      await until('no connector to be left', async () => (await cluster.rest(2, 'GET', '/connectors')).length === 0);
+      await until('tombstones', async () => {
+        const statuses = new Map();
+        for (const records of (await observer.read(`${groupId}-status`)).values()) {
+          for (const { key, value } of records) statuses.set(String(key), value);
+        }
+        const connectors = [...statuses].filter(([key]) => key.startsWith('status-connector-'));
+        assert.equal(connectors.length, Object.keys(sources).length + 1);
+        // The worker that used to run a task may write the task's final status after the tombstone has been written.
+        const tasks = [...statuses].filter(([key]) => key.startsWith('status-task-'));
+        return (
+          connectors.every(([, value]) => value === null) &&
+          tasks.every(([, value]) => value === null || JSON.parse(value).state === 'UNASSIGNED')
+        );
+      });
+      await until('the sink group to be empty', async () => (await observer.group('connect-sink')).state === 'Empty');
+      await observer.admin.deleteGroups(['connect-sink']);
+    },
+  );
   await step('stopped workers leave the group immediately', async () => {
     await cluster.stop(1);
     await cluster.groupHas(1);

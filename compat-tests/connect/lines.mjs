@@ -104,7 +104,7 @@ export function createLines(folder, sources, observer) {
       }
     },
 
-    /** Asserts that the topic ends with the lines starting at `from`. */
+    /** Asserts that the topic ends with all the lines that were written from line number `from` onward. */
     async endsWith(name, from) {
       const [numbers] = await inTopic(name);
       const wanted = Array.from({ length: written.get(name) - from }, (_, index) => from + index);

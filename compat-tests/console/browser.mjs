@@ -1,6 +1,6 @@
 /**
- * Chromium for the console scenarios, and the checks applied to every page. With `SCREENSHOTS=folder`, a screenshot of
- * each checked page is saved there.
+ * Launches Chromium for the console scenarios, and defines the checks that are applied to every page. With
+ * `SCREENSHOTS=folder`, a screenshot of each checked page is saved in that folder.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

@@ -13,7 +13,7 @@ import { startSamsaWithHttp } from '../support/http-broker.mjs';
 import { runScenarios } from '../support/scenarios.mjs';
 import { browser, fitsWindow, onPage, seriousOn } from './browser.mjs';
 
-// This module needs the build output, so it is imported dynamically after `browser.mjs` has built the broker.
+// This module depends on the build output, so it is imported dynamically after `browser.mjs` has built the broker.
 const { fill, largeTopic, post } = await import('./data.mjs');
 const { registerSchemas, subject } = await import('./schemas.mjs');
 
@@ -45,7 +45,10 @@ const pages = {
   'a diff': `#/schemas/${subject}?compare=2`,
   'schemas of a topic': `#/topics/${largeTopic}/schemas`,
 };
-/** What to wait for on pages that have no table, or that load more after it. */
+/**
+ * The selectors that show when a page has finished loading. They are needed for pages that have no table, or that load
+ * more content after the table.
+ */
 const loaded = {
   groups: 'text=behind',
   'a group': '.lag-summary >> text=behind',
@@ -156,7 +159,7 @@ await runScenarios({
     await write();
     await post(`${empty.url}/groups/sleeper/offsets`, { topic: 'late', to: 'earliest' });
     await onPage(`${empty.url}/#/groups/sleeper`, async (page) => {
-      // Each poll of the page finds one more message.
+      // Produce another message each time the page polls the group.
       await page.route('**/groups/sleeper', (route) => write().then(() => route.continue()));
       await page.getByText('4 hours behind, growing').waitFor({ timeout: 40_000 });
       await page.unrouteAll({ behavior: 'wait' });

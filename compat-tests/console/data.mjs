@@ -33,7 +33,7 @@ const others = domains.flatMap((domain) =>
   subjects.flatMap((subject) => [`${domain}.${subject}`, `${domain}.${subject}.retry`]),
 );
 const partitions = 6;
-/** Few enough records to keep a batch within 1 MiB. */
+/** The number of records per batch, chosen so that a batch does not exceed 1 MiB. */
 const recordsInBatch = 4000;
 const products = ['Earl Grey', 'Assam', 'Darjeeling', 'Sencha', 'Rooibos', 'Oolong', 'Matcha', 'Lapsang Souchong'];
 const cities = ['Prague', 'Vienna', 'Berlin', 'Turin', 'Lyon', 'Kraków', 'Zürich'];
@@ -100,7 +100,7 @@ function order(index, startMs) {
 function shifted(batch, startMs) {
   const copy = Buffer.from(batch);
   copy.writeBigInt64BE(BigInt(startMs), 27);
-  // This also writes the checksum.
+  // `setMaxTimestamp` also recomputes the batch's checksum.
   new BatchView(copy).setMaxTimestamp('CreateTime', BigInt(startMs + recordsInBatch - 1));
   return copy;
 }

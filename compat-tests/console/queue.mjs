@@ -1,4 +1,6 @@
-/** An unhealthy queue: busy workers, a backlog, messages that keep failing, and dead letters. */
+/**
+ * Sets up a queue in an unhealthy state, with busy workers, a backlog, messages that keep failing, and dead letters.
+ */
 import { queue, Reject } from '../../dist/queue/index.js';
 import { until } from '../support/scenarios.mjs';
 
@@ -12,7 +14,10 @@ export async function startQueue({ address: brokers, url }) {
     return queues.at(-1);
   };
   const state = async () => (await fetch(`${url}/queues/emails`)).json();
-  /** Sends values, and runs a failing worker until the queue reaches the desired state. */
+  /**
+   * Adds the values to the queue, and runs a worker whose handler fails until `isDone` reports that the queue is in the
+   * desired state.
+   */
   const fail = async (values, isDone, { isOnce = false } = {}) => {
     const emails = open('setup');
     for (const value of values) await emails.add(value);

@@ -9,7 +9,7 @@ const status = { name: 'status', type: 'string' };
 const quantity = (type) => ({ name: 'quantity', type });
 const coupon = { name: 'coupon', type: ['null', 'string'], default: null };
 
-/** Registers three versions of `subject`, and a subject in each of the other formats. */
+/** Registers three versions of `subject`, plus one more subject for each of the other schema formats. */
 export async function registerSchemas({ url }) {
   const schemas = [
     [subject, { schema: record('Order', id, quantity('int')) }],

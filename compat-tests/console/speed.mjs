@@ -41,7 +41,7 @@ function within(limitMs, what) {
   assert.ok(Math.min(...all) < limitMs, `it took ${Math.min(...all)} ms`);
 }
 
-/** Times a first visit, with an empty browser cache. */
+/** Measures the load times of a first visit, when the browser cache is empty. */
 async function timesOfVisit() {
   const context = await browser.newContext();
   await context.addInitScript(watchFor, [link, message]);

@@ -30,7 +30,7 @@ export async function checkPartition(raw, partition) {
   return found;
 }
 
-/** Checks one read from a random offset while the load is running. */
+/** Reads once from a random offset and verifies the records. This runs while the producers are still writing. */
 export async function checkSomewhere(raw, partition, random) {
   const at = Math.floor(random() * partition.acknowledged);
   await readFrom(raw, partition, at);

@@ -31,7 +31,7 @@ const settings = [
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { Raw } = await import('../support/raw.mjs');
 const { Partition, topics } = await import('./partitions.mjs');
 const { checkPartition, checkSomewhere } = await import('./checker.mjs');

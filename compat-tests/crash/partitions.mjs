@@ -18,7 +18,7 @@ export const retentionBytes = 200_000;
 export const retentionMs = 600;
 
 export const topics = {
-  /** Retains all records. */
+  /** This topic retains all of its records. */
   kept: { partitions: 2, configs: smallSegments },
   'aged-by-size': {
     partitions: 1,
@@ -38,7 +38,7 @@ export const topics = {
   },
 };
 
-/** A record's key, value and headers. */
+/** Returns the key, value and headers that the record with this number must have. */
 export function recordAt(topic, partition, number) {
   const key = topic === 'compacted' ? Buffer.from(`k${mix(number) % keys}`) : null;
   const isTombstone = topic === 'compacted' && mix(number + 7) % 19 === 0;
@@ -99,7 +99,7 @@ export class Partition {
     await Promise.all(inFlight);
   }
 
-  /** Resends the unacknowledged batches, like a retrying client. Afterwards all are acknowledged. */
+  /** Resends the unacknowledged batches, as a retrying client would, until all of them are acknowledged. */
   async resend(raw) {
     const deadline = Date.now() + resendLimitMs;
     for (const batch of [...this.pending]) {
@@ -149,7 +149,7 @@ export class Partition {
     if (errorCode === 0 && baseOffset !== batch.first)
       throw new Error(`${this.name}: batch ${batch.first} got offset ${baseOffset}`);
     this.pending = this.pending.filter((each) => each !== batch);
-    // An acknowledged batch is never resent.
+    // Free the batch's bytes, because an acknowledged batch is never resent.
     batch.bytes = undefined;
     this.acknowledged += batch.count;
     return 0;

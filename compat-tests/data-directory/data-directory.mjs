@@ -48,7 +48,7 @@ for (const [maker, heir] of [
     'unfinished',
     `${heir} recovers the open, prepared and finished transactions left when ${maker} is killed`,
     async (home) => {
-      // This module needs the build output, so it is imported dynamically after the build.
+      // This module depends on the build output, so it is imported dynamically once the build has finished.
       const { unfinished } = await import('./unfinished.mjs');
       return unfinished(home, maker, heir);
     },

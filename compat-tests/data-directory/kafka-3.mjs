@@ -16,7 +16,9 @@ import { dump, fill } from './programs.mjs';
 import { still } from './samsa-on-kafka.mjs';
 
 const RELEASES = ['3.3.2', '3.4.1', '3.5.2', '3.6.2', '3.7.2', '3.8.1', '3.9.1'];
-/** A non-canonical encoding of this UUID. The canonical form ends with `Qg`. */
+/**
+ * This cluster ID is a non-canonical Base64 encoding of a UUID. The canonical encoding ends with `Qg` instead of `Qk`.
+ */
 const CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qk';
 const settings = [...still, 'offsets.topic.num.partitions=3', 'transaction.state.log.num.partitions=3'];
 /** Forces Samsa to write a metadata snapshot, which Kafka must then load. */

@@ -1,4 +1,7 @@
-/** Round trip: Samsa fills a directory, Apache Kafka runs on it, and then Samsa again. */
+/**
+ * A round-trip test: Samsa writes a data directory, Apache Kafka is started on it, and then Samsa is started on it
+ * again.
+ */
 import assert from 'node:assert/strict';
 import { cpSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -47,7 +50,8 @@ export async function thereAndBack(home, { seed, end }) {
     if (end === 'SIGKILL') await broker.kill();
     else await broker.stop({ keepData: true });
   }
-  // Kafka gets a copy made right after the stop, so that both brokers recover from the same state.
+  // Apache Kafka runs on a copy of the directory that is made right after Samsa stops, so that both brokers recover
+  // from the same state.
   const there = join(home, 'there');
   cpSync(data, there, { recursive: true, preserveTimestamps: true });
   const samsa = await dumpOfSamsa([data]);

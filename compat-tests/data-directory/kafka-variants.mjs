@@ -1,6 +1,6 @@
 /**
- * Directories written by Apache Kafka in various ways. Samsa must serve the same data from each as Apache Kafka does
- * from a copy.
+ * Has Apache Kafka write data directories in several different ways. Started on each directory, Samsa must serve the
+ * same data as Apache Kafka serves from a copy of it.
  */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
@@ -24,7 +24,10 @@ export const variants = {
 
 const busy = ['log.cleaner.backoff.ms=300', 'offsets.topic.num.partitions=5', 'transaction.state.log.num.partitions=3'];
 
-/** Creates a variant, and compares the dumps from Samsa and Kafka, each running on its own copy. */
+/**
+ * Has Apache Kafka write one variant of the data directory. Then starts Samsa and Apache Kafka on separate copies of
+ * it, and compares the data that they serve.
+ */
 export async function variant(home, { lives, dirs = 1 }, seed) {
   const names = Array.from({ length: dirs }, (_, at) => `data-${at}`);
   const logDirs = names.map((name) => join(home, 'made', name));

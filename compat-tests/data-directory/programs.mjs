@@ -1,4 +1,7 @@
-/** Runs the Java programs in this folder, which fill a broker and dump its data as clients see it. */
+/**
+ * Runs the Java programs in this folder, which write test data to a broker and dump the broker's data as clients see
+ * it.
+ */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';

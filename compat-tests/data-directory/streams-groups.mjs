@@ -66,7 +66,10 @@ export async function streamsGroupsThereAndBack(home) {
   return `${2 * Object.keys(STATES).length} groups, ${ofSamsa.numRecords} records`;
 }
 
-/** Creates a group in each of `STATES`, and a deleted group. Their IDs start with `maker`. */
+/**
+ * Creates one group in each of the states in `STATES`, and one more group that is then deleted. All group IDs start
+ * with `maker`.
+ */
 async function makeGroups(request, maker) {
   const member = (name, memberId, more) =>
     new StreamsMember(request, { ...joining(`${maker}-${name}`, memberId, TOPOLOGY), ...more });
@@ -119,14 +122,15 @@ async function takeOver(request, { maker, members, seen }) {
   }
 }
 
-/** The groups created by `maker`, by name and with their offsets. */
+/** Returns the groups that the broker `maker` created, including their offsets, keyed by name. */
 async function view(request, maker) {
   const seen = {};
   const { groups } = await request('ListGroups', 5, {});
   for (const { groupId } of groups.filter((group) => group.groupId.startsWith(maker))) {
     const [group] = (await request('StreamsGroupDescribe', 1, { groupIds: [groupId] })).groups;
     group.members.sort((a, b) => a.memberId.localeCompare(b.memberId));
-    // After a restart, Apache Kafka knows the partition counts only once a member has sent a heartbeat.
+    // After a restart, Apache Kafka does not know the partition counts of these topics until a member has sent a
+    // heartbeat.
     for (const { stateChangelogTopics, repartitionSourceTopics } of group.topology.subtopologies) {
       for (const topic of [...stateChangelogTopics, ...repartitionSourceTopics]) topic.partitions = 0;
     }

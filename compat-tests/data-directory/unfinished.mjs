@@ -18,7 +18,10 @@ import { java } from './programs.mjs';
 const topic = 'ending';
 const partitions = 16;
 const producers = 40;
-/** Several attempts are allowed, since a kill may come too early or too late to leave transactions in every state. */
+/**
+ * The maximum number of attempts. More than one may be needed, because the kill must happen while there are
+ * transactions in every state.
+ */
 const mostTries = 8;
 const settings = ['transaction.state.log.num.partitions=3'];
 
@@ -58,7 +61,8 @@ async function killedWhileEnding(maker, data) {
   await request('CreateTopics', 7, { topics, timeoutMs: 10_000 });
   const all = [];
   for (let at = 0; at < producers; at++) {
-    // Transactions alternate between commit and abort. The transactional ID indicates which.
+    // Half of the transactions are committed and half are aborted. The prefix of the transactional ID shows the
+    // intended outcome.
     const producer = await RawProducer.init(request, `${at % 2 === 0 ? 'commit' : 'abort'}-${at}`);
     for (let index = 0; index < partitions; index++) await producer.send(topic, index, [producer.transactionalId]);
     all.push(producer);

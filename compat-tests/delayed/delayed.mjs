@@ -119,7 +119,7 @@ try {
   await cluster.end();
 }
 
-/** The resident memory without mapped files; 0 while the node is down. */
+/** Returns the node's resident memory in MB, excluding memory-mapped files. Returns 0 while the node is down. */
 function anonymousMb({ pid }) {
   try {
     return Number(/RssAnon:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))[1]) / 1024;

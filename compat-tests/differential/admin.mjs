@@ -1,4 +1,4 @@
-/** Admin APIs other than topics and configs. Each part cleans up after itself. */
+/** Scenarios for the admin APIs, except those for topics and configs. Each scenario cleans up after itself. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
 
@@ -47,7 +47,7 @@ async function clientQuotas({ ask }) {
   await alter('default user', { user: null }, { controller_mutation_rate: 1.5 });
   await alter('user and client', { user: 'u', 'client-id': 'c' }, { consumer_byte_rate: 1 });
   await alter('client', { 'client-id': 'c' }, { consumer_byte_rate: 1 });
-  // Apache Kafka enforces these quotas immediately, even on this script.
+  // Use high quota values, because Apache Kafka enforces them immediately, even for this script's own connections.
   await alter('ip', { ip: '127.0.0.1' }, { connection_creation_rate: 1e6 });
   await alter('default ip', { ip: null }, { connection_creation_rate: 2e6 });
   await alter('validate only', { user: 'not' }, { producer_byte_rate: 1 }, { validateOnly: true });

@@ -1,7 +1,10 @@
-/** Controller APIs: features, registrations and all config types. Each part cleans up after itself. */
+/**
+ * Scenarios for the controller APIs that manage features, registrations and all types of configs. Each scenario cleans
+ * up after itself.
+ */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** An unused UUID. */
+/** A UUID that does not identify anything in the cluster. */
 const UNUSED = 'AAAAAAAAAAAAAAAAAAAAyA';
 const TOPIC = 2;
 const BROKER = 4;

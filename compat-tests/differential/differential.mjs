@@ -20,7 +20,7 @@ import { script } from './script.mjs';
 const [part = '', ours, theirs] = process.argv.slice(2);
 if (ours !== undefined && theirs === undefined) throw new Error('differential.mjs [PART [SAMSA KAFKA]]');
 
-/** Fields whose values are broker-specific. */
+/** Response fields that are not compared, because their values are specific to each broker. */
 const OWN = new Set([
   ...['topicId', 'clusterId', 'producerId', 'sessionId', 'host', 'port', 'throttleTimeMs'],
   ...[
@@ -43,7 +43,7 @@ const OWN = new Set([
 const MESSAGES = new Set(['errorMessage', 'message', 'batchIndexErrorMessage', 'acknowledgeErrorMessage']);
 const SOMETHING = '…';
 
-/** Arrays whose order is insignificant. */
+/** Array fields whose elements may appear in any order. */
 const UNORDERED = new Set([
   'brokers',
   'configs',
@@ -69,7 +69,7 @@ function comparable(value, name = '') {
   if (Buffer.isBuffer(value)) return value.length;
   if (Array.isArray(value)) {
     const entries = value.map((entry) => comparable(entry));
-    // Kafka returns these in hash order.
+    // Sort the unordered arrays, because Apache Kafka returns their elements in hash order.
     return UNORDERED.has(name) ? entries.sort((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1)) : entries;
   }
   if (MESSAGES.has(name) && typeof value === 'string' && value !== '') return SOMETHING;
@@ -129,14 +129,15 @@ async function run(address) {
   return responses;
 }
 
-/** The addresses of both brokers, and how to stop them if they were started here. */
+/** Returns the addresses of both brokers, and a function that stops the brokers if this script started them. */
 async function bothBrokers() {
   if (theirs !== undefined) return { samsa: ours, kafka: theirs, stop: async () => {} };
   const settings = [
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users=User:ANONYMOUS',
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=200',
-    // Samsa's default depends on the number of registered brokers (ADR 0041), and the script registers extra ones.
+    // Set this explicitly, because Samsa's default depends on the number of registered brokers (ADR 0041), and the
+    // script registers additional brokers.
     'default.replication.factor=1',
     // Makes both brokers compute a new assignment immediately, so that it appears in the next response.
     'group.consumer.assignment.interval.ms=0',

@@ -1,4 +1,4 @@
-/** Intentional differences from Apache Kafka, with reasons, by scenario name. */
+/** Maps scenario names to the reason why Samsa's response intentionally differs from Apache Kafka's. */
 export const knownDifferences = new Map([
   ['metadata by name (Metadata v12)', 'Apache Kafka returns missing topics in hash order, Samsa in request order'],
   ...named('the default of consumer.assignment.interval.ms is 0 in Samsa, 1000 in Apache Kafka (ADR 0046)', [

@@ -4,7 +4,7 @@
  */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** An unused UUID. */
+/** A UUID that does not identify anything in the cluster. */
 const UNUSED = 'AAAAAAAAAAAAAAAAAAAAyA';
 const LOG = { topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] };
 
@@ -315,7 +315,7 @@ async function brokers(ask, clusterId) {
 }
 
 async function envelopes(ask) {
-  // DefaultPrincipalData, version 0: User, ANONYMOUS, no token.
+  // A serialized DefaultPrincipalData (version 0) for the principal `User:ANONYMOUS`, not authenticated with a token.
   const principal = Buffer.concat([Buffer.from([0, 0]), Buffer.from('\x05User\x0aANONYMOUS\x00\x00', 'latin1')]);
   const envelope = (what, requestData, more = {}) =>
     ask(`envelope: ${what}`, 'Envelope', 0, {

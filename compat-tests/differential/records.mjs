@@ -42,7 +42,7 @@ export async function records({ ask }) {
         topicData: [{ name: topic, partitionData: [{ index, records: batch }] }],
       });
       if (name !== 'times') continue;
-      // Queries the max timestamp that the broker recorded.
+      // Query the largest timestamp that the broker recorded for the batch.
       const partitions = [{ partitionIndex: index, currentLeaderEpoch: -1, timestamp: -3n }];
       await ask(`${name}: ${what}: max`, 'ListOffsets', 8, { replicaId: -1, topics: [{ name: topic, partitions }] });
     }
@@ -50,7 +50,7 @@ export async function records({ ask }) {
   await lowerLimit(ask);
 }
 
-/** Searches a compressed batch that was written before the record size limit was lowered. */
+/** Runs timestamp lookups on a compressed batch that was written before the record size limit was lowered. */
 async function lowerLimit(ask) {
   const name = 'records-limited';
   const lowered = { name: LARGEST_RECORD, configOperation: 0, value: '5' };

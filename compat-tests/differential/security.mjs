@@ -1,7 +1,7 @@
 /** Sends every version of the ACL, delegation token and client metrics requests, and removes whatever they create. */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';
-/** An unknown client instance. */
+/** A client instance ID that the broker does not know. */
 const INSTANCE = 'AAAAAAAAAAAAAAAAAAAAyA';
 const [ANY, TOPIC, GROUP, CLUSTER, TOKEN, USER] = [1, 2, 3, 4, 6, 7];
 const [MATCH, LITERAL, PREFIXED] = [2, 3, 4];

@@ -1,4 +1,4 @@
-/** ShareFetch and ShareAcknowledge (KIP-932), and dead letters (KIP-1191). */
+/** Scenarios for ShareFetch and ShareAcknowledge (KIP-932), and for dead-letter queues (KIP-1191). */
 import { batches, buildBatch, records } from '../../dist/protocol/index.js';
 import { prepareShareGroup, shareRequests } from '../support/raw-share.mjs';
 import { until } from '../support/scenarios.mjs';
@@ -37,7 +37,8 @@ async function createTopic(ask, name, configs = []) {
 }
 
 /**
- * Creates a topic and a group called `name`, one batch per entry of `sizes`, and two members with separate connections.
+ * Creates a topic and a group, both called `name`, and produces one batch for each entry of `sizes`. Also creates two
+ * group members, each with its own connection.
  */
 async function scene({ address, ask, note, onOneConnection }, name, { sizes, configs, version = 2 }, play) {
   const topicId = await createTopic(ask, name);

@@ -234,7 +234,7 @@ async function members({ ask, note }, topicId) {
   await describe('described after its deletion');
 }
 
-/** Calls admin APIs and the APIs of other group types on a share group that has a member. */
+/** Targets a non-empty share group with admin requests, and with requests that are meant for other group types. */
 async function otherApis(ask, groupId) {
   const of = (what, ...request) => ask(`share group: ${what}`, ...request);
   const topics = [{ name: 'queued', partitions: [{ partitionIndex: 0, committedOffset: 1 }], partitionIndexes: [0] }];

@@ -12,7 +12,9 @@ function topologyOf(...subtopologies) {
   return { epoch: 0, subtopologies: subtopologies.map((each, i) => ({ subtopologyId: `${i}`, ...each })) };
 }
 
-/** The owned tasks that a member reports for these partitions of subtopology 0. */
+/**
+ * Builds the heartbeat fields with which a member reports that it owns the tasks for these partitions of subtopology 0.
+ */
 function own(active, standby = []) {
   const tasks = (partitions) => (partitions.length === 0 ? [] : [{ subtopologyId: '0', partitions }]);
   return { ...NO_TASKS, activeTasks: tasks(active), standbyTasks: tasks(standby) };
@@ -23,7 +25,7 @@ export async function streamsGroups({ ask }) {
   const topics = Object.entries(TOPICS).map(([name, numPartitions]) => ({ name, numPartitions, replicationFactor: 1 }));
   await quietly('CreateTopics', 7, { topics, timeoutMs: 10_000 });
 
-  /** Sets these configs on a group, and returns its request helpers. */
+  /** Applies the given configs to a group, and returns helpers for sending requests to that group. */
   const group = async (groupId, configs = {}) => {
     await coordinatorReady(quietly, groupId);
     const named = (what) => (what === null ? null : `streams group ${groupId}: ${what}`);

@@ -27,7 +27,7 @@ export async function transactions(broker) {
     ask,
     note: broker.note,
     request,
-    /** Starts a producer at epoch 1, so that epoch 0 can serve as a stale epoch. */
+    /** Initializes a producer twice so that it is at epoch 1. Scenarios can then use epoch 0 as a stale epoch. */
     start: (id, how) => RawProducer.init(request, id, how).then(() => RawProducer.init(request, id, how)),
     settled: (id) => settled(request, id),
   };

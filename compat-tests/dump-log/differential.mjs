@@ -61,7 +61,10 @@ try {
       }
     },
   );
-  await scenario(`${damages} damaged files: Samsa detects everything that Kafka detects`, compareDamaged);
+  await scenario(
+    `in ${damages} corrupted files, Samsa detects every problem that Kafka's tool detects`,
+    compareDamaged,
+  );
   await scenario("the CLI command has the same output and exit codes as Kafka's tool", compareCommand);
 } finally {
   rmSync(home, { recursive: true, force: true });
@@ -83,7 +86,7 @@ async function scenario(name, work) {
   }
 }
 
-/** Dumps all files of a directory in one run per set of flags. */
+/** Compares the output of both tools for all files in a directory, running each tool once per set of flags. */
 async function compareDirectory(directory, { isAllWell = true } = {}) {
   const known = filesBelow(directory).filter((path) => isKafkas(path));
   const logs = known.filter((path) => /\.(log|checkpoint)$/.test(path));
@@ -199,7 +202,7 @@ function damaged(before, random) {
   }
 }
 
-/** Runs the built command as a child process, invoked the same way as Kafka's. */
+/** Runs the built `samsa dump-log` command as a child process, with the same arguments as Kafka's tool. */
 async function compareCommand() {
   const directory = join(home, 'data', 'codecs-0');
   const files = filesBelow(directory).filter((path) => isKafkas(path));

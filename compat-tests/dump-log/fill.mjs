@@ -1,4 +1,7 @@
-/** Uses kafkajs to fill a broker with every codec, rolled segments, a compacted topic and committed group offsets. */
+/**
+ * Uses kafkajs to write test data to a broker: batches in every compression codec, multiple segments, a compacted topic
+ * and committed group offsets.
+ */
 import { createRequire } from 'node:module';
 import { pathToFileURL } from 'node:url';
 import { folder, npmInstall } from '../support/tools.mjs';

@@ -23,7 +23,7 @@ let passed = 0;
 let broker = await startSamsa();
 console.log(`# empty directory: ready after ${broker.readyMs.toFixed(0)} ms`);
 const first = await load('calm', records).done;
-check('everything was acknowledged', first.delivered === records && first.disorder.length === 0, first.errors);
+check('the broker acknowledged every record', first.delivered === records && first.disorder.length === 0, first.errors);
 const startedAt = performance.now();
 await broker.stop({ keepData: true });
 console.log(`# SIGTERM: stopped after ${(performance.now() - startedAt).toFixed(0)} ms`);
@@ -33,7 +33,7 @@ await verify('after SIGTERM', first);
 
 for (let round = 1; round <= kills; round++) {
   const share = Math.floor(records / 2);
-  // Kill at a different point of the load in each round.
+  // Kill the broker after a different number of records in each round.
   const killAt = Math.floor((share * round) / (kills + 1));
   const running = load(`kill-${round}`, share);
   await running.reached(killAt);

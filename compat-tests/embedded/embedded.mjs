@@ -29,7 +29,7 @@ import { folder, newestLtsNode, nodeOfPackage, npmInstall, run } from '../suppor
 
 const { values: options } = parseArgs({ options: { limits: { type: 'boolean', default: false } } });
 const tools = folder('embedded', 'node_modules');
-/** The repository's own tools. */
+/** The directory that contains the repository's own development tools. */
 const ownTools = join(root, 'node_modules');
 /** The test project's dependencies other than Samsa. */
 const beside = ['@types', 'jest', 'kafkajs', 'typescript', 'undici-types'];
@@ -54,13 +54,18 @@ const MAX_PACKAGES = 30;
 
 ensureInstalled();
 const project = mkdtempSync(join(tmpdir(), 'samsa-project-'));
-/** The npm installation that started this run, whichever Node version executes it. */
+/**
+ * The location of the npm installation that started this run. The same npm is used with every Node version under test.
+ */
 const npm = join(run('npm', ['root', '--global']).trim(), 'npm', 'bin');
 let tarball;
 let failed = 0;
 try {
   await scenario('npm pack: the tarball has the expected contents and size', pack);
-  await scenario('npm install: succeeds in an empty project, without scripts and with the engines check', install);
+  await scenario(
+    'npm install: succeeds in an empty project with install scripts disabled and the engines check enabled',
+    install,
+  );
   await scenario('docs/quick-start-node.md: the example passes with vitest', () =>
     runExample('docs/quick-start-node.md', 'greetings.test.mjs', vitest),
   );
@@ -71,7 +76,9 @@ try {
     runExample('docs/testing.md', 'billing.test.mjs', vitest),
   );
   for (const file of ['orders.test.mjs', 'invoices.test.mjs', 'partitions.test.mjs', 'failover.test.mjs']) {
-    await scenario(`docs/testing.md: ${file} with node:test`, () => runExample('docs/testing.md', file, nodeTest));
+    await scenario(`docs/testing.md: ${file} passes with node:test`, () =>
+      runExample('docs/testing.md', file, nodeTest),
+    );
   }
   for (const file of readdirSync(folder('embedded', 'project')).filter((name) => /\.test\.[cm]js$/.test(name))) {
     await scenario(`node:test ${process.version}: ${file}`, () => nodeTest(file));
@@ -79,7 +86,7 @@ try {
   for (const moduleResolution of ['node16', 'bundler', 'node10']) {
     await scenario(`the types compile with moduleResolution ${moduleResolution}`, () => compile(moduleResolution));
   }
-  await scenario('jest, CommonJS: worker threads, HTTP, fake timers, OpenTelemetry', () => {
+  await scenario('worker threads, HTTP, fake timers and OpenTelemetry work in a CommonJS jest project', () => {
     jest(join('jest', 'package.test.js'));
   });
   for (const [runner, runIt, ending] of [
@@ -88,7 +95,7 @@ try {
   ]) {
     for (const suite of ['hundred', 'hundred-kafkajs']) {
       const file = join(runner, `${suite}.test.${ending}`);
-      await scenario(`${file}: 100 tests pass with a reset before each`, () => timedSuite(runIt, file));
+      await scenario(`${file}: 100 tests pass when the broker is reset before each one`, () => timedSuite(runIt, file));
     }
   }
   await scenario('npx samsa start: serves HTTP and TLS, and exits on SIGTERM', () =>
@@ -100,7 +107,10 @@ try {
   ]) {
     await onOtherNode(name, binary);
   }
-  await scenario('startup and 100 tests with resets finish in time', timing);
+  await scenario(
+    'broker startup and a suite of 100 tests that each reset the broker finish within their time limits',
+    timing,
+  );
   await scenario('a three-node cluster acknowledges its first record in time', clusterTiming);
 } finally {
   rmSync(project, { recursive: true, force: true });
@@ -206,7 +216,7 @@ async function onOtherNode(name, binary) {
   }
 }
 
-/** Runs the docs example whose first line names this file. */
+/** Runs the code example on a documentation page whose first line is a comment containing the given file name. */
 function runExample(page, file, runIt) {
   const blocks = readFileSync(join(root, page), 'utf8').matchAll(/^```js\n(\/\/ (\S+?)(?::.*)?\n[\s\S]*?)^```$/gm);
   const found = [...blocks].filter(([, , name]) => name === file);
@@ -220,7 +230,8 @@ function vitest(file) {
 }
 
 function jest(file) {
-  // The default 5 s test timeout is too short on a busy machine. A bare file name would also match folder names.
+  // Raise the test timeout, because the default of 5 s is too short on a busy machine. Select the test by path, because
+  // a plain file name is treated as a pattern and could also match folder names.
   const options = ['--testTimeout', '60000', '--rootDir', project, '--runTestsByPath', file];
   return node([join(tools, 'jest', 'bin', 'jest.js'), ...options]);
 }

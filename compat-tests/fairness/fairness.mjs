@@ -24,13 +24,16 @@ import { until } from '../support/scenarios.mjs';
 
 const usualWaitLimitMs = 100;
 const busyWaitLimitMs = 300;
-/** On an idle machine, the healthy client's own event loop lag stays below this. */
+/** The highest event loop lag that the healthy client itself sees on an idle machine. */
 const idleLatenessMs = 15;
 const heldLimitMs = 100;
 const usualMemoryLimitMb = 500;
 const turnWatch = new URL('turn-watch.mjs', import.meta.url).href;
 
-/** Runs in a worker thread, so that the load generator on the main thread does not delay it. */
+/**
+ * A well-behaved client that measures the broker's latency. It runs in a worker thread, so that the load generator on
+ * the main thread does not delay it.
+ */
 class HealthyClient {
   #worker;
 
@@ -123,7 +126,7 @@ function isWarning(line) {
   return /"level":[45]0/.test(line);
 }
 
-/** Returns 0 if the broker has exited. */
+/** Returns the broker's resident memory in MB, or 0 if the broker has exited. */
 function residentMbOf(pid) {
   const file = `/proc/${pid}/status`;
   const status = existsSync(file) ? readFileSync(file, 'utf8') : '';

@@ -1,4 +1,4 @@
-/** Sends large requests. Responses are counted instead of decoded, to save CPU time. */
+/** Helpers for sending large requests. To save CPU time, responses are only counted, not decoded. */
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Writer } from '../../dist/protocol/index.js';
 

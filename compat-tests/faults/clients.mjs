@@ -21,7 +21,7 @@ export class Clients {
   #services;
   #directory;
 
-  /** @param directory receives the event logs */
+  /** @param directory the directory to which the clients write their event logs */
   constructor(address, directory) {
     this.#directory = directory;
     // By default, errors are logged to standard output, where they would be mixed with the responses.
@@ -45,7 +45,7 @@ export class Clients {
     }
   }
 
-  /** Asks workers to finish. They disappear from `progress` once they have. */
+  /** Asks the given workers to stop. A worker no longer appears in the result of `progress` once it has stopped. */
   async stop(workers) {
     for (const { ask } of Object.values(this.#services)) for (const worker of workers) await ask(`stop ${worker}`);
   }
@@ -77,7 +77,7 @@ export class Clients {
     return new Map(pairsOf(await this.#services.java.ask(`offsets ${group}`)));
   }
 
-  /** Reads a whole topic. Rejects while it has an open transaction. */
+  /** Reads a whole topic. The promise rejects if the topic has an open transaction. */
   async readAll(topic) {
     return parseDump(await this.#services.java.ask(`dump ${topic}`));
   }

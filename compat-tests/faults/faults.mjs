@@ -121,7 +121,7 @@ const cluster = new Cluster({
 const nemesis = new Nemesis({ nodes: cluster.nodes, network, machineOf, random, isDurable: options.durable });
 const totals = { steps: 0, records: 0, reads: 0, committed: 0, aborted: 0, unknown: 0, offsetCommits: 0 };
 const injected = Object.fromEntries(faults.map((fault) => [fault, 0]));
-/** The digest of each topic at the end of its round. */
+/** A hash of each topic's contents, taken at the end of the round that used the topic. */
 const digests = new Map();
 let clients;
 /** The time at which the run ends. It is set at the first step, so that a slow startup does not shorten the run. */
@@ -219,7 +219,8 @@ async function runRound(round) {
   let isRecovered = true;
   for (let step = 0; step < STEPS_PER_ROUND && !isOver(); step++) {
     const [fault, ...overlapping] = nextFaults();
-    // Some faults strike while the cluster is still recovering from the previous ones.
+    // Do not always wait for recovery, so that some faults are injected while the cluster is still recovering from
+    // earlier ones.
     const waits = random() < 0.6 || DESTRUCTIVE.includes(fault);
     if (!isRecovered && waits) await awaitRecovery();
     await sleep(random() * (options.short ? 200 : 1500));
@@ -256,7 +257,10 @@ async function awaitRecovery(operations = 2) {
   nemesis.recovered();
 }
 
-/** Asks every node, because one that has not noticed a restart yet still reports a full ISR. */
+/**
+ * Asserts that all replicas are in sync. Every node is queried, because a node that has not yet noticed a restart still
+ * reports a full ISR.
+ */
 async function expectInSync() {
   for (const { id, address } of cluster.nodes) {
     const raw = await Raw.connect(address);
@@ -340,7 +344,7 @@ async function eventually(attempt) {
   }
 }
 
-/** The number of anomalies of each kind, with an example. */
+/** Summarizes the anomalies, giving a count and one example for each kind. */
 function describe(anomalies) {
   const kindOf = (anomaly) => anomaly.split(':')[0];
   return [...new Set(anomalies.map(kindOf))]

@@ -62,7 +62,7 @@ function asTransactions([name, writes]) {
   ];
 }
 
-/** Turns the response to `dump` into one read per partition. */
+/** Converts the output of the `dump` command into one read operation per partition, in the checker's history format. */
 export function parseDump(text) {
   const partitions = new Map();
   for (const record of text.split(' ').filter(Boolean)) {

@@ -37,7 +37,7 @@ export class Disk {
     this.filler = join(this.path, 'filler');
     writeFileSync(this.image, '');
     truncateSync(this.image, DISK_BYTES);
-    // No blocks are reserved for root, which the brokers run as.
+    // Reserve no blocks for root, because the brokers run as root and could otherwise still write to a full disk.
     run('mkfs.ext4', ['-q', '-m', '0', '-b', '4096', this.image]);
     mkdirSync(this.path);
     this.#mount();

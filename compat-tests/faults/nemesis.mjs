@@ -18,7 +18,7 @@ export class Nemesis {
   #random;
   #isDurable;
   #undo = [];
-  /** Nodes that may exit because their disk was full. */
+  /** The nodes that are allowed to exit, and will be restarted, because a fault filled their disk. */
   #restartable = new Set();
 
   /** @param machineOf returns the `disk` and the `clock` of a node ID */
@@ -31,8 +31,8 @@ export class Nemesis {
   }
 
   /**
-   * Resolves with a description of the fault.
-   * @param prefix the prefix of the topics in use
+   * Injects a fault, and resolves with a description of it.
+   * @param prefix the name prefix of the topics that the clients are using
    */
   inject(fault, prefix) {
     const faults = {
@@ -80,14 +80,17 @@ export class Nemesis {
     return `pause ${idsOf(nodes)}`;
   }
 
-  /** As in Jepsen, clients still reach every node, so they can write to a deposed leader. */
+  /**
+   * Cuts network links between nodes. As in Jepsen, clients can still reach every node, so they may write to a leader
+   * that has already been replaced.
+   */
   #partition() {
     const node = this.pick(this.#nodes);
     const others = this.#nodes.filter((other) => other !== node);
     const peers = this.pick([others, others, [this.pick(others)]]);
     const direction = this.pick(['from', 'to', 'from and to']);
-    // Without a port range, all TCP connections fail. With a range, connections opened in the other direction still
-    // work.
+    // If no ports are given, all TCP connections fail. If ports are given, only connections to those ports fail, so
+    // connections opened in the opposite direction still work.
     const ports = this.pick([undefined, '9092-9093', '9092', '9093']);
     for (const peer of peers) {
       if (direction !== 'to') this.#undo.push(this.#network.block(node, peer, ports));

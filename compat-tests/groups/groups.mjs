@@ -16,11 +16,12 @@ import { Cluster } from '../support/nodes.mjs';
 import { step } from '../support/scenarios.mjs';
 import { findDoubles, installMembers, startMember, Watch } from './members.mjs';
 
-/** The client and protocol of each group's members, used round-robin. */
+/** For each group, the combinations of client library and group protocol that its members use, in round-robin order. */
 const GROUPS = {
   consumer: ['java consumer', 'librdkafka consumer', 'franz-go consumer'],
   classic: ['java classic', 'librdkafka classic', 'franz-go classic', 'kafka-python classic'],
-  // Starts as a classic group, and converts back once the consumer protocol members have left.
+  // This group starts as a classic group and is converted when members that use the consumer protocol join. It is
+  // converted back once they have left.
   mixed: [
     'kafka-python classic',
     'java consumer',
@@ -162,18 +163,21 @@ async function runGroup(name) {
         'leave',
       );
     });
-    await step(`${name}: each partition has one owner, all records are read, and no commit regresses`, async () => {
-      const written = await producer.stop();
-      await watch.when('reading all', () => watch.reads.size >= written);
-      assert.equal((await listed(name)).type, name === 'consumer' ? 'consumer' : 'classic');
-      await end(running, 'leave');
-      const commits = await commitsOf(name);
-      const again = [...watch.reads.values()].filter((times) => times > 1).length;
-      const moves = watch.events.flatMap(({ kind, words }) => (kind === 'assigned' ? words : [])).length;
-      console.log(`# ${written} records, ${again} redelivered; ${moves} assignments; ${commits.length} commits`);
-      assert.ok(commits.length >= PARTITIONS);
-      assert.deepEqual([...findDoubles(watch.events), ...findBackwards(commits)], []);
-    });
+    await step(
+      `${name}: each partition has one owner at a time, all records are read, and committed offsets never move backwards`,
+      async () => {
+        const written = await producer.stop();
+        await watch.when('reading all', () => watch.reads.size >= written);
+        assert.equal((await listed(name)).type, name === 'consumer' ? 'consumer' : 'classic');
+        await end(running, 'leave');
+        const commits = await commitsOf(name);
+        const again = [...watch.reads.values()].filter((times) => times > 1).length;
+        const moves = watch.events.flatMap(({ kind, words }) => (kind === 'assigned' ? words : [])).length;
+        console.log(`# ${written} records, ${again} redelivered; ${moves} assignments; ${commits.length} commits`);
+        assert.ok(commits.length >= PARTITIONS);
+        assert.deepEqual([...findDoubles(watch.events), ...findBackwards(commits)], []);
+      },
+    );
   } catch (failure) {
     for (const member of started) console.log(`${member.name}: ${member.errors().slice(-2000)}`);
     for (const { member, at, kind, words } of watch.events)

@@ -23,7 +23,7 @@ export function installMembers(...clients) {
 
 /** Tracks member events: which partitions each member owns, and which records were read. */
 export class Watch {
-  /** `{ member, at, kind, words }`, in arrival order. */
+  /** The events as `{ member, at, kind, words }` objects, in the order in which they arrived. */
   events = [];
   /** The partitions that each running member last reported. */
   owned = new Map();
@@ -110,7 +110,10 @@ export function findDoubles(events) {
   );
 }
 
-/** Starts a member. Its program prints `TIME EVENT WORD…` lines, and leaves when its input ends. */
+/**
+ * Starts a member process. It prints one `TIME EVENT WORD…` line per event, and leaves the group when its stdin is
+ * closed.
+ */
 export function startMember(name, watch, [command, ...args]) {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
   watch.event(name, Date.now(), 'starts');
@@ -131,7 +134,7 @@ export function startMember(name, watch, [command, ...args]) {
   return {
     name,
     errors: () => errors.join(''),
-    /** Makes a member started with `wait=true` subscribe. */
+    /** Tells a member that was started with `wait=true` to subscribe to the topic. */
     join: () => child.stdin.write('\n'),
     async leave() {
       child.stdin.end();

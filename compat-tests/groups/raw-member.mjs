@@ -4,12 +4,12 @@
  */
 import { Raw } from '../support/raw.mjs';
 
-/** COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR. */
+/** The retriable error codes: COORDINATOR_LOAD_IN_PROGRESS, COORDINATOR_NOT_AVAILABLE and NOT_COORDINATOR. */
 const PASSING = new Set([14, 15, 16]);
 
 export class RawMember {
   epoch = 0;
-  /** `{ topicId, partitions }` for each topic. */
+  /** The member's current assignment, with one `{ topicId, partitions }` entry per topic. */
   assignment = [];
   #raw;
   #identity;

@@ -1,6 +1,6 @@
 /**
- * A process that produces and fetches almost continuously. On each IPC message it reports its worst latency since the
- * previous one.
+ * A child process that produces and fetches almost continuously. It replies to each IPC message with the highest
+ * latency that it has seen since the previous message.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';

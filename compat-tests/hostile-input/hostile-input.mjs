@@ -14,8 +14,8 @@ const waitLimitMs = 250;
 /** The same memory limit as for the fuzzers; see test/README.md. */
 const memoryLimitMib = 1024;
 /**
- * The broker is restarted above this memory usage, so that earlier tests do not inflate the peak measured for later
- * ones.
+ * The broker is restarted when its memory usage exceeds this value, so that earlier tests do not inflate the peak
+ * measured for later ones.
  */
 const restartMib = 400;
 /** These requests can delete the privileged user's ACLs or throttle it, so the broker is restarted after them. */
@@ -27,7 +27,7 @@ const { values: options, positionals: words } = parseArgs({
 });
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { startTarget, users } = await import('./target.mjs');
 const { kafkaRows } = await import('./kafka-rows.mjs');
 const { httpRows } = await import('./http-rows.mjs');

@@ -7,9 +7,12 @@ import { WebSocket } from 'ws';
 import { until } from '../support/scenarios.mjs';
 import { password, startTarget, users } from './target.mjs';
 
-/** Bodies stay just below `http.request.max.bytes`, and arrays at `http.produce.max.records`. */
+/**
+ * Request sizes are chosen so that bodies stay just below `http.request.max.bytes` and arrays do not exceed
+ * `http.produce.max.records`.
+ */
 const sizes = { longNames: 240, requests: 5, entries: 10_000, jsonBytes: 4_000_000 };
-/** Node allows 16 KiB of request headers, and the router 512 characters per path parameter. */
+/** Node limits request headers to 16 KiB, and the router limits each path parameter to 512 characters. */
 const queryLength = 15_000;
 const parameterLength = 500;
 const responseTimeoutMs = 60_000;
@@ -23,7 +26,10 @@ const registryPath = /^\/(subjects|schemas|compatibility|config|mode|contexts|v1
 const registryQuery = ['subject', 'subjectPrefix', 'format'];
 const times = (length, make) => Array.from({ length }, (_, i) => make(i));
 
-/** Valid bodies that the fuzz corpus and the OpenAPI document lack, by route suffix. */
+/**
+ * Valid request bodies for routes that have no example in the fuzz corpus or the OpenAPI document. Each is paired with
+ * a pattern that matches its routes.
+ */
 const moreBodies = [
   [/^POST \/v3.*configs::alter$/, { data: [{ name: 'log.retention.ms', value: '100000000', operation: 'SET' }] }],
   [/^PUT \/v3.*:config$/, { value: '100000000' }],
@@ -283,7 +289,10 @@ function instanceOf(schema) {
 
 const basic = (user) => `Basic ${btoa(`${user}:${password}`)}`;
 
-/** Resolves with the status, or with 'closed'. */
+/**
+ * Sends an HTTP request. Resolves with the status code, or with 'closed' if the broker closes the connection without
+ * responding.
+ */
 function send(base, user, method, path, body, { 'content-type': type, ...more } = {}) {
   const ofBody = body === undefined ? {} : { 'content-type': type, 'content-length': Buffer.byteLength(body) };
   const headers = {
@@ -309,7 +318,10 @@ function send(base, user, method, path, body, { 'content-type': type, ...more } 
   });
 }
 
-/** Sends the frames and closes. Resolves with the status of a rejected upgrade, or with the close code. */
+/**
+ * Opens a WebSocket, sends the frames, and closes it. Resolves with the HTTP status if the upgrade is rejected, and
+ * otherwise with the WebSocket close code.
+ */
 function converse(url, user, frames) {
   const socket = new WebSocket(url, 'samsa.json.v1', {
     headers: { authorization: basic(user) },

@@ -47,8 +47,8 @@ export function kafkaRows(corpus) {
 }
 
 /**
- * Attacks that cannot be derived from a schema: values inside bytes or configs, and small requests that create large
- * state.
+ * Handwritten attacks that cannot be derived from a request schema: malicious values nested in byte fields or configs,
+ * and small requests that make the broker store a lot of state.
  */
 const special = {
   Metadata: (valid, { longName }) => [

@@ -1,4 +1,7 @@
-/** The broker under attack, with SASL, ACLs and default limits, plus a healthy client. */
+/**
+ * Starts the broker to be attacked, with SASL, ACLs and default limits, and a well-behaved client that measures its
+ * latency.
+ */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -32,7 +35,7 @@ export async function startTarget({ nodeArgs } = {}) {
       `listener.name.users.plain.sasl.jaas.config=${jaas}`,
       `listener.name.controller.plain.sasl.jaas.config=${jaas}`,
       'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      // Only the setup and the healthy client use the listener without authentication.
+      // The unauthenticated listener is used only by the test setup and the healthy client.
       'super.users=User:ANONYMOUS;User:node',
       `delegation.token.secret.key=${password}`,
       'auto.create.topics.enable=false',
@@ -72,7 +75,7 @@ export async function startTarget({ nodeArgs } = {}) {
         writeFileSync(`/proc/${broker.pid}/clear_refs`, '5');
         return { ...report, peakMib };
       },
-      /** Creates the topics that the corpus refers to. */
+      /** Creates the topics that the requests in the fuzz corpus refer to. */
       async newScene() {
         const name = fresh('t').replaceAll('-', '');
         const topics = [name, `${name}-b`].map((each) => ({ name: each, numPartitions: 2, replicationFactor: 1 }));

@@ -14,7 +14,10 @@ import { npmInstall } from '../support/tools.mjs';
 
 const killsEach = 2;
 const recordsBetweenKills = 300;
-/** Far more than the socket buffers and one read can hold, so buffering in the broker would be visible. */
+/**
+ * The total data size is far larger than the socket buffers plus one read, so any buffering in the broker would show up
+ * in its memory usage.
+ */
 const slowRecords = 9000;
 const slowRecordBytes = 16_000;
 const slowMemoryLimitBytes = 64 * 1024 * 1024;
@@ -48,22 +51,29 @@ const browser = await launch({
   headless: 'shell',
 });
 try {
-  await scenario('a front end on another port produces, streams and opens a WebSocket', () => fromAnotherPort('other'));
-  await scenario('an EventSource resumes after two kills without loss or duplicates', () =>
+  await scenario('a web page served from another port can produce, stream events and open a WebSocket', () =>
+    fromAnotherPort('other'),
+  );
+  await scenario('an EventSource resumes without lost or duplicate records after the broker is killed twice', () =>
     throughKills('sse', openEvents),
   );
-  await scenario('a WebSocket resumes after two kills without loss or duplicates', () =>
+  await scenario('a WebSocket resumes without lost or duplicate records after the broker is killed twice', () =>
     throughKills('ws', openSocket),
   );
   await scenario(
     'a binary WebSocket that starts at the latest offset resumes after the broker is killed, even if it has not received a record yet',
     () => fromLatest('latest'),
   );
-  await scenario('a group member loses nothing across two kills, and only uncommitted records are redelivered', () =>
-    asMember('group'),
+  await scenario(
+    'when the broker is killed twice, a group member misses no records, and only uncommitted records are redelivered',
+    () => asMember('group'),
   );
-  await scenario('a stalled WebSocket page uses bounded broker memory', () => slowPage('slow-ws', openSocket));
-  await scenario('a stalled EventSource page uses bounded broker memory', () => slowPage('slow-sse', openEvents));
+  await scenario('broker memory stays bounded when a page stops reading from its WebSocket', () =>
+    slowPage('slow-ws', openSocket),
+  );
+  await scenario('broker memory stays bounded when a page stops reading from its EventSource', () =>
+    slowPage('slow-sse', openEvents),
+  );
 } finally {
   await browser.close();
   frontEnd.close();
@@ -212,7 +222,10 @@ async function restart() {
   broker = await startSamsaWithHttp({ url, home: broker.home, settings });
 }
 
-/** The page blocks its main thread from the first record on, so the browser stops reading. */
+/**
+ * Checks the broker's memory usage with a page that blocks its main thread after receiving the first record, which
+ * makes the browser stop reading.
+ */
 async function slowPage(topic, open) {
   await post('/topics', { name: topic, partitions: 1, configs: { 'max.message.bytes': 10_000_000 } });
   const records = Array.from({ length: 100 }, () => ({ value: 'x'.repeat(slowRecordBytes) }));

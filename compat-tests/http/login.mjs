@@ -52,7 +52,10 @@ function curl(...args) {
   return spawnSync('curl', ['-sS', ...args], { encoding: 'utf8', timeout: 10_000 });
 }
 
-/** Uses a fresh browser with no saved password. `credentials` are entered at the login prompt. */
+/**
+ * Runs `work` in a new browser that has no saved password. If `credentials` are given, they are entered at the login
+ * prompt.
+ */
 async function inPage(address, work, credentials = null) {
   const executablePath = await chromium.executablePath();
   const browser = await launch({ executablePath, args: chromium.args, headless: 'shell' });
@@ -69,7 +72,7 @@ async function inPage(address, work, credentials = null) {
 
 // Code that runs in the page
 
-/** The outcome of opening an EventSource and a WebSocket. */
+/** Opens an EventSource and a WebSocket, and resolves with the outcome of each attempt. */
 function open() {
   const events = new Promise((resolve) => {
     const source = new EventSource('/topics/t/stream?offset=earliest');

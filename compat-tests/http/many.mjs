@@ -23,7 +23,7 @@ const permitsAtOnce = 100;
  */
 const memoryLimitBytes = 64e6 + consumers * 400_000;
 const limitMs = 300_000;
-/** Linux clock ticks, the time unit of /proc. */
+/** The number of Linux clock ticks per second. /proc reports CPU time in these ticks. */
 const ticksPerSecond = 100;
 
 ensureInstalled();
@@ -111,7 +111,7 @@ async function consumer() {
       if (permits - got < permitsAtOnce / 2) permit();
     });
   });
-  // The rejection is handled where all consumers are awaited.
+  // Avoid an unhandled rejection. The error is reported later, when all consumers are awaited together.
   done.catch(() => {});
   permit();
   return { socket, done };

@@ -1,4 +1,4 @@
-/** Apache Kafka's command line tools, run as their scripts would. */
+/** Runs Apache Kafka's command-line tools the same way that their shell scripts do. */
 import { spawn } from 'node:child_process';
 import { quickJvm } from '../support/jvm.mjs';
 import { javaClassPath } from '../support/tools.mjs';

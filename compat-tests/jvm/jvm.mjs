@@ -43,7 +43,7 @@ const java = (classPath, args, env = {}) =>
   launch([javaBinary, ...quickJvm, '-cp', [classes, join(home, 'pinned'), ...classPath].join(delimiter), ...args], {
     env: { ...environment, PATH: join(home, 'empty'), SAMSA_CACHE_DIR: join(home, 'cache'), ...env },
   });
-/** Runs without any library on the classpath. */
+/** Runs the `Hold` program with no third-party libraries on the classpath. */
 const hold = (env, ...properties) => java([], [...properties, 'Hold'], env);
 
 async function killAndCheck(jvm) {
@@ -69,18 +69,21 @@ await scenario('a download with the wrong checksum is deleted without being run'
   assert.deepEqual(filesIn(join(home, 'cache')), [join(home, 'cache', 'executables', expected, 'lock')]);
 });
 
-await scenario('parallel JVMs download the executable once from a mirror, and later ones use the cache', async () => {
-  let forks;
-  const mirror = await startMirror(async () => {
-    await Promise.all(forks.map((fork) => fork.printed(/starting/)));
-    return script;
-  });
-  const env = { SAMSA_DOWNLOAD_URL: `${mirror.url}/samsa/` };
-  forks = [hold(env), hold(env)];
-  await Promise.all(forks.map(killAndCheck));
-  await killAndCheck(hold(env));
-  assert.deepEqual(mirror.requests, [`/samsa/v${version}/${name}`]);
-});
+await scenario(
+  'concurrent JVMs download the executable from a mirror only once, and JVMs started later use the cached copy',
+  async () => {
+    let forks;
+    const mirror = await startMirror(async () => {
+      await Promise.all(forks.map((fork) => fork.printed(/starting/)));
+      return script;
+    });
+    const env = { SAMSA_DOWNLOAD_URL: `${mirror.url}/samsa/` };
+    forks = [hold(env), hold(env)];
+    await Promise.all(forks.map(killAndCheck));
+    await killAndCheck(hold(env));
+    assert.deepEqual(mirror.requests, [`/samsa/v${version}/${name}`]);
+  },
+);
 
 const { code, log } = await tests.exited;
 console.log(log);
@@ -90,21 +93,27 @@ await scenario('the JUnit tests find the executable through a system property', 
   assert.doesNotMatch(log, /^not ok /m, 'a JUnit test failed');
 });
 
-await scenario("the README's samples match tested files, and the failover test has at most 20 lines", () => {
-  const squeeze = (text) => text.replace(/^ +/gm, '');
-  const tested = [...sources, ...filesIn(join(recipe, 'src')), join(recipe, 'pom.xml'), ...filesIn(folder('jvm'))]
-    .map((path) => squeeze(readFileSync(path, 'utf8')))
-    .join('\n');
-  const readme = readFileSync(join(project, 'README.md'), 'utf8');
-  const samples = Array.from(readme.matchAll(/```(?:java|xml|yaml)\n(.*?)```/gs), ([, sample]) => sample);
-  assert.ok(samples.length >= 5);
-  for (const sample of samples) assert.ok(tested.includes(squeeze(sample)), `untested sample:\n${sample}`);
-  assert.ok(readme.includes(`<version>${version}</version>`), `the README and the recipe must name version ${version}`);
-  const lines = samples
-    .find((sample) => sample.includes('class FailoverTest'))
-    .trimEnd()
-    .split('\n').length;
-  assert.ok(lines <= 20);
-  return `${lines} lines`;
-});
+await scenario(
+  "the README's code samples match files that are tested, and the failover example is at most 20 lines long",
+  () => {
+    const squeeze = (text) => text.replace(/^ +/gm, '');
+    const tested = [...sources, ...filesIn(join(recipe, 'src')), join(recipe, 'pom.xml'), ...filesIn(folder('jvm'))]
+      .map((path) => squeeze(readFileSync(path, 'utf8')))
+      .join('\n');
+    const readme = readFileSync(join(project, 'README.md'), 'utf8');
+    const samples = Array.from(readme.matchAll(/```(?:java|xml|yaml)\n(.*?)```/gs), ([, sample]) => sample);
+    assert.ok(samples.length >= 5);
+    for (const sample of samples) assert.ok(tested.includes(squeeze(sample)), `untested sample:\n${sample}`);
+    assert.ok(
+      readme.includes(`<version>${version}</version>`),
+      `the README and the recipe must name version ${version}`,
+    );
+    const lines = samples
+      .find((sample) => sample.includes('class FailoverTest'))
+      .trimEnd()
+      .split('\n').length;
+    assert.ok(lines <= 20);
+    return `${lines} lines`;
+  },
+);
 process.exit();

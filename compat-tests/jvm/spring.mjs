@@ -37,7 +37,7 @@ await scenario('release: builds the jar, its sources, its Javadoc and its POM', 
   assert.match(run('jar', ['tf', artifact('-sources.jar')]), /SamsaTest\.java/);
   assert.match(run('jar', ['tf', artifact('-javadoc.jar')]), /SamsaTest\.html/);
   const pom = readFileSync(artifact('.pom'), 'utf8');
-  // https://central.sonatype.org/publish/requirements/
+  // Maven Central requires these POM elements: https://central.sonatype.org/publish/requirements/
   for (const tag of ['name', 'description', 'url', 'licenses', 'developers', 'scm'])
     assert.ok(pom.includes(`\n  <${tag}>`), tag);
   assert.ok(pom.includes(`\n  <version>${version}</version>`));

@@ -15,14 +15,20 @@ process.on('exit', () => {
   rmSync(home, { recursive: true, force: true, maxRetries: 3 });
 });
 
-/** An environment without any of the user's Samsa variables, plus a timeout that is long enough for a busy machine. */
+/**
+ * The environment for child processes. The user's Samsa variables are removed, and a timeout that is long enough for a
+ * busy machine is set.
+ */
 export const environment = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('SAMSA_'))),
   SAMSA_WAIT_TIMEOUT_MS: '60000',
   no_proxy: '127.0.0.1',
 };
 
-/** Starts a program. `printed(pattern)` resolves with the match, and rejects if the program exits without one. */
+/**
+ * Starts a program. The result's `printed(pattern)` method resolves with the first match in the program's output, and
+ * rejects if the program exits without printing a match.
+ */
 export function launch([command, ...args], options) {
   const child = spawn(command, args, options);
   children.push(child);
@@ -41,7 +47,10 @@ export function launch([command, ...args], options) {
   return { child, exited, printed };
 }
 
-/** A zombie counts as exited, since a container may have no init process that reaps it. */
+/**
+ * Whether a process is running. A zombie process is treated as having exited, because a container may have no init
+ * process to reap it.
+ */
 export function isRunning(pid) {
   try {
     return !/\) Z /.test(readFileSync(`/proc/${pid}/stat`, 'utf8'));
@@ -50,7 +59,10 @@ export function isRunning(pid) {
   }
 }
 
-/** Serves `await respond(path)` on loopback, and records the requested paths. */
+/**
+ * Starts a download mirror on the loopback interface. It responds to each request with the result of `respond(path)`,
+ * and records the requested paths.
+ */
 export async function startMirror(respond) {
   const requests = [];
   const server = createServer(async (request, response) => {

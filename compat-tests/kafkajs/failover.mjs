@@ -23,7 +23,7 @@ const commands = {
     await consumer.subscribe({ topics: [topic], fromBeginning: true });
     await consumer.run({ eachMessage: async ({ message }) => read.add(String(message.value)) });
     writing = write(topic);
-    // The promise is awaited later.
+    // Avoid an unhandled rejection. The promise is awaited in `end`.
     writing.catch(() => {});
   },
   async end() {

@@ -6,7 +6,7 @@ import { registerCodecs } from './codecs.mjs';
 export { kafkajs };
 
 const { ConfigResourceTypes, Kafka, logLevel } = kafkajs;
-/** The prefix of the observers' group IDs. Suites that inspect groups ignore these. */
+/** The prefix of the group IDs that observers use. Suites that inspect groups ignore groups with this prefix. */
 export const observers = 'observer';
 let readers = 0;
 

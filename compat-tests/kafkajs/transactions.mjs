@@ -39,7 +39,7 @@ const commands = {
     const producer = await producerOf(transactionalId);
     let taken = [];
     await consume({ groupId }, source, async ({ partition, messages }) => {
-      // A second batch may come before the consumer has stopped.
+      // Another batch may arrive before the consumer has stopped; ignore it.
       if (taken.length > 0 || messages.length === 0) return taken.length > 0;
       taken = messages.slice(0, Number(count));
       const transaction = await producer.transaction();

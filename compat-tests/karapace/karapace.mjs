@@ -69,7 +69,7 @@ async function run() {
   });
   const other = () => 3 - master;
   let first;
-  await step('a schema registered on the follower is served by both instances', async () => {
+  await step('a schema registered through the follower can be read from both instances', async () => {
     ({ id: first } = await rest(other(), 'POST', '/subjects/orders-value/versions', avro(['id'])));
     for (const number of [1, 2]) await has(number, first, ['id']);
     const again = await rest(master, 'POST', '/subjects/orders-value/versions', avro(['id']));
@@ -89,20 +89,23 @@ async function run() {
     assert.deepEqual(await rest(master, 'GET', path), [1, 2]);
   });
   let afterKill;
-  await step('the master is killed: the other instance takes over and continues the schema IDs', async () => {
-    const dead = master;
-    await registries.get(dead).end('SIGKILL');
-    registries.delete(dead);
-    master = await oneMaster([3 - dead]);
-    const { members } = await observer.group(groupId);
-    assert.equal(members.length, 1);
-    const { id } = await rest(master, 'POST', '/subjects/payments-value/versions', {
-      schemaType: 'JSON',
-      schema: JSON.stringify({ type: 'object', properties: { sum: { type: 'number' } } }),
-    });
-    assert.ok(id > first);
-    afterKill = id;
-  });
+  await step(
+    'when the master is killed, the other instance takes over and continues the sequence of schema IDs',
+    async () => {
+      const dead = master;
+      await registries.get(dead).end('SIGKILL');
+      registries.delete(dead);
+      master = await oneMaster([3 - dead]);
+      const { members } = await observer.group(groupId);
+      assert.equal(members.length, 1);
+      const { id } = await rest(master, 'POST', '/subjects/payments-value/versions', {
+        schemaType: 'JSON',
+        schema: JSON.stringify({ type: 'object', properties: { sum: { type: 'number' } } }),
+      });
+      assert.ok(id > first);
+      afterKill = id;
+    },
+  );
   await step('the killed instance restarts and catches up', async () => {
     await startRegistry(3 - master);
     await oneMaster([1, 2]);
@@ -112,7 +115,7 @@ async function run() {
     assert.equal((await rest(other(), 'GET', `/schemas/ids/${afterKill}`)).schemaType, 'JSON');
   });
   if (!againstKafka) {
-    await step('the broker is killed and restarted: the registries keep working', async () => {
+    await step('both instances keep working after the broker is killed and restarted', async () => {
       await broker.kill();
       broker = await startSamsa({ home: broker.home, settings: brokerSettings });
       master = await oneMaster([1, 2]);
@@ -173,7 +176,7 @@ async function startRegistry(number) {
     topic_name: topic,
     karapace_registry: true,
     karapace_rest: false,
-    // Karapace sends a heartbeat every 3 s.
+    // The session timeout must be longer than Karapace's heartbeat interval of 3 s.
     session_timeout_ms: 6000,
     waiting_time_before_acting_as_master_ms: 500,
     log_level: 'INFO',
@@ -226,7 +229,10 @@ function oneMaster(numbers) {
   });
 }
 
-/** An Avro record with these fields. All but the first have a default, so adding them is compatible. */
+/**
+ * Returns an Avro record schema with these fields. Every field except the first has a default, so adding a field is a
+ * compatible change.
+ */
 function avro(fields) {
   const described = fields.map((name, index) => ({ name, type: 'long', ...(index === 0 ? {} : { default: 0 }) }));
   return { schema: JSON.stringify({ type: 'record', name: 'Order', fields: described }) };

@@ -13,7 +13,7 @@ import { startKafka } from '../support/kafka.mjs';
 
 const topic = 'moved';
 const count = 20_000;
-/** Throttles the 10 MB move, so that the tools have time to observe it. */
+/** A low throttle rate for moving the 10 MB replica, so that the tools have time to observe the move in progress. */
 const slow = 100_000;
 const fast = 1_000_000_000;
 const tries = 12;
@@ -41,7 +41,9 @@ try {
   await broker.stop({ keepData: true });
 
   broker = await startKafka({ logDirs: dirs });
-  await scenario('Apache Kafka finds the complete replica where Samsa moved it', () => isWholeIn(broker.address, to));
+  await scenario('Apache Kafka finds the complete replica in the log directory that Samsa moved it to', () =>
+    isWholeIn(broker.address, to),
+  );
   await scenario('Apache Kafka starts moving the replica back, and is killed', async () => {
     await begin(broker.address, to, from);
     await broker.kill();

@@ -40,7 +40,7 @@ export async function createCluster(name, address) {
         resources: [{ type: ConfigResourceTypes.TOPIC, name: topic, configEntries: entries(configs) }],
       }),
 
-    /** Produces `many` unique records, spread over the partitions. */
+    /** Produces unique records, spread over the partitions. `many` is the number of records. */
     async produce(topic, partitions, many) {
       for (const end = produced + many; produced < end; ) {
         const messages = Array.from({ length: Math.min(100, end - produced) }, () => {

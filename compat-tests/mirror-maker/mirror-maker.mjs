@@ -115,7 +115,7 @@ async function run() {
     });
   }
   for (const direction of directions) await goesOver(direction);
-  await step('there are no replication cycles', async () => {
+  await step('records are not replicated back to the cluster that they came from', async () => {
     for (const alias of aliases) {
       const names = (await clusters[alias].admin.listTopics()).filter((name) => name.includes(topic));
       assert.deepEqual(names.sort(), [topic, `${otherOf[alias]}.${topic}`].sort());
@@ -129,13 +129,16 @@ async function run() {
 
 async function goesOver({ from, to, replication }) {
   await step(`${from} to ${to}: ACLs are replicated as read permissions`, () => replication.aclsAre(rightsOf(from)));
-  await step(`${from} to ${to}: a caught-up group stays caught up, and a lagging group skips nothing`, async () => {
-    // MirrorMaker loses its latest offset syncs when its tasks restart, so produce new records to trigger more.
-    await clusters[from].produce(topic, partitions, 30);
-    await clusters[from].commit(`team-${from}-done`, topic, await clusters[from].ends(topic));
-    await replication.groupIsAtTheEnd(`team-${from}-done`);
-    await replication.groupGoesOn(`team-${from}-half`, middle);
-  });
+  await step(
+    `${from} to ${to}: offset translation keeps a caught-up group caught up, and does not make a lagging group skip records`,
+    async () => {
+      // MirrorMaker loses its latest offset syncs when its tasks restart, so produce new records to trigger more.
+      await clusters[from].produce(topic, partitions, 30);
+      await clusters[from].commit(`team-${from}-done`, topic, await clusters[from].ends(topic));
+      await replication.groupIsAtTheEnd(`team-${from}-done`);
+      await replication.groupGoesOn(`team-${from}-half`, middle);
+    },
+  );
   await step(`${from} to ${to}: heartbeats are replicated, and checkpoints are kept`, async () => {
     await until('heartbeats', async () => (await clusters[to].count(`${from}.heartbeats`)) > 2, limitMs);
     await until('checkpoints', async () => (await clusters[to].count(`${from}.checkpoints.internal`)) > 0, limitMs);
@@ -152,7 +155,7 @@ async function goesOver({ from, to, replication }) {
 }
 
 async function afterKills() {
-  await step('MirrorMaker is killed mid-run and restarted: nothing is lost', async () => {
+  await step('no records are lost when MirrorMaker is killed mid-run and restarted', async () => {
     await whileProducing(async () => {
       await mirrorMaker.kill();
       startMirror({ acls: false });
@@ -162,7 +165,7 @@ async function afterKills() {
   });
   // Apache Kafka's data directory is temporary here, so only Samsa is restarted.
   if (!againstKafka) {
-    await step('Samsa is killed mid-run and restarted: nothing is lost', async () => {
+    await step('no records are lost when Samsa is killed mid-run and restarted', async () => {
       await whileProducing(async () => {
         await brokers.samsa.kill();
         brokers.samsa = await startSamsa({ home: brokers.samsa.home, settings: brokerSettings });

@@ -23,7 +23,7 @@ import { folder, groupsClassPath, pythonWith, streamsClassPath } from '../suppor
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { Raw } = await import('../support/raw.mjs');
 const { tlsListener } = await import('../support/tls.mjs');
 const { batches, records } = await import('../../dist/protocol/index.js');
@@ -78,7 +78,7 @@ let source, app, words;
 try {
   source = await startKafka(sourceOptions);
   await destination.start('samsa', 'samsa', 'samsa');
-  await step('a compacted topic is mirrored with its gaps', async () => {
+  await step('mirroring a compacted topic preserves the gaps in its offsets', async () => {
     await samsa(source, 'user add mirror --password secret');
     await samsa(source, 'acl add --principal mirror --topic * -o read -o describe_configs');
     await samsa(source, 'acl add --principal mirror --group * -o describe');
@@ -95,7 +95,7 @@ try {
     assert.deepEqual((await contents(destination))['prices-0'], compacted);
   });
   const firstRead = {};
-  await step('the mirror copies under load, while brokers on both sides are killed', async () => {
+  await step('the mirror keeps copying records under load while brokers in both clusters are killed', async () => {
     app = startApp(source, 'before');
     words = startJavaService(classPath, 'Words', [], [source.address, 'lines', 'counts']);
     await words.ask('write 1 300 1');
@@ -119,8 +119,9 @@ try {
     const deleted = await ask(source, 'DeleteRecords', 2, { topics: [repartition], timeoutMs: 30_000 });
     assert.ok(deleted.topics[0].partitions[0].lowWatermark >= 7);
   });
-  await step('both clusters compact the topic to the same records', async () => {
-    // The last record must arrive alone, so that it starts a segment in both clusters.
+  await step('compaction leaves the same records in both clusters', async () => {
+    // Wait for the mirror to catch up, so that the last record is copied on its own and starts a new segment in both
+    // clusters.
     await untilCaughtUp();
     await samsa(source, 'produce prices -K :', 'second:end\n');
     const compacted = await untilCompacted(source, 22);
@@ -128,19 +129,25 @@ try {
     assert.deepEqual(await untilCompacted(destination, 22), compacted);
   });
   let expected;
-  await step('the promoted topics have the same records at the same offsets', async () => {
-    const { warnings } = JSON.parse(await samsa(destination, 'mirror promote old --timeout 120 --json'));
-    assert.deepEqual(warnings, ["ACLs are not copied, because the source's user lacks DESCRIBE on the cluster"]);
-    expected = await contents(source);
-    assert.ok(Object.values(expected).flat().length > 10_000);
-    assert.deepEqual(await contents(destination), expected);
-    await source.kill();
-  });
+  await step(
+    'after promotion, the mirrored topics have the same records at the same offsets as the source topics',
+    async () => {
+      const { warnings } = JSON.parse(await samsa(destination, 'mirror promote old --timeout 120 --json'));
+      assert.deepEqual(warnings, ["ACLs are not copied, because the source's user lacks DESCRIBE on the cluster"]);
+      expected = await contents(source);
+      assert.ok(Object.values(expected).flat().length > 10_000);
+      assert.deepEqual(await contents(destination), expected);
+      await source.kill();
+    },
+  );
   for (const [client, readWith] of Object.entries({ librdkafka: read, java: readWithJava })) {
-    await step(`a ${client} group continues with nothing skipped or repeated`, async () => {
-      const all = [...firstRead[client], ...(await readWith(destination, 1500 - firstRead[client].length))];
-      assert.deepEqual([all.length, new Set(all).size], [1500, 1500]);
-    });
+    await step(
+      `a ${client} consumer group resumes on the new cluster without skipping or repeating records`,
+      async () => {
+        const all = [...firstRead[client], ...(await readWith(destination, 1500 - firstRead[client].length))];
+        assert.deepEqual([all.length, new Set(all).size], [1500, 1500]);
+      },
+    );
   }
   await step('Kafka Streams resumes from its mirrored changelog and preserves exactly-once processing', async () => {
     words.kill();
@@ -168,7 +175,7 @@ try {
       4800,
     );
   });
-  await step('Apache Kafka opens the promoted directories', async () => {
+  await step('Apache Kafka can start on the data directories that contain the promoted topics', async () => {
     expected = await contents(destination);
     await Promise.all(destination.nodes.map((node) => node.stop()));
     for (const node of destination.nodes) node.kind = 'kafka';
@@ -198,7 +205,9 @@ async function leaderOf(cluster, topic, partition) {
   return (...request) => ask({ address: `${host}:${port}` }, ...request);
 }
 
-/** Repeats a read for as long as leaders change. Rejects with the last error. */
+/**
+ * Retries a read that fails because partition leaders are changing. If it never succeeds, rejects with the last error.
+ */
 async function despiteElections(readOnce) {
   let failure;
   const attempt = () =>
@@ -208,7 +217,7 @@ async function despiteElections(readOnce) {
   return until('the leaders', attempt, 120_000).catch(() => Promise.reject(failure));
 }
 
-/** Writes 200 records with this many different keys. */
+/** Writes 200 records to the topic `prices`. `keys` is the number of distinct keys. */
 function writePrices(keys) {
   return samsa(source, 'produce prices -K :', Array.from({ length: 200 }, (_, at) => `${at % keys}:${at}\n`).join(''));
 }
@@ -231,7 +240,10 @@ async function untilCaughtUp() {
   );
 }
 
-/** Reads at least `count` records of `lines` as a group of Java's consumer, commits, and returns their positions. */
+/**
+ * Uses the Java consumer, as a group member, to read at least `count` records from the topic `lines`. Commits the
+ * offsets, and returns the positions of the records read.
+ */
 async function readWithJava({ address }, count) {
   const args = [...quickJvm, '-cp', memberClassPath, 'Member', address, 'java-readers', 'lines'];
   const member = spawn('java', args, { stdio: ['pipe', 'pipe', 'ignore'], timeout: 120_000 });
@@ -244,7 +256,7 @@ async function readWithJava({ address }, count) {
   return positions;
 }
 
-/** All records and markers from the log start offset, by partition. */
+/** Returns all records and transaction markers from the log start offset onward, keyed by partition. */
 function contents(cluster) {
   return despiteElections(async () => {
     const found = {};

@@ -33,7 +33,10 @@ try {
   }
   const python = await wheelScenarios(out, join(home, 'python'), !options.short);
   if (!options.short) {
-    await scenario("python: pip selects each platform's executable, and none for unsupported platforms", platforms);
+    await scenario(
+      'python: pip selects the right executable for each supported platform, and no executable for unsupported platforms',
+      platforms,
+    );
     await scenario('python: ruff, mypy --strict and twine check pass', () => lint(python));
   }
 } finally {

@@ -10,7 +10,7 @@ import { until } from '../support/scenarios.mjs';
 import { folder, pythonWith, run } from '../support/tools.mjs';
 
 export const PACKAGE = join(root, 'integrations', 'python');
-/** The suites whose installed clients are reused. */
+/** The test suites whose already installed Python client libraries are reused here. */
 const CLIENTS = ['librdkafka', 'kafka-python', 'aiokafka'];
 const MAX_FAILOVER_LINES = 20;
 /** This timeout only guards against hangs. */
@@ -31,7 +31,8 @@ export function pip(...args) {
 export async function wheelScenarios(out, home, isFull) {
   const bin = join(home, 'venv', 'bin');
   const python = join(bin, 'python');
-  // The wrapper must ignore the proxy, and the broker must ignore the options for Node.
+  // Environment variables that must have no effect: the Python wrapper must ignore the HTTP proxy, and the broker must
+  // ignore `NODE_OPTIONS`.
   const hostile = { http_proxy: 'http://127.0.0.1:1', NODE_OPTIONS: '--require=missing' };
   const plain = { PATH: bin, HOME: home };
   const env = { ...plain, ...hostile, PYTEST_ADDOPTS: `-o samsa_timeout=${TIMEOUT_S}` };
@@ -147,7 +148,7 @@ function isRunning(pid) {
   }
 }
 
-/** The summary of a pytest run in which nothing failed or was skipped. */
+/** Extracts the "N passed" summary from a pytest report. Fails if any test failed or was skipped. */
 function passedIn(report) {
   return /^=+ (\d+ passed)(, \d+ warnings?)? in /m.exec(report)?.[1] ?? assert.fail(report);
 }

@@ -23,7 +23,7 @@ function report(event, message) {
 async function handle(message) {
   report('began', message);
   message.signal.addEventListener('abort', () => report('aborted', message));
-  // Some jobs outlast their lock, and need renewals.
+  // A few jobs run for longer than the lock duration, so that their locks have to be renewed.
   await sleep(Math.random() < 0.002 ? 1.3 * lockMs : Math.random() * 300);
   const fails = message.deliveryCount < 3 && Math.random() < 0.1;
   report(fails ? 'released' : 'accepted', message);

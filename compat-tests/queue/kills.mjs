@@ -48,7 +48,7 @@ const cluster = new Cluster({
   ],
 });
 const file = join(cluster.folder, 'events.jsonl');
-/** Values by `partition:offset`. */
+/** The values of the produced records, keyed by `partition:offset`. */
 const produced = new Map();
 const workerKills = new Map();
 const brokerKills = [];
@@ -94,7 +94,7 @@ try {
   await cluster.end();
 }
 
-/** Resolves with whether the records were acknowledged. */
+/** Produces a few records to a partition, and resolves with whether the broker acknowledged them. */
 async function produce(partition = Math.floor(random() * 6)) {
   const messages = Array.from({ length: 1 + Math.floor(random() * 6) }, () => ({ partition, value: `${random()}` }));
   const sent = await jobs.send(messages).catch(() => []);
@@ -130,7 +130,10 @@ async function killBrokers() {
   await Promise.all(victims.map((node) => node.start()));
 }
 
-/** Groups deliveries (holds) by record. Each has the timestamps of its events, keyed by event name. */
+/**
+ * Groups the deliveries by record. A delivery, called a hold here, contains the timestamps of its events, keyed by
+ * event name.
+ */
 function holdsByRecord() {
   const holds = new Map();
   // The last line may be incomplete.

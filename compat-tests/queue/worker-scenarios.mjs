@@ -6,7 +6,7 @@ import { queue, Reject } from '../../dist/queue/index.js';
 import { fresh, until } from '../support/scenarios.mjs';
 import { folder } from '../support/tools.mjs';
 
-/** Long enough for a worker on a busy machine to renew the lock in time. */
+/** A short lock duration that still gives a worker on a busy machine enough time to renew the lock. */
 export const SHORT_LOCK_MS = 3000;
 
 const range = (count) => Array.from({ length: count }, (_, index) => index);
@@ -33,7 +33,7 @@ function watch(worker) {
 
 /**
  * @param kind `samsa` or `kafka`
- * @param queues receives each queue, for the caller to close
+ * @param queues an array to which every opened queue is added, so that the caller can close them
  */
 export function workerScenarios(kind, brokers, admin, queues) {
   const open = (options = {}, name = fresh('queue')) => {
@@ -239,7 +239,8 @@ export function workerScenarios(kind, brokers, admin, queues) {
       await seen.worker.ready();
       child.kill('SIGKILL');
       await until('the message', () => seen.completed.length > 0, 30_000);
-      // Apache Kafka does not promise an exact count (KIP-932), and has returned 1 on a busy machine.
+      // Apache Kafka does not guarantee an exact delivery count (KIP-932), and has been seen to report 1 here on a busy
+      // machine.
       const count = kind === 'kafka' ? seen.completed[0][0].deliveryCount : 2;
       assert.deepEqual(seen.values('completed'), [['v', count]]);
     },

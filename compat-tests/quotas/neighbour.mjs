@@ -66,7 +66,7 @@ export async function checkNeighbour({ address }) {
     await sleep(50);
     return { requests, responseBytes };
   };
-  // Uses up the burst that a quota allows.
+  // Use up the initial burst that the quota allows before measuring.
   await measure('throttled', 3000);
   const neighbours = ['nobody', 'throttled', 'unlimited'];
   const results = [];

@@ -66,7 +66,7 @@ async function fill(broker) {
   for (let written = 0; written < bytes; written += 100_000) await produce(broker, 'in', 100_000);
 }
 
-/** The response and throttle time of each request. */
+/** Sends requests that are subject to quotas, and returns the response and the throttle time for each. */
 async function throttleTimes(broker) {
   await setQuotas(broker, 'raw', {
     producer_byte_rate: 10_000,
@@ -116,7 +116,7 @@ try {
 }
 if (process.argv.includes('neighbour')) process.exit();
 
-// Installation blocks this process, so it runs before any asynchronous work.
+// Install the dependencies before starting any asynchronous work, because installation blocks the event loop.
 const classPath = quotasClassPath();
 const brokers = [await startSamsa(), await startKafka()];
 try {

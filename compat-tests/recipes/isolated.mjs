@@ -16,9 +16,11 @@ const [directory, ...names] = process.argv.slice(2);
 const socket = join(directory, 'docker.sock');
 // Disables Ryuk, the container cleanup service, whose image would have to be pulled from a registry.
 Object.assign(process.env, { DOCKER_HOST: `unix://${socket}`, TESTCONTAINERS_RYUK_DISABLED: 'true' });
-// If CI runs in a container, the Python library would assume that the engine is outside of it.
+// Set the connection mode explicitly. When CI runs in a container, the Testcontainers Python library would otherwise
+// assume that the container engine runs outside that container.
 process.env.TESTCONTAINERS_CONNECTION_MODE = 'docker_host';
-// Docker's API resolves short names to Docker Hub.
+// Tag the local images with Docker Hub names, because the Docker API treats unqualified image names as Docker Hub
+// images.
 for (const image of (await podman('images', '--format', '{{.Repository}}:{{.Tag}}')).match(/^localhost\/.*/gm) ?? []) {
   await podman('tag', image, image.replace('localhost', 'docker.io/library'));
 }
@@ -39,7 +41,7 @@ const recipes = {
   compose,
   'github-actions': githubActions,
 };
-/** Options of the modules that the recipes do not use. */
+/** Additional checks for Testcontainers module options that the recipes themselves do not use. */
 const variants = {
   'testcontainers-node': { SASL: passes('cp ../variants/sasl.mjs . && node sasl.mjs', /^authenticated$/m) },
   'testcontainers-python': { KRaft: passes('.venv/bin/python ../variants/kraft.py', /^\[0, 1, 2\]$/m) },

@@ -16,7 +16,7 @@ import { folder, npmInstall, run } from '../support/tools.mjs';
 await withContainers(async (home) => {
   const out = join(home, 'release');
   const npm = 'npm install --no-audit --no-fund --ignore-scripts';
-  // No test has this tag, but Maven still downloads everything needed to run tests.
+  // Filter by a tag that no test has. Maven then runs no tests, but still downloads everything needed to run them.
   const maven = 'mvn --batch-mode --quiet test -Dgroups=nothing';
   const installs = {
     'testcontainers-node': npm,
@@ -45,7 +45,10 @@ await withContainers(async (home) => {
   cpSync(join(root, 'docs', 'recipes'), recipes, { recursive: true });
   cpSync(folder('recipes', 'variants'), join(recipes, 'variants'), { recursive: true });
   for (const name of names.filter((each) => installs[each] !== 'true')) {
-    await scenario(`${name}: install`, () => void run('sh', ['-c', installs[name]], { cwd: join(recipes, name) }));
+    await scenario(
+      `${name}: the dependencies install successfully`,
+      () => void run('sh', ['-c', installs[name]], { cwd: join(recipes, name) }),
+    );
   }
   runIsolated(folder('recipes', 'isolated.mjs'), [recipes, ...names]);
 });

@@ -1,4 +1,7 @@
-/** Uses the library on the runtime that runs this file. Exits by itself only if `close` releases every handle. */
+/**
+ * Exercises the Samsa library on whichever JavaScript runtime executes this file. The process exits on its own only if
+ * `close` releases every handle.
+ */
 import assert from 'node:assert/strict';
 import { startBroker } from '../../dist/index.js';
 

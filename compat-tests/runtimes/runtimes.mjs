@@ -23,9 +23,11 @@ try {
     const runtime = RUNTIMES[name];
     const samsa = [...runtime, MAIN];
     const library = [...runtime, folder('runtimes', 'library.mjs')];
-    await scenario(`${name}: the library`, async () => void (await output(library)));
-    await scenario(`${name}: start, the client commands, every codec and HTTP`, () => broker(samsa, join(home, name)));
-    await scenario(`${name}: start --test`, () => testMode(samsa));
+    await scenario(`${name}: the library API works`, async () => void (await output(library)));
+    await scenario(`${name}: samsa start, the client commands, every codec and the HTTP API work`, () =>
+      broker(samsa, join(home, name)),
+    );
+    await scenario(`${name}: samsa start --test works`, () => testMode(samsa));
   }
 } finally {
   rmSync(home, { recursive: true, force: true });
@@ -33,7 +35,7 @@ try {
 
 async function broker(samsa, directory) {
   const configs = ['listeners=PLAINTEXT://127.0.0.1:0', 'http.listeners=http://127.0.0.1:0', `log.dirs=${directory}`];
-  // The kafkajs client writes records with fixed, old timestamps.
+  // Disable retention, because the kafkajs test client writes records with fixed timestamps that are far in the past.
   configs.push('log.retention.ms=-1');
   const start = [...samsa, 'start', ...configs.flatMap((config) => ['--set', config])];
   const node = await started(start, /ready after[\s\S]*http:\/\/127\.0\.0\.1:[1-9]/);
@@ -48,7 +50,8 @@ async function broker(samsa, directory) {
 
     await kafkajs('produce', address, CODEC_TOPICS);
     await kafkajs('consume', address, CODEC_TOPICS);
-    // The directory lock depends on a native library.
+    // Check that the data directory is locked, because locking relies on a native library that the runtime must be able
+    // to load.
     await assert.rejects(output(start, { timeout: 120_000 }), /is in use by/);
     await checkConsole(httpUrl);
     assert.match(await (await fetch(`${httpUrl}/metrics`)).text(), /^process_cpu_seconds_total \d/m);

@@ -81,7 +81,10 @@ async function scramLogin(speaker, mechanism, name, password, how) {
   if (authBytes?.length > 0) await speaker.token('final', client.final(authBytes));
 }
 
-/** Exchanges by name. Each receives `open(listener)`, and ends when its connections close. */
+/**
+ * The exchanges, keyed by name. Each one is given an `open(listener)` function for opening connections, and ends when
+ * all of its connections have closed.
+ */
 export const exchanges = {
   async 'ApiVersions before authentication, retried after errors'({ open }) {
     const one = await open();

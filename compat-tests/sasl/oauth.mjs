@@ -58,7 +58,10 @@ const messages = {
   ...Object.fromEntries(Object.entries(invalid).map(([what, token]) => [what, message(token)])),
 };
 
-/** The responses of one authentication, and whether a request is served afterwards. */
+/**
+ * Performs one authentication attempt. Returns the broker's responses, and whether the broker serves a request
+ * afterward.
+ */
 async function exchange(address, first) {
   const raw = await Raw.connect(address, { responseTimeoutMs: 30_000 });
   const send = async (text) => {
@@ -126,7 +129,7 @@ async function withJava(address) {
   );
 }
 
-// Installation blocks this process, so it runs before any asynchronous work.
+// Install the dependencies before starting any asynchronous work, because installation blocks the event loop.
 toolsClassPath();
 const [plainPort, ownPort, theirPort] = [await freePort(), await freePort(), await freePort()];
 const brokers = [
@@ -142,22 +145,25 @@ const brokers = [
 ];
 const addresses = { Samsa: `127.0.0.1:${ownPort}`, 'Apache Kafka': `127.0.0.1:${theirPort}` };
 try {
-  await step(`${Object.keys(messages).length} authentication attempts get the same responses`, async () => {
-    const responsesOf = async (address) => {
-      const responses = {};
-      for (const [what, first] of Object.entries(messages)) responses[what] = await exchange(address, first);
-      return responses;
-    };
-    const [ours, theirs] = await Promise.all(Object.values(addresses).map(responsesOf));
-    // For this case, Apache Kafka throws while building its error message and closes the connection without sending it,
-    // so the responses are not compared.
-    theirs['with another scheme'].responses = ours['with another scheme'].responses;
-    const different = Object.keys(messages).filter((what) => !isDeepStrictEqual(ours[what], theirs[what]));
-    for (const what of different)
-      console.log(`# ${what}: ${JSON.stringify(ours[what])}, Apache Kafka ${JSON.stringify(theirs[what])}`);
-    assert.deepEqual(different, []);
-    assert.deepEqual([ours.valid.isServed, ours.expired.isServed], [true, false]);
-  });
+  await step(
+    `Samsa and Apache Kafka give the same responses to ${Object.keys(messages).length} authentication attempts`,
+    async () => {
+      const responsesOf = async (address) => {
+        const responses = {};
+        for (const [what, first] of Object.entries(messages)) responses[what] = await exchange(address, first);
+        return responses;
+      };
+      const [ours, theirs] = await Promise.all(Object.values(addresses).map(responsesOf));
+      // For this case, Apache Kafka throws while building its error message and closes the connection without sending it,
+      // so the responses are not compared.
+      theirs['with another scheme'].responses = ours['with another scheme'].responses;
+      const different = Object.keys(messages).filter((what) => !isDeepStrictEqual(ours[what], theirs[what]));
+      for (const what of different)
+        console.log(`# ${what}: ${JSON.stringify(ours[what])}, Apache Kafka ${JSON.stringify(theirs[what])}`);
+      assert.deepEqual(different, []);
+      assert.deepEqual([ours.valid.isServed, ours.expired.isServed], [true, false]);
+    },
+  );
   for (const [name, address] of Object.entries(addresses)) {
     await step(`librdkafka authenticates to ${name}`, () =>
       run(pythonWith('librdkafka'), [folder('sasl', 'oauth.py'), address, tokenUrl, invalid.expired]),

@@ -22,7 +22,7 @@ const { values: options } = parseArgs({
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { quickSettings } = await import('./queue.mjs');
 const { notFor, runScenarios } = await import('./scenarios.mjs');
 

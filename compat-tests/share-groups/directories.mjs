@@ -18,7 +18,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { numbered, Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 
@@ -81,8 +81,8 @@ async function during(kind, data, what, work) {
 }
 
 /**
- * Creates four kinds of group: with unfinished records, with a long history, with only altered offsets, and with a
- * member.
+ * Creates four share groups: one with unfinished records, one with a long history of state updates, one whose offsets
+ * were only altered, and one with an active member.
  */
 async function fill(client) {
   const queues = [];

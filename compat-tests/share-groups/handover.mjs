@@ -1,4 +1,7 @@
-/** A queue with records in every state, which one broker writes and another must resume. */
+/**
+ * Sets up a queue with records in every delivery state. One broker writes this state, and another broker must continue
+ * from it.
+ */
 import assert from 'node:assert/strict';
 import { numbered, once } from './queue.mjs';
 

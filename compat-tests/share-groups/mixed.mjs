@@ -10,7 +10,7 @@ import { startClient } from './workers.mjs';
 
 ensureInstalled();
 await ensureBuilt();
-// These modules need the build output, so they are imported dynamically after the build.
+// These modules depend on the build output, so they are imported dynamically once the build has finished.
 const { Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 const { runScenarios } = await import('./scenarios.mjs');

@@ -1,4 +1,7 @@
-/** Administers and produces to a topic and its share group, using raw requests that work with any broker or cluster. */
+/**
+ * Helpers for administering a topic and its share group, and for producing to the topic. They use raw requests, so they
+ * work with any broker or cluster.
+ */
 import assert from 'node:assert/strict';
 import { batches, buildBatch, records } from '../../dist/protocol/index.js';
 import { Raw } from '../support/raw.mjs';
@@ -44,7 +47,7 @@ export class Queue {
     });
   }
 
-  /** @param leader the leader of all partitions. Default: any broker */
+  /** @param leader the broker that should lead all partitions. By default, any broker may be the leader */
   async create({ partitions = 1, leader, configs = {} } = {}) {
     const assignments = Array.from({ length: partitions }, (_, partitionIndex) => ({
       partitionIndex,
@@ -130,7 +133,7 @@ export class Queue {
     return (committed) => ask('EndTxn', 3, { transactionalId, producerId, producerEpoch, committed });
   }
 
-  /** The values and headers of the first partition's records, once it has any. */
+  /** Waits until the first partition contains records, and returns their values and headers. */
   stored() {
     const request = { sessionEpoch: -1, topics: [{ topic: this.topic, partitions: [{ partitionMaxBytes: 1 << 20 }] }] };
     return until(`records in ${this.topic}`, async () => {
@@ -165,13 +168,16 @@ export class Queue {
       .map(({ startOffset, lag }) => `${startOffset}+${lag}`);
   }
 
-  /** Waits until the positions match. Apache Kafka persists a new start offset only on the next state change. */
+  /**
+   * Waits until the result of `positions()` matches the pattern. Apache Kafka does not persist a new start offset until
+   * the next state change.
+   */
   async reaches(pattern) {
     const isThere = async () => pattern.test(String(await this.positions()));
     await until('positions', isThere).catch(async () => assert.match(String(await this.positions()), pattern));
   }
 
-  /** Waits until all records are finished. */
+  /** Waits until the share group's lag is 0 on every partition. */
   drained() {
     return this.reaches(/^(\d+\+0,?)+$/);
   }
@@ -220,7 +226,7 @@ export function numbered(count, from = 0) {
   return Array.from({ length: count }, (_, at) => `r${from + at}`);
 }
 
-/** Appends `#1` to each value, matching the format of `Worker.take` for a first delivery. */
+/** Appends `#1` to each value, which is how `Worker.take` reports a record that was delivered for the first time. */
 export function once(values) {
   return values.map((value) => `${value}#1`);
 }

@@ -16,8 +16,8 @@ export const notFor = {
 };
 
 /**
- * Each scenario receives `open(queue, options)` and `queue(configs, options)`, which creates a topic with a group that
- * starts at the first record.
+ * Each scenario receives two functions: `open(queue, options)` opens a share consumer, and `queue(configs, options)`
+ * creates a topic and a share group that starts at the topic's first record.
  */
 const scenarios = {
   async 'implicitly accepted records stay accepted'({ queue, open }) {

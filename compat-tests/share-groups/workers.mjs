@@ -21,7 +21,7 @@ const programs = {
 
 export const clientNames = Object.keys(programs);
 
-/** How long a poll waits. Workers poll until they have what they expect. */
+/** The timeout of a single poll. Workers poll repeatedly until they have received the expected records. */
 const POLL_MS = 100;
 
 export function startClient(client, address) {

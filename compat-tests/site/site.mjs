@@ -14,7 +14,7 @@ import { run } from '../support/tools.mjs';
 
 const dist = join(root, '.cache', 'site', 'dist');
 const TYPES = { '.html': 'text/html', '.js': 'text/javascript', '.css': 'text/css', '.svg': 'image/svg+xml' };
-/** The expected page for each search query. */
+/** Maps each search query to the page that should appear among its top results. */
 const SEARCHES = {
   'graceful shutdown': 'operations',
   'consumer lag': 'monitoring',
@@ -49,7 +49,7 @@ const url = `http://127.0.0.1:${server.address().port}`;
 const pages = readdirSync(dist, { recursive: true }).filter((path) => path.endsWith('.html'));
 
 try {
-  await scenario('every link, anchor and image has a target', () => {
+  await scenario('no link, anchor or image reference is broken', () => {
     const html = new Map(pages.map((page) => [join(dist, page), readFileSync(join(dist, page), 'utf8')]));
     const dead = pages.flatMap((page) =>
       [...html.get(join(dist, page)).matchAll(/<(?:a|img) [^>]*?(?:href|src)="([^"]*)"/g)]
@@ -96,7 +96,7 @@ try {
     );
   }
 
-  await scenario('every guide fits a screen of 400 px, and its diagrams render', () =>
+  await scenario('every guide fits on a screen 400 px wide, and its diagrams render', () =>
     onPage(
       url,
       async (page) => {

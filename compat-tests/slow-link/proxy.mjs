@@ -14,7 +14,7 @@ export async function startProxy({ port, roundTripMs, loses = () => false }) {
   const later = (action) => setTimeout(action, roundTripMs / 2);
   const server = createServer({ noDelay: true }, (client) => {
     const broker = connect({ host: '127.0.0.1', port, noDelay: true });
-    /** The versions of pending heartbeats, by correlation ID. */
+    /** The API versions of the in-flight heartbeat requests, keyed by correlation ID. */
     const heartbeats = new Map();
     let isStalled = false;
     onFrames(client, (frame) => {
@@ -49,7 +49,7 @@ export async function startProxy({ port, roundTripMs, loses = () => false }) {
   };
 }
 
-/** Calls back with each frame, including its size field. */
+/** Calls `callback` with each complete frame received on the socket, including the frame's size prefix. */
 function onFrames(socket, callback) {
   let received = Buffer.alloc(0);
   socket.on('data', (chunk) => {

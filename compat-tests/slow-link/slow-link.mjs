@@ -180,7 +180,7 @@ for (const [client, ...protocols] of [
 
   cases[`${client}: produces to a topic that Metadata creates, and to one that it has just created`] = async () => {
     const { default: suite } = await import(`../${client}/suite.mjs`);
-    // The Java client's installer also starts Apache Kafka, to build the class archive.
+    // Bypass the Java client's installer, because it would also start Apache Kafka to build the JVM class data archive.
     const [program, ...args] =
       client === 'java' ? ['java', ...quickJvm, '-cp', javaClassPath(), 'Client'] : suite.install();
     const passes = async (SCENARIO, ...words) => {

@@ -6,7 +6,10 @@ import { startSamsa } from './broker.mjs';
 import { startKafka } from './kafka.mjs';
 import { freePort } from './ports.mjs';
 
-/** @param kind `samsa` or `kafka`. The directory is formatted if empty, and is not deleted afterwards */
+/**
+ * Starts a broker on the data directory `data`, which is formatted if it is empty and is not deleted afterward.
+ * @param kind `samsa` or `kafka`
+ */
 export async function startBrokerOn(kind, data, { settings = [], port } = {}) {
   if (kind === 'kafka') return startKafka({ port, logDirs: [data], settings });
   const broker = await startSamsa({ home: { data, port }, settings });

@@ -56,7 +56,7 @@ export async function startConnectWorker({ address, groupId, home, settings = []
     home: { port },
     ...{ pid, rest, log },
     kill: () => end(worker.kill()),
-    /** Sends SIGTERM. Resolves with the exit code or the terminating signal. */
+    /** Sends SIGTERM to the worker. Resolves with its exit code, or with the signal that terminated it. */
     stop: () => end(worker.stop()),
   };
 }

@@ -14,8 +14,8 @@ import { run } from './tools.mjs';
 export const IMAGE = 'localhost/samsa:latest';
 
 /**
- * Debian packages, each with a file that it installs. runc is used because crun fails if both cgroup v1 and v2 are
- * mounted.
+ * The required Debian packages, each mapped to a file whose presence shows that it is installed. runc is used instead
+ * of crun, which fails if both cgroup v1 and v2 are mounted.
  */
 const PACKAGES = {
   podman: '/usr/bin/podman',
@@ -37,7 +37,7 @@ export async function withContainers(work) {
     configure(home);
     await work(home);
   } finally {
-    // The storage driver bind-mounts its directory onto itself.
+    // Unmount before deleting, because the storage driver bind-mounts its directory onto itself.
     spawnSync('umount', [join(home, 'storage', 'overlay')]);
     rmSync(home, { recursive: true, force: true });
   }
@@ -70,7 +70,8 @@ tmp_dir = "${home}/engine"
 /** Runs a Node program in the new namespaces, with inherited output. A failure sets `process.exitCode`. */
 export function runIsolated(program, args) {
   for (const directory of ['/run/netns', '/run/containers']) mkdirSync(directory, { recursive: true });
-  // The shell remains PID 1 and reaps orphans. Without /run/systemd, Podman starts its helpers itself.
+  // The shell stays alive as PID 1 so that it can reap orphaned processes. /run/systemd is hidden so that Podman starts
+  // its helper processes itself instead of through systemd.
   const script = `ip link set lo up && for each in /run/netns /run/containers /run/systemd; do [ ! -d $each ] || mount -t tmpfs none $each; done
     "$@"; status=$?; podman rm --all --force --time 0 >/dev/null 2>&1; exit $status`;
   const namespaces = ['--net', '--mount', '--pid', '--fork', '--mount-proc', '--kill-child'];

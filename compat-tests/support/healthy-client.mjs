@@ -5,7 +5,10 @@ import { fresh } from './scenarios.mjs';
 
 const warmUpRounds = 5;
 
-/** Creates a topic and warms up. `timed` runs one request and resolves with its latency. */
+/**
+ * Creates a topic and warms up the client. The caller's `timed` function must run one request and resolve with its
+ * latency.
+ */
 export async function connectHealthyClient(address, timed, options) {
   const topic = fresh('healthy');
   const client = await Raw.connect(address, options);

@@ -2,7 +2,7 @@ import { startSamsa } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
-/** Settings that require HTTP authentication. The password of alice is `secret`. */
+/** Broker settings that require HTTP authentication. They define the user `alice` with the password `secret`. */
 export const loginSettings = [
   'listener.name.http.sasl.enabled.mechanisms=PLAIN',
   'listener.name.http.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_alice="secret";',

@@ -27,7 +27,7 @@ export function startJavaProcess(classPath, mainClass, args, options = [], stopL
     /** Resolves with the exit code or the terminating signal. */
     exited,
     kill: () => end('SIGKILL'),
-    /** Sends SIGTERM, and resolves like `exited`. */
+    /** Sends SIGTERM to the process. Resolves with its exit code, or with the signal that terminated it. */
     stop: () => end('SIGTERM'),
   };
 }

@@ -1,4 +1,4 @@
-/** A Java program that responds to each line on its standard input. */
+/** Runs a Java program that reads commands from its standard input, one per line, and responds to each. */
 import { quickJvm } from './jvm.mjs';
 import { startService } from './service.mjs';
 

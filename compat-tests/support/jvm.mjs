@@ -28,7 +28,7 @@ export const loggingJvm = [
   `-Dlog4j.configuration=file:${folder('support', 'log4j.properties')}`,
 ];
 
-/** Creates the archive, once per Apache Kafka release. */
+/** Creates the class data sharing archive, unless it already exists for this Apache Kafka release. */
 export function archiveClasses() {
   const program = folder('support', 'archive-classes.mjs');
   const inputs = [folder('java', 'pom.xml'), program];

@@ -48,7 +48,7 @@ export async function startKafka({
     ...listeners,
   ];
   const addresses = (of) => of.map((each) => `${each.name}://127.0.0.1:${each.port}`).join(',');
-  // Before 3.9 a controller listener must not be advertised.
+  // Before Apache Kafka 3.9, the controller listener must not appear in `advertised.listeners`.
   const advertised = kafka3 !== undefined && hasStaticVoters ? all.filter(({ name }) => name !== 'CONTROLLER') : all;
   const lines = [
     'process.roles=broker,controller',

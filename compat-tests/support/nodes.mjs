@@ -63,7 +63,8 @@ export class Cluster {
   } = {}) {
     this.folder = mkdtempSync(join(under, 'cluster-'));
     process.once('exit', this.#abandon);
-    // By default Node terminates on these signals without emitting `exit`.
+    // Handle these signals explicitly, because by default Node terminates on them without emitting the `exit` event
+    // that triggers cleanup.
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
       if (process.listenerCount(signal) === 0) process.once(signal, () => process.exit(1));
     }
@@ -77,7 +78,7 @@ export class Cluster {
     this.#dataOf = dataOf;
   }
 
-  /** Formats and starts the first nodes, concurrently. */
+  /** Formats and starts the cluster's initial nodes concurrently. */
   async start(...descriptions) {
     // The JVM class data archive cuts Apache Kafka's startup CPU time to a quarter, which matters when several nodes
     // start together.

@@ -1,4 +1,4 @@
-/** `npm start` as a user runs it, on a free port with temporary data. */
+/** Runs `npm start` the way a user would, but on a free port and with a temporary data directory. */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { respondsToApiVersions } from './broker.mjs';
 import { freePort } from './ports.mjs';
 import { until } from './scenarios.mjs';
 
-/** Verifies that the broker responds, and that it stops when SIGTERM is sent to npm alone. */
+/** Verifies that the broker responds, and that it stops when SIGTERM is sent only to the npm process. */
 export async function startAndStopByNpm() {
   const data = mkdtempSync(join(tmpdir(), 'samsa-start-'));
   const port = await freePort();

@@ -8,7 +8,10 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 
-/** Below the ephemeral port range, which starts at 32768 on Linux and 49152 elsewhere. */
+/**
+ * The ports to allocate from. They lie below the ephemeral port range, which starts at 32768 on Linux and at 49152 on
+ * other systems.
+ */
 const range = { from: 20_000, below: 32_000 };
 const host = '127.0.0.1';
 

@@ -1,4 +1,4 @@
-/** Seeded random numbers from 0 to 1 (mulberry32). */
+/** Returns a seeded generator of random numbers between 0 and 1 (the mulberry32 algorithm). */
 export function randomFrom(seed) {
   let state = Math.imul(seed, 0x9e3779b1);
   return () => {

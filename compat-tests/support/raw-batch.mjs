@@ -18,7 +18,7 @@ export function rawBatch(parts, options = {}) {
   made.writeBigInt64BE(BigInt(baseTimestamp), 27);
   made.writeInt32BE(count, 57);
   const type = (flags & LOG_APPEND_TIME) === 0 ? 'CreateTime' : 'LogAppendTime';
-  // This also writes the checksum.
+  // `setMaxTimestamp` also computes and stores the batch's checksum.
   new BatchView(made).setMaxTimestamp(type, BigInt(maxTimestamp));
   return made;
 }

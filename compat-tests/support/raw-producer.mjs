@@ -87,7 +87,7 @@ export class RawProducer {
     });
   }
 
-  /** Ends the transaction, possibly returning before its markers are written. */
+  /** Commits or aborts the transaction. This may resolve before the transaction markers have been written. */
   async end(committed) {
     this.#take(await this.#request('EndTxn', 5, { ...this.identity, committed }));
   }

@@ -10,7 +10,7 @@ const usualLimitMs = 10_000;
 export class Raw {
   #socket;
   #received = Buffer.alloc(0);
-  /** Pending requests, in the order in which their responses arrive. */
+  /** The pending requests, oldest first. Responses arrive in the same order. */
   #waiting = [];
   #correlationId = 0;
 
@@ -47,7 +47,10 @@ export class Raw {
     }
   }
 
-  /** `api` is the name without the "Request" suffix, such as 'Produce'. */
+  /**
+   * Sends a request and resolves with the decoded response. `api` is the API name without the "Request" suffix, such as
+   * 'Produce'.
+   */
   async request(api, version, body) {
     const request = messageNamed(`${api}Request`);
     const response = messageNamed(`${api}Response`);

@@ -50,7 +50,7 @@ function withLimit(work) {
   return Promise.race([work, late]).finally(() => clearTimeout(timer));
 }
 
-/** Waits until `condition` returns something other than false or undefined. */
+/** Polls `condition` until it returns a value other than `false` or `undefined`. */
 export async function until(what, condition, limit = 30_000) {
   const end = Date.now() + limit;
   for (;;) {
@@ -62,5 +62,5 @@ export async function until(what, condition, limit = 30_000) {
 }
 
 let topics = 0;
-/** A name that is unique across runs, so that a broker can be reused. */
+/** Generates a name that is unique across runs, so that several runs can use the same broker. */
 export const fresh = (what) => `${what}-${process.pid}-${Date.now().toString(36)}-${topics++}`;

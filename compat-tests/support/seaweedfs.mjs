@@ -1,4 +1,6 @@
-/** SeaweedFS as an S3 server that checks signatures, on free ports of the loopback interface, with one bucket. */
+/**
+ * Runs SeaweedFS as an S3 server with one bucket. It listens on free loopback ports and verifies request signatures.
+ */
 import { spawn } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -51,14 +53,14 @@ export async function startSeaweedFs() {
   const server = {
     pid: child.pid,
     endpoint,
-    /** The variables for commands that use AWS's SDK. */
+    /** The environment variables that point the AWS SDK at this server. */
     environment: {
       AWS_ENDPOINT_URL_S3: endpoint,
       AWS_REGION: 'us-east-1',
       AWS_ACCESS_KEY_ID: KEYS.accessKeyId,
       AWS_SECRET_ACCESS_KEY: KEYS.secretAccessKey,
     },
-    /** Samsa's settings for `s3://bucket/PREFIX`. */
+    /** Returns the broker settings that make Samsa use `s3://bucket/PREFIX` as its remote storage. */
     settings: (prefix) => [
       `samsa.remote.storage=s3://bucket/${prefix}`,
       `samsa.remote.storage.s3.endpoint=${server.endpoint}`,

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 
-/** @param name prefix for the errors that the program returns */
+/** @param name the prefix to add to error messages that come from the program */
 export function startService(name, [command, ...args]) {
   const child = spawn(command, args, { stdio: ['pipe', 'pipe', 'pipe'] });
   let errors = '';

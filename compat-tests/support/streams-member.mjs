@@ -3,7 +3,10 @@ import { until } from './scenarios.mjs';
 
 export const NO_TASKS = { activeTasks: [], standbyTasks: [], warmupTasks: [] };
 
-/** A topology that rekeys and counts. Its internal topics follow the Kafka Streams naming scheme. */
+/**
+ * Builds a topology that repartitions records by a new key and counts them. Its internal topics follow the Kafka
+ * Streams naming scheme.
+ */
 export function countingTopology(groupId, source) {
   const repartition = `${groupId}-counts-repartition`;
   const changelog = {

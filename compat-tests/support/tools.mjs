@@ -17,7 +17,7 @@ export const { kafkaRelease } = JSON.parse(readFileSync(join(root, 'package.json
  */
 export const featureRelease = kafkaRelease.replace(/\.\d+$/, '');
 
-/** Runs an installer; its output is shown only when it fails. */
+/** Runs an installation command. Its output is shown only if it fails. */
 export function run(command, args, options = {}) {
   const done = spawnSync(command, args, { cwd: root, encoding: 'utf8', maxBuffer: 1 << 28, ...options });
   if (done.error?.code === 'ENOENT') throw new Error(`${command} is not installed, and this suite needs it`);
@@ -103,7 +103,7 @@ export function javaClassPath() {
   );
 }
 
-/** Kafka's jars, plus the program that runs its log and log cleaner. */
+/** The class path of Kafka's jars and of the test program that drives Kafka's log and log cleaner classes. */
 export function compactionClassPath() {
   return compiledJava('java-compaction', [folder('compaction', 'KafkaLog.java')]);
 }
@@ -116,7 +116,7 @@ export function dataDirectoryClassPath() {
   );
 }
 
-/** Kafka's jars, plus the program that makes the Admin client calls. */
+/** The class path of Kafka's jars and of the test program that makes the Admin client calls. */
 export function adminClassPath() {
   const kinds = ['Topic', 'Config', 'Security', 'Cluster', 'Group', 'Admin'].map((kind) => `${kind}Calls.java`);
   return compiledJava(
@@ -130,7 +130,7 @@ export function quotasClassPath() {
   return compiledJava('java-quotas', [folder('quotas', 'Throttled.java')]);
 }
 
-/** Kafka's jars, plus the clients that write and check a large tiered topic. */
+/** The class path of Kafka's jars and of the test clients that write and verify a large tiered topic. */
 export function tieredStorageClassPath() {
   return compiledJava('java-tiered-storage', [
     folder('java', 'Commands.java'),
@@ -143,7 +143,7 @@ export function localTieredStorageClassPath() {
   return jarsOf('java-local-tiered-storage', folder('tiered-storage', 'pom.xml'));
 }
 
-/** Kafka's jars, plus the benchmark programs. */
+/** The class path of Kafka's jars and of the benchmark programs. */
 export function benchClassPath() {
   return compiledJava(
     'java-bench',
@@ -151,17 +151,17 @@ export function benchClassPath() {
   );
 }
 
-/** Kafka's jars, plus the program that runs its log dumper. */
+/** The class path of Kafka's jars and of the test program that runs Kafka's dump-log tool. */
 export function dumpLogClassPath() {
   return compiledJava('java-dump-log', [folder('dump-log', 'DumpLog.java')]);
 }
 
-/** Kafka's jars, plus the program that runs the command line tools. */
+/** The class path of Kafka's jars and of the test program that runs Kafka's command-line tools. */
 export function toolsClassPath() {
   return compiledJava('java-tools', [folder('tools', 'Tools.java')]);
 }
 
-/** Kafka's jars, plus the group member that reports its events. */
+/** The class path of Kafka's jars and of the test consumer that reports its group membership events. */
 export function groupsClassPath() {
   return compiledJava('java-groups', [folder('groups', 'Member.java')]);
 }
@@ -179,13 +179,13 @@ export function kafkaTestsClassPath() {
   return compiledJava('java-kafka-tests', [folder('share-groups', 'KafkaTests.java')], { libsOf });
 }
 
-/** Kafka's jars, plus the producer that measures partition unavailability. */
+/** The class path of Kafka's jars and of the test producer that measures how long partitions are unavailable. */
 export function clusterClassPath() {
   const sources = ['Copier.java', 'Writer.java'].map((file) => folder('cluster', file));
   return compiledJava('java-cluster', [folder('java', 'Commands.java'), ...sources]);
 }
 
-/** Kafka's jars, plus the clients of the fault suite. */
+/** The class path of Kafka's jars and of the test clients for the fault injection suite. */
 export function faultsClassPath() {
   return compiledJava('java-faults', [folder('java', 'Commands.java'), folder('faults', 'Workload.java')]);
 }
@@ -247,8 +247,8 @@ function compiledJava(kind, sources, { libsOf: pom = folder('java', 'pom.xml') }
 }
 
 /**
- * Returns the class path of the jars that a pom.xml file lists. The file leaves the Apache Kafka version open, and
- * `release` supplies it.
+ * Returns the class path of the jars listed in a pom.xml file. The file does not specify an Apache Kafka version;
+ * `release` is used instead.
  */
 export function jarsOf(kind, pom, release = kafkaRelease) {
   const name = `${kind}-libs-${release}`;

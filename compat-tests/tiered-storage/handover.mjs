@@ -35,7 +35,10 @@ const BATCHES = 20;
 const limitMs = 120_000;
 const NAMES = { samsa: 'Samsa', kafka: 'Apache Kafka' };
 const ON = { 'remote.storage.enable': true };
-/** Configs that Kafka rejects, either when creating a topic or when altering the tiered one. */
+/**
+ * Config combinations that Kafka rejects, either when a topic is created with them or when they are applied to the
+ * existing tiered topic.
+ */
 const WRONG_CONFIGS = [
   { ...ON, 'cleanup.policy': 'compact' },
   { ...ON, 'cleanup.policy': 'compact,delete' },
@@ -55,7 +58,7 @@ const settings = settingsOfBrokers();
 /** What a read_committed consumer must receive from each partition. */
 const committed = [];
 let batchCount = 0;
-/** The transaction that the previous broker left open, with its values. */
+/** The transaction that was left open when the previous broker stopped, and the values written in it. */
 let open;
 let lastResponses;
 
@@ -225,7 +228,8 @@ async function responsesOf(raw, kind) {
   for (const partition of PARTITIONS) {
     for (const [name, mark] of [...Object.entries(MARKS), ...times.map((time) => [time, time])]) {
       const { errorCode, offset, timestamp, leaderEpoch } = await offsetAt(raw, kind, partition, mark);
-      // The latest offset carries the current leader epoch, which changes between runs and is not compared.
+      // The response for the latest offset contains the current leader epoch, which differs between runs and is
+      // therefore not compared.
       offsets[`${partition} ${name}`] = {
         errorCode,
         offset,

@@ -11,7 +11,7 @@ export const MARKS = {
   earliestPending: -6,
 };
 
-/** Resolves with the result for the topic. */
+/** Creates a topic, and resolves with the topic's entry in the CreateTopics response. */
 export async function createTopic(raw, name, configs, numPartitions = 1) {
   const entries = Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) }));
   const topics = [{ name, numPartitions, replicationFactor: 1, configs: entries }];
@@ -22,7 +22,7 @@ export function assertDone({ errorCode, errorMessage }) {
   assert.equal(errorCode, 0, errorMessage ?? undefined);
 }
 
-/** Resolves with the result for the partition. */
+/** Sends a ListOffsets request, and resolves with the partition's entry in the response. */
 export async function listOffset(raw, name, partitionIndex, timestamp) {
   const topics = [{ name, partitions: [{ partitionIndex, timestamp: BigInt(timestamp) }] }];
   const response = await raw.request('ListOffsets', 11, { replicaId: -1, topics, timeoutMs: 30_000 });

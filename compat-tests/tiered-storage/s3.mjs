@@ -37,7 +37,7 @@ const { values: options } = parseArgs({
   strict: false,
 });
 const MB = 1e6;
-/** Must match Archive.java. */
+/** This value must match the record size in Archive.java. */
 const RECORD_BYTES = 10_000;
 const count = (options.megabytes * MB) / RECORD_BYTES;
 const localBytes = (options.megabytes * MB) / 20;
@@ -119,12 +119,12 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
     },
   );
 
-  await step('records are found by timestamp', () =>
+  await step('records can be looked up by timestamp', () =>
     java.ask(`search ${count} ${Math.max(10, Math.floor(options.megabytes / 10))}`),
   );
 
   let speed;
-  await step('every record is read while a producer writes', async () => {
+  await step('a consumer reads back every record while a producer keeps writing', async () => {
     await pinger.ask('ping');
     if (options.apart) {
       for (const each of [s3, java, process]) schedule(each, '--idle', 0);
@@ -173,7 +173,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   });
 
   if (options.short) return;
-  await step('the store contract tests pass against SeaweedFS', () => {
+  await step("the remote store's contract tests pass against SeaweedFS", () => {
     const test = [join(root, 'scripts', 'test.mjs'), 'test/broker/tier/stores.test.ts', '-t', 'S3'];
     return promisify(execFile)(process.execPath, test, {
       cwd: root,
@@ -210,7 +210,10 @@ async function measure(s3, java, pinger, localStart) {
   return speed;
 }
 
-/** With `--idle` a process runs only when the core is otherwise idle; with `--fifo` it never waits for a core. */
+/**
+ * Sets the CPU scheduling policy of a process. With `--idle`, the process runs only when a core is otherwise idle. With
+ * `--fifo`, it never has to wait for a core.
+ */
 function schedule({ pid }, policy, priority) {
   execFileSync('chrt', ['--all-tasks', policy, '--pid', String(priority), String(pid)]);
 }

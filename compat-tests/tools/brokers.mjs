@@ -20,7 +20,7 @@ const kafkaSettlesMs = 350;
 const looksOnly = /describe|--list|get-offsets|api-versions|cluster-id|console-consumer/;
 
 const login = 'org.apache.kafka.common.security';
-/** Everything without an ACL is denied, except for `admin` and the broker itself. */
+/** These settings deny every operation that no ACL allows, except to the user `admin` and the broker itself. */
 const askingSettings = [
   'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'super.users=User:admin;User:ANONYMOUS',

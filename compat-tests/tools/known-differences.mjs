@@ -12,7 +12,7 @@ const notYet = new Set(
   ),
 );
 
-/** Replaces Kafka's message with Samsa's. */
+/** Defines a known difference in wording, by replacing Kafka's message in the expected output with Samsa's. */
 const sentence = (command, kafka, samsa, why) => ({
   command,
   samsa: (block) => block.map((line) => line.replace(kafka, samsa)),

@@ -157,7 +157,7 @@ function decoded(base64) {
   return base64 === '-' ? '' : Buffer.from(base64, 'base64').toString();
 }
 
-/** Splits text into lines, and strips the trailing whitespace that tables have. */
+/** Splits text into non-empty lines, and strips the trailing whitespace with which the tools pad table rows. */
 function lines(text) {
   const all = text.split('\n').map((line) => line.trimEnd());
   return all.filter((line) => line !== '');

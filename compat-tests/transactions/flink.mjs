@@ -39,7 +39,7 @@ try {
   const written = async () => [...(await observer.ends('numbers')).values()].reduce((sum, end) => sum + end, 0);
   const untilWritten = (part) => until(`${part} of the numbers`, async () => (await written()) > part * count, 60_000);
 
-  await step('Flink writes with its exactly-once sink', async () => {
+  await step('Flink writes records using its exactly-once Kafka sink', async () => {
     start();
     await untilWritten(0.15);
   });
@@ -52,7 +52,7 @@ try {
     await broker.restart();
     await untilWritten(0.7);
   });
-  await step('Flink is killed again, and writes the remaining records', async () => {
+  await step('after being killed a second time, Flink resumes and writes the remaining records', async () => {
     await job.kill();
     start();
     const late = sleep(90_000, 'nothing', { ref: false });

@@ -1,7 +1,7 @@
 import { quickJvm } from '../support/jvm.mjs';
 import { folder, goBuild, javaClassPath, pythonWith } from '../support/tools.mjs';
 
-/** The command for each client's program. The broker address is appended. */
+/** The command that starts each client's test program. The broker address is appended as the last argument. */
 export const programs = {
   java: () => ['java', ...quickJvm, '-cp', javaClassPath(), 'Transactions'],
   librdkafka: () => [pythonWith('librdkafka'), folder('librdkafka', 'transactions.py')],

@@ -56,7 +56,7 @@ export const scenarios = {
     await one.ask(`send zombie ${name} zombie 10`);
     await other.ask(`init p ${name}`);
     await transaction(other, name, 'a', 10);
-    // sarama has no name for error 90, PRODUCER_FENCED.
+    // Also match the numeric code, because sarama does not know error 90 by its name, PRODUCER_FENCED.
     await assert.rejects(one.ask('commit zombie'), /fenced|epoch|code = 90/i);
     await assert.rejects(
       one.ask('begin zombie').then(() => one.ask(`send zombie ${name} late 10`)),

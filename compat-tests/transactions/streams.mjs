@@ -50,7 +50,7 @@ const clusterSettings = [
 
 ensureInstalled();
 await ensureBuilt();
-// This module needs the build output, so it is imported dynamically after the build.
+// This module depends on the build output, so it is imported dynamically once the build has finished.
 const { Raw } = await import('../support/raw.mjs');
 const classPath = streamsClassPath();
 let failed = 0;

@@ -89,7 +89,7 @@ export function Users() {
 }
 
 interface PasswordProps {
-  /** Undefined when creating a user. */
+  /** The user whose password is being changed, or undefined when a new user is being created. */
   readonly user: User | undefined;
   readonly users: readonly User[];
   readonly onClose: () => void;
@@ -99,7 +99,7 @@ function Password({ user, users, onClose }: PasswordProps) {
   const [name, setName] = useState(user?.name ?? '');
   const [password, setText] = useState('');
   const save = async (): Promise<void> => {
-    // The API would silently overwrite an existing user's password.
+    // Check for an existing user first, because the API would silently overwrite that user's password.
     if (user === undefined && users.some((each) => each.name === name)) throw new Error(`${name} already exists.`);
     await setPassword(name, password);
     notify(user === undefined ? `Created ${name}` : `Changed the password for ${name}`);

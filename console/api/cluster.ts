@@ -10,7 +10,7 @@ export type LogDir = ClusterNode['logDirs'][number];
 /** The broker that serves this page. */
 export type Broker = FromSchema<typeof broker>;
 export type Listener = Broker['listeners'][number];
-/** Metric history as arrays of equal length, with one entry per interval. */
+/** The history of a broker's metrics, as parallel arrays with one entry per sampling interval. */
 export type History = FromSchema<typeof history>;
 export type Histories = FromSchema<typeof clusterHistory>['brokers'];
 

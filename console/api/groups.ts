@@ -21,13 +21,19 @@ export function describeGroup(name: string, signal?: AbortSignal): Promise<Group
   return get(pathOf(name), { signal });
 }
 
-/** The group's offsets with `timeLagMs`, for which the broker has to read messages. */
+/**
+ * Fetches the group's offsets including `timeLagMs`. The broker has to read messages from the log to compute that
+ * value.
+ */
 export async function describeTimeLags(name: string, signal?: AbortSignal): Promise<readonly GroupOffset[]> {
   const path = pathOf(name);
   return (await get<GroupDetails>(`${path}${path.includes('?') ? '&' : '?'}timeLag=true`, { signal })).offsets;
 }
 
-/** Checks that the group exists first, because the broker would recreate a group that was just deleted. */
+/**
+ * Resets a group's offsets. Checks first that the group still exists, because a reset would recreate a group that has
+ * just been deleted.
+ */
 export async function resetOffsets(name: string, reset: Reset, signal?: AbortSignal): Promise<readonly ResetOffset[]> {
   if (reset.preview !== true) await describeGroup(name, signal);
   const { offsets } = await post<MovedOffsets>(pathOf(name, '/offsets'), reset, { signal });
@@ -38,7 +44,7 @@ export function deleteGroup(name: string): Promise<void> {
   return remove(pathOf(name));
 }
 
-/** The broker rejects longer path segments. */
+/** The maximum length of a URL path segment that the broker accepts. */
 const MAX_SEGMENT_LENGTH = 512;
 
 /**

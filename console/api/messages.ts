@@ -14,7 +14,7 @@ type WithoutJson<T> = T extends { readonly json: unknown }
 type Query = FromSchema<ReturnType<typeof consumeQuery>>;
 type Page = WithoutJson<FromSchema<typeof page>>;
 export type Message = Page['messages'][number];
-/** Text, bytes that are not valid UTF-8, or null. */
+/** A message key or value: either text, raw bytes (if they are not valid UTF-8), or null. */
 export type Data = Message['value'];
 
 /** Formats a message ID as `partition:offset`. */
@@ -40,7 +40,7 @@ export function readMessages(topic: string, request: PageRequest, signal?: Abort
   return get('consume', { query: { topic, decode: true, ...request }, signal });
 }
 
-/** Resolves with undefined if the message does not exist or has been deleted. */
+/** Reads one message. Resolves with undefined if the message does not exist or has been deleted. */
 export async function readMessage(topic: string, id: string, signal: AbortSignal): Promise<Message | undefined> {
   const [partition, offset] = id.split(':').map(Number);
   try {

@@ -2,7 +2,7 @@ import type { FromSchema } from '../../src/services/http/open-api/from-schema.ts
 import type * as schemas from '../../src/services/http/open-api/operations.ts';
 import { get, remove } from './request.ts';
 
-/** The JSON type described by one of the operations schemas. */
+/** The TypeScript type of the JSON that the named schema of the operations API describes. */
 export type Json<Name extends keyof typeof schemas> = FromSchema<(typeof schemas)[Name]>;
 export type Operation = Json<'operation'>;
 export type Move = Json<'moveList'>['moves'][number];

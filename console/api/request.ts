@@ -42,7 +42,7 @@ export function remove(path: string): Promise<void> {
   return send(path, { method: 'DELETE' });
 }
 
-/** Omits parameters that have no value. */
+/** Appends a query string to a path, omitting parameters that have no value. */
 export function withQuery(path: string, query: Parameters): string {
   const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== null && value !== '');
   if (given.length === 0) return path;

@@ -20,7 +20,9 @@ export interface SchemaVersion extends NewSchema {
   readonly version: number;
 }
 
-/** Empty if the registry is disabled or the user is not authorized to read it. */
+/**
+ * Lists the subjects. Resolves with an empty list if the registry is disabled or the user is not authorized to read it.
+ */
 export function listSubjects(signal: AbortSignal): Promise<string[]> {
   return get<string[]>('subjects', { signal }).catch(() => []);
 }
@@ -45,7 +47,7 @@ export function readSchema(subject: string, version: number | undefined, signal?
   return get(path, { query: { deleted: version !== undefined }, signal });
 }
 
-/** The level that applies to the subject, whether it is its own or inherited. */
+/** Reads the compatibility level that applies to the subject, whether it is set on the subject or inherited. */
 export async function readCompatibility(subject: string, signal?: AbortSignal): Promise<string> {
   const options = { query: { defaultToGlobal: true }, signal };
   return (await get<{ compatibilityLevel: string }>(`config/${segmentOf(subject)}`, options)).compatibilityLevel;
@@ -61,12 +63,15 @@ export async function checkSchema(subject: string, schema: NewSchema): Promise<s
   return (await post<{ messages: string[] }>(path, schema)).messages;
 }
 
-/** Resolves with the existing version if the subject already has this schema. */
+/** Registers a schema. If the subject already has this schema, resolves with the existing version. */
 export function registerSchema(subject: string, schema: NewSchema): Promise<Pick<SchemaVersion, 'id' | 'version'>> {
   return post(`subjects/${segmentOf(subject)}/versions`, schema);
 }
 
-/** Browsers resolve `.` and `..` in paths, so these names are qualified with the default context. */
+/**
+ * Encodes a subject as a URL path segment. The subjects `.` and `..` are prefixed with the default context, because
+ * browsers would otherwise treat them as relative path segments.
+ */
 function segmentOf(subject: string): string {
   return encodeURIComponent(subject === '.' || subject === '..' ? `:.:${subject}` : subject);
 }

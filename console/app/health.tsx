@@ -8,8 +8,8 @@ import { type Loaded, useLoaded } from './use-loaded.ts';
 const WATCHED_MS = 1000;
 const IN_BACKGROUND_MS = 3000;
 /**
- * The page polls health less often in a cluster with more replicas than this, because the cost of a health request
- * grows with the replica count.
+ * If the cluster has more replicas than this, the page polls the cluster's health less often, because the cost of a
+ * health request grows with the number of replicas.
  */
 const FEW_REPLICAS = 5000;
 
@@ -39,7 +39,8 @@ export function Alarm() {
   const { data: cluster, failure } = useHealth();
   if (cluster === undefined || failure !== undefined) return null;
   const down = cluster.nodes.filter(({ state }) => state === 'down').map(({ id }) => id);
-  // The banner names the nodes that are down, so it skips their finding in favour of its worst consequence.
+  // The banner already lists the nodes that are down, so instead of repeating that finding, show the most serious
+  // problem that results from it.
   const problem = cluster.findings.find(
     ({ status, cause, isConsequence }) => status === 'problem' && (cause !== 'brokers-down' || isConsequence),
   );

@@ -25,7 +25,7 @@ function rowLinks(): HTMLElement[] {
   return [...document.querySelectorAll<HTMLElement>('main .row-link')];
 }
 
-/** Focuses the next or previous row. Returns false if there is none. */
+/** Moves the focus to the next or previous table row. Returns false if there is no such row. */
 function goToRow(focused: Element, step: 1 | -1): boolean {
   const links = rowLinks();
   const selected = document.querySelector('main tr.selected');

@@ -1,6 +1,6 @@
 import { ActionIcon, Button, createTheme, Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
 
-/** Colours and sizes are in tokens.css. */
+/** The theme for the UI components. Colours and sizes are defined in tokens.css. */
 export const theme = createTheme({
   primaryColor: 'teal',
   fontFamily: 'var(--sans)',
@@ -12,7 +12,7 @@ export const theme = createTheme({
     TextInput: TextInput.extend({ defaultProps: { size: 'sm', autoComplete: 'off', spellCheck: false } }),
     Textarea: Textarea.extend({ defaultProps: { size: 'sm', autoComplete: 'off', spellCheck: false } }),
     NativeSelect: NativeSelect.extend({ defaultProps: { size: 'sm' } }),
-    // Scroll locking needs a style element, which the Content-Security-Policy does not allow.
+    // Disable scroll locking, because it injects a `<style>` element, which the Content-Security-Policy does not allow.
     Modal: Modal.extend({
       defaultProps: {
         lockScroll: false,

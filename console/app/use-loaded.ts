@@ -2,7 +2,7 @@
 import { useCallback, useLayoutEffect, useRef, useState } from 'react';
 
 export interface Loaded<Data> {
-  /** The latest data. It is retained during a reload and after a failed one. */
+  /** The most recently loaded data. It stays available while a reload is in progress, and if a reload fails. */
   readonly data: Data | undefined;
   readonly failure: Error | undefined;
   readonly reload: () => void;

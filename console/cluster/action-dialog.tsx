@@ -9,7 +9,7 @@ import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Form } from '../parts/form.tsx';
 import type { Action, Preview, Values } from './actions.ts';
 
-/** Longer previews are truncated. */
+/** The maximum number of lines shown in a preview. Longer previews are truncated. */
 const MAX_LINES = 50;
 
 interface MoveRow {

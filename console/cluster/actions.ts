@@ -1,4 +1,7 @@
-/** The actions on the Operations tab: their fields, requests and preview texts. */
+/**
+ * Defines the actions on the Operations tab: the input fields of each action, the request that it sends, and the text
+ * of its preview.
+ */
 import { partitionName } from '../../protocol/topic-partition.ts';
 import type { Json } from '../api/operations.ts';
 import { patch, post, put } from '../api/request.ts';
@@ -36,7 +39,9 @@ export interface Action {
   readonly confirm: (values: Values) => Promise<unknown>;
 }
 
-/** Defines an action whose preview and execution use the same request. */
+/**
+ * Defines an action that sends the same request for previewing and for executing, with only the `preview` flag changed.
+ */
 function action<Result>(
   look: Omit<Action, 'preview' | 'confirm'>,
   send: (values: Values, preview: boolean) => Promise<Result>,

@@ -21,7 +21,10 @@ const PLOTS: readonly (PlotLook & { readonly figure: Figure })[] = [
   { figure: 'residentBytes', title: 'Memory', format: bytes, summary: 'sum', isBytes: true },
 ];
 
-/** Adds the samples that this tab has seen before. They are in session storage, so that they survive a reload. */
+/**
+ * Loads the brokers' metric histories, and merges in the samples that this browser tab received earlier. Those are kept
+ * in session storage, so that they survive a page reload.
+ */
 async function loadHistories({ clusterId, nodes }: Cluster, signal: AbortSignal): Promise<Histories> {
   const fresh = await brokerHistories(signal);
   const key = `histories ${clusterId}`;
@@ -31,7 +34,7 @@ async function loadHistories({ clusterId, nodes }: Cluster, signal: AbortSignal)
     all = withKept(JSON.parse(sessionStorage.getItem(key) ?? '[]'), fresh, brokers);
     sessionStorage.setItem(key, JSON.stringify(all));
   } catch {
-    // The storage is disabled or full. The live brokers can still be shown.
+    // Session storage is disabled or full. The data from the running brokers can still be shown.
   }
   return all;
 }

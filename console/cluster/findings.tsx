@@ -22,7 +22,10 @@ interface FindingsProps {
   readonly onChanged: () => void;
 }
 
-/** Root causes and their remedies, each followed by its consequences. Passing checks share one line. */
+/**
+ * Lists each root cause with its remedy, followed by the problems that it causes. All checks that passed are summarized
+ * on one line.
+ */
 export function Findings({ cluster: { findings, nodes }, onChanged }: FindingsProps) {
   const [failure, setFailure] = useState<Error>();
   const failing = findings.filter(({ status }) => status !== 'ok');

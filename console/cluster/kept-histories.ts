@@ -3,8 +3,9 @@ import type { Histories, History } from '../api/cluster.ts';
 import { type Figure, HOUR_S } from './timeline.ts';
 
 /**
- * Adds the samples that only `before` has, up to an hour old.
- * @param brokers all brokers of the cluster; `now` lacks those that are down
+ * Merges two sets of histories: returns `now` plus the samples that appear only in `before` and are at most an hour
+ * old.
+ * @param brokers the IDs of all brokers in the cluster, including those that are down and therefore missing from `now`
  */
 export function withKept(before: Histories, now: Histories, brokers: readonly number[]): Histories {
   const oldest = Math.max(...now.flatMap(({ history }) => history?.seconds.slice(-1) ?? [])) - HOUR_S;

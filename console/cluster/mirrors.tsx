@@ -5,7 +5,7 @@ import { type Column, DataTable } from '../parts/data-table.tsx';
 
 const EVERY_MS = 5000;
 
-/** The topics of each mirror. Renders nothing in a cluster without mirrors. */
+/** Shows the topics of each mirror. Renders nothing if the cluster has no mirrors. */
 export function Mirrors() {
   const { data = [] } = useLoaded('mirrors', listMirrors, EVERY_MS);
   return data.map(({ name, source, state, topics, waitingFor, problems, notes }) => (

@@ -25,7 +25,7 @@ export interface PlotLook {
 
 interface PlotProps {
   readonly look: PlotLook;
-  /** Broker IDs. They must not change while the plot is mounted. */
+  /** The IDs of the brokers to plot. The list must not change while the component is mounted. */
   readonly brokers: readonly number[];
   readonly seconds: readonly number[];
   /** The values to plot, as one array per broker. */

@@ -1,4 +1,7 @@
-/** Aligns broker histories on one time axis, since brokers do not sample at the same instants. */
+/**
+ * Aligns the brokers' metric histories on a common time axis, because brokers do not take their samples at the same
+ * moments.
+ */
 import type { History } from '../api/cluster.ts';
 
 export type Figure = Exclude<keyof History, 'intervalMs' | 'seconds'>;

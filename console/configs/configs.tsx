@@ -1,4 +1,4 @@
-/** Views and edits topic, broker and cluster-wide default configs. */
+/** Components for viewing and editing topic configs, broker configs and the cluster-wide broker defaults. */
 import { Switch } from '@mantine/core';
 import { type ReactNode, useState } from 'react';
 import { type Config, listConfigs } from '../api/configs.ts';
@@ -18,14 +18,14 @@ const SOURCES: Readonly<Record<Config['source'], string>> = {
   file: 'static config',
   default: 'default',
 };
-/** The most commonly changed configs. */
+/** Matches the names of the configs that users change most often. */
 const COMMON =
   /^(log\.)?(retention\.(ms|bytes)|cleanup\.policy)$|^min\.insync\.replicas$|^(max\.message|message\.max)\.bytes$/;
 
 interface ConfigsProps {
   /** The API path of the topic or broker. */
   readonly owner: string;
-  /** Display name: `orders`, `broker 1`. */
+  /** The display name of the topic or broker, such as `orders` or `broker 1`. */
   readonly name: string;
   /** Content to render before the filter field. */
   readonly children?: ReactNode;

@@ -24,13 +24,16 @@ interface EditConfigProps {
   readonly onDone: () => void;
 }
 
-/** A value can be saved only after the broker has validated it and the preview is shown. */
+/**
+ * A dialog for editing a config. The new value can be saved only after the broker has validated it and a preview of the
+ * change is shown.
+ */
 export function EditConfig({ owner, name, config, onClose, onDone }: EditConfigProps) {
   const first = withUnit(config.value ?? '', config.unit);
   /** The new value, or null to remove the override. */
   const [value, setValue] = useState<string | null>(first);
   const [settled] = useDebouncedValue(value, TYPING_MS);
-  // Previews are cached under this key, so it must not contain a password.
+  // The cache key for the preview. It must not contain a password, so only the length of a secret value is included.
   const key = `preview ${owner} ${config.name} ${config.value} ${config.isSecret ? settled?.length : JSON.stringify(settled)}`;
   const preview = useLoaded(key, async (signal) =>
     settled === first ? [] : changeConfigs(owner, { configs: { [config.name]: settled }, preview: true }, signal),

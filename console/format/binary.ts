@@ -13,7 +13,7 @@ export function isBinary(data: Data): boolean {
   return typeof data === 'string' ? CONTROL.test(data) : data !== null;
 }
 
-/** Whether most entries in a key or value column are binary. */
+/** Whether most entries in a table column of message keys or values are binary data. */
 export function areBinary(column: readonly Data[]): boolean {
   const given = column.filter((data) => data !== null && data !== '');
   return given.filter(isBinary).length > given.length / 2;

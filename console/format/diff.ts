@@ -6,7 +6,10 @@ export interface DiffLine {
   readonly text: string;
 }
 
-/** The time and memory limit. Beyond it, the lines between the first and last change are shown as replaced. */
+/**
+ * The maximum size of the table used to compute a diff, which bounds its time and memory. For larger inputs, all lines
+ * between the first and the last change are shown as replaced.
+ */
 const MAX_CELLS = 4_000_000;
 
 export function diffLines(before: string, after: string): DiffLine[] {
@@ -35,7 +38,7 @@ function diffChanged(a: readonly string[], b: readonly string[]): DiffLine[] {
   return [...lines, ...linesOf('removed', a.slice(i)), ...linesOf('added', b.slice(j))];
 }
 
-/** Returns the length of the longest common subsequence of `a` from `i` on and `b` from `j` on. */
+/** Returns a function that gives the length of the longest common subsequence of `a.slice(i)` and `b.slice(j)`. */
 function commonLengths(a: readonly string[], b: readonly string[]): (i: number, j: number) => number {
   const width = b.length + 1;
   const table = new Uint16Array((a.length + 1) * width);

@@ -2,7 +2,7 @@
 import type { Data, Message } from '../api/messages.ts';
 import { isoTime } from './times.ts';
 
-/** One line per message, in the API's format. */
+/** Formats messages as JSON Lines: one line per message, in the format used by the HTTP API. */
 export function jsonLines(messages: readonly Message[]): string {
   return messages.map((message) => `${JSON.stringify(message)}\n`).join('');
 }

@@ -23,7 +23,10 @@ export function isJsonDocument(text: string): boolean {
   }
 }
 
-/** @param json must satisfy `isJsonDocument` */
+/**
+ * Indents a JSON document and splits it into tokens.
+ * @param json text for which `isJsonDocument` returns true
+ */
 export function indented(json: string): Token[] {
   const tokens: Token[] = [];
   let plain = '';

@@ -1,4 +1,4 @@
-/** The schema registry's names and messages, in readable form. */
+/** Helpers that present the schema registry's compatibility levels, schemas and error messages in readable form. */
 import type { Reference } from '../api/schemas.ts';
 import { indented, isJsonDocument } from './json-text.ts';
 
@@ -19,7 +19,10 @@ export const LEVELS: Readonly<Record<string, string>> = {
   NONE: 'New versions are not checked, so a producer can write data that consumers cannot read.',
 };
 
-/** Indents Avro and JSON Schema, which the registry stores on one line. */
+/**
+ * Formats a schema for display. Avro and JSON Schema definitions are indented, because the registry stores them as a
+ * single line.
+ */
 export function schemaText(schema: string): string {
   if (!isJsonDocument(schema)) return schema.trimEnd();
   return indented(schema)
@@ -32,7 +35,10 @@ export function topicOf(subject: string): string | undefined {
   return /^(.+)-(?:key|value)$/.exec(subject)?.[1];
 }
 
-/** Extracts the reasons from the messages of a compatibility check, which are in Confluent's format. */
+/**
+ * Extracts the reasons why a schema is incompatible from the messages that a compatibility check returns in Confluent's
+ * format.
+ */
 export function reasonsOf(messages: readonly string[]): string[] {
   const version = messages.flatMap((message) => /^\{oldSchemaVersion: (\d+)\}$/.exec(message)?.[1] ?? [])[0];
   return messages

@@ -37,7 +37,10 @@ export function kindOfDay(ms: number, nowMs: number): DayKind {
   return time.getFullYear() === now.getFullYear() ? 'this-year' : 'other-year';
 }
 
-/** `2026-12-24T14:03:07.250Z`, or the raw number if it is not a valid date. */
+/**
+ * Formats a timestamp as an ISO date such as `2026-12-24T14:03:07.250Z`, or as the raw number if it is not a valid
+ * date.
+ */
 export function isoTime(ms: number): string {
   return hasDate(ms) ? new Date(ms).toISOString() : String(ms);
 }

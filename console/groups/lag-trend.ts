@@ -1,4 +1,4 @@
-/** Describes how a group's lag develops. */
+/** Describes how a group's lag is changing over time. */
 import { counted } from '../format/numbers.ts';
 
 export interface LagSample {
@@ -10,7 +10,7 @@ export type Trend = 'growing' | 'shrinking' | 'steady';
 
 const KEPT_MS = 300_000;
 const TREND_MS = 30_000;
-/** Two intervals of a consumer's default auto-commit. */
+/** The minimum period over which a trend is computed: twice a consumer's default auto-commit interval. */
 const MIN_TREND_MS = 10_000;
 const MIN_SAMPLES = 4;
 
@@ -19,8 +19,9 @@ export function withSample(samples: readonly LagSample[], sample: LagSample): La
 }
 
 /**
- * Undefined until there are enough samples. Lag rises between commits and drops at each one, so this compares the lowest
- * values of the two halves of the period, and ignores a change that is small compared to those swings.
+ * Computes the trend of a group's lag, or returns undefined if there are not enough samples yet. Lag rises between
+ * commits and drops at each commit. To see past this sawtooth pattern, the function compares the minimum lag in the
+ * first and second half of the period, and ignores a difference that is small relative to the fluctuations.
  */
 export function trendOf(samples: readonly LagSample[]): Trend | undefined {
   const endMs = samples.at(-1)?.atMs ?? 0;
@@ -39,21 +40,24 @@ export interface TimeLag {
   readonly isExact: boolean;
 }
 
-/** The time lag of the partition that is furthest behind. Undefined if no lagging partition has a known one. */
+/**
+ * Returns the time lag of the partition that is furthest behind, or undefined if the time lag is unknown for every
+ * lagging partition.
+ */
 export function timeLagOf(offsets: readonly { readonly timeLagMs?: number | null | undefined }[]): TimeLag | undefined {
   const known = offsets.flatMap(({ timeLagMs }) => timeLagMs ?? []);
   const [ms, isExact] = [known.reduce((max, each) => Math.max(max, each), 0), known.length === offsets.length];
   return ms === 0 && !isExact ? undefined : { ms, isExact };
 }
 
-/** `4 minutes behind, growing`, or as much of it as is known. */
+/** Describes a group's lag in words, such as `4 minutes behind, growing`. Parts that are unknown are left out. */
 export function lagSentence(lag: number | null, time: TimeLag | undefined, trend: Trend | undefined): string {
   if (lag !== null && lag <= 0) return 'caught up';
   const behind = time === undefined ? [] : [`${time.isExact ? '' : 'at least '}${age(time.ms)} behind`];
   return [...behind, ...(trend === undefined ? [] : [trend])].join(', ');
 }
 
-/** A duration in its largest unit that has a value of at least 2: `90 seconds`, `4 minutes`. */
+/** Formats a duration using the largest unit in which its value is at least 2, such as `90 seconds` or `4 minutes`. */
 export function age(ms: number): string {
   const units = Object.entries({ day: 86_400_000, hour: 3_600_000, minute: 60_000 });
   const [unit, unitMs] = units.find(([, each]) => ms >= 2 * each) ?? ['second', 1000];

@@ -1,10 +1,16 @@
-/** Consumer lag as a trend and in time. Brokers keep no lag history, so the trend covers the time that the page is open. */
+/**
+ * Shows whether consumer lag is growing or shrinking, and how far behind a group is in time. Brokers keep no lag
+ * history, so the trend covers only the period since the page was opened.
+ */
 import { describeTimeLags, type Group, listGroups } from '../api/groups.ts';
 import { type Loaded, useLoaded } from '../app/use-loaded.ts';
 import { type LagSample, lagSentence, type TimeLag, timeLagOf, trendOf, withSample } from './lag-trend.ts';
 
 const LIST_REFRESH_MS = 3000;
-/** Longer, because the broker reads a message from each lagging partition. */
+/**
+ * The refresh interval for time lags. It is longer than the usual interval, because the broker has to read a message
+ * from each lagging partition.
+ */
 export const TIME_REFRESH_MS = 10_000;
 const MAX_TIMED_GROUPS = 20;
 
@@ -12,7 +18,7 @@ const samples = new Map<string, readonly LagSample[]>();
 
 /**
  * Records a group's current lag, and returns its recent samples.
- * @param topic set if the lag is that of one topic
+ * @param topic the topic name, if `lag` is the group's lag on a single topic rather than its total lag
  */
 export function sampleLag(group: string, lag: number | null, topic = ''): readonly LagSample[] {
   const key = `${topic} ${group}`;
@@ -26,7 +32,10 @@ export interface LaggingGroup extends Group {
   readonly time: TimeLag | undefined;
 }
 
-/** The groups with their lag samples. Those with the most lag also get their time lag. */
+/**
+ * Loads the groups together with their recent lag samples. For the groups with the highest lag, the time lag is loaded
+ * as well.
+ */
 export function useGroups(topic?: string): Loaded<readonly LaggingGroup[]> {
   const load = async (signal: AbortSignal) =>
     (await listGroups(signal, topic)).map((each) => ({ ...each, samples: sampleLag(each.group, each.lag, topic) }));
@@ -35,7 +44,7 @@ export function useGroups(topic?: string): Loaded<readonly LaggingGroup[]> {
   const loadTimes = async (signal: AbortSignal) => {
     const times = new Map<string, TimeLag | undefined>();
     for (const { group } of lagging.slice(0, MAX_TIMED_GROUPS)) {
-      // The group may have been deleted. Its row then shows no time.
+      // The request fails if the group has just been deleted. In that case, the group's row shows no time lag.
       const offsets = await describeTimeLags(group, signal).catch(() => undefined);
       times.set(group, offsets && timeLagOf(offsets.filter((each) => topic === undefined || each.topic === topic)));
     }
@@ -63,7 +72,7 @@ function Sparkline({ samples: recent }: { readonly samples: readonly LagSample[]
   const points = recent.map(
     ({ atMs, lag }) => `${(100 * (atMs - startMs)) / (endMs - startMs || 1)},${100 - (100 * lag) / highest}`,
   );
-  // A single sample is drawn as a level line.
+  // Extend the line to the right edge, so that even a single sample is drawn as a horizontal line.
   const line = [...points, ...points.slice(-1).map((last) => last.replace(/^[^,]+/, '100'))].join(' ');
   return (
     <svg className="sparkline" viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">

@@ -1,4 +1,4 @@
-/** The look of operations that can lose data or cannot be undone. */
+/** Components that give a distinct appearance to operations that can lose data or cannot be undone. */
 import { Button, type ButtonProps, TextInput } from '@mantine/core';
 import type { ReactNode } from 'react';
 import { warningIcon } from '../app/icons.tsx';
@@ -13,7 +13,7 @@ export function OpenButton({ isDangerous, ...props }: OpenButtonProps) {
   return <Button variant="default" className={isDangerous ? 'is-dangerous' : ''} {...props} />;
 }
 
-/** Describes what an operation destroys. */
+/** A warning box that tells the user what an operation will destroy. */
 export function Danger({ children }: { readonly children: ReactNode }) {
   return (
     <div className="danger">

@@ -53,7 +53,7 @@ export function DataTable<Row>({ label, columns, rows, keyOf, empty }: DataTable
                     onClick={() =>
                       setOrder(({ title, isDescending }) => ({
                         title: column.title,
-                        // Numeric columns sort in descending order first.
+                        // The first click on a numeric column sorts it in descending order.
                         isDescending: title === column.title ? !isDescending : column.isNumber === true,
                       }))
                     }

@@ -4,7 +4,9 @@ import { counted } from '../format/numbers.ts';
 
 const REFRESH_MS = 3000;
 
-/** Loads the set of unhealthy topics, for use by lists whose own data contains only topic names. */
+/**
+ * Loads the unhealthy topics, so that lists that know only topic names can still show a health badge for each topic.
+ */
 export function useUnhealthyTopics(): UnhealthyTopics | undefined {
   return useLoaded('sick topics', listUnhealthyTopics, REFRESH_MS).data;
 }

@@ -9,9 +9,9 @@ import { Form } from '../parts/form.tsx';
 import { SchemaDiff } from './schema-text.tsx';
 
 interface RegisterSchemaProps {
-  /** Suggested for a new subject. */
+  /** The name to suggest when a new subject is being created. */
   readonly subject?: string;
-  /** The version to start from. If set, the subject cannot be changed. */
+  /** The existing version that the form is prefilled with. If this is set, the user cannot change the subject. */
   readonly latest?: SchemaVersion;
   readonly onClose: () => void;
 }
@@ -24,7 +24,7 @@ export function RegisterSchema({ subject = '', latest, onClose }: RegisterSchema
     references: formatReferences(latest?.references),
   });
   const [checked, setChecked] = useState<{ readonly of: typeof draft; readonly reasons: readonly string[] }>();
-  // A check is valid only for the input that it was made with.
+  // Ignore the result of the compatibility check if the input has been edited since the check ran.
   const reasons = checked?.of === draft ? checked.reasons : undefined;
   const isAccepted = reasons?.length === 0;
   const submit = async (): Promise<void> => {

@@ -15,7 +15,7 @@ import { Filter, useFilter } from '../parts/filter.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { RegisterSchema } from './register-schema.tsx';
 
-/** Long, because the response includes the text of every schema. */
+/** The refresh interval is long, because each response includes the full text of every schema. */
 const REFRESH_MS = 15_000;
 
 export function SchemasPage() {

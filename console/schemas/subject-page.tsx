@@ -80,7 +80,10 @@ export function SubjectPage({ name }: { readonly name: string }) {
   );
 }
 
-/** Shows the version in the URL's `version`, or its differences from the version in `compare`. */
+/**
+ * Shows the schema version selected by the URL's `version` parameter. If the URL also has a `compare` parameter, shows
+ * a diff against that version instead.
+ */
 function Versions({ subject, versions }: { readonly subject: string; readonly versions: readonly number[] }) {
   const { query } = usePlace();
   const version = Number(query.get('version')) || versions.at(-1)!;
@@ -89,7 +92,8 @@ function Versions({ subject, versions }: { readonly subject: string; readonly ve
     Promise.all([readSchema(subject, version, signal), other ? readSchema(subject, other, signal) : undefined]),
   );
   const [shown, base] = data ?? [];
-  // A message can link to a soft-deleted version, which is not listed.
+  // Include the selected versions even if the registry does not list them, because a message can link to a soft-deleted
+  // version.
   const all = [...new Set([...versions, version, other ?? version])].sort((a, b) => b - a);
   const option = (each: number) => ({
     value: String(each),

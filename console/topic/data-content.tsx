@@ -8,7 +8,7 @@ import { CopyButton } from '../parts/copy-button.tsx';
 import { VisibleText } from '../parts/visible-text.tsx';
 import { Schema } from './schema.tsx';
 
-/** Larger JSON documents are not syntax-highlighted. */
+/** JSON documents with more characters than this are shown without syntax highlighting. */
 const MAX_COLOURED_CHARACTERS = 50_000;
 /** Text is split into blocks, so that the browser lays out only the visible ones. */
 const BLOCK_CHARACTERS = 10_000;

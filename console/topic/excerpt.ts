@@ -1,4 +1,4 @@
-/** A one-line excerpt of a long text, around the search match. */
+/** Extracts a one-line excerpt of a long text, showing the part that matches the search. */
 import { parseTerms } from '../../src/services/http/search/terms.ts';
 
 const LENGTH = 300;

@@ -9,7 +9,7 @@ import { formatOffsets, type Offsets, parseOffsets } from '../format/offsets.ts'
 const FLUSH_MS = 200;
 
 export interface Arrived {
-  /** Newest first. */
+  /** The messages that arrived, newest first. */
   readonly messages: readonly Message[];
   /**
    * If messages were dropped because too many arrived, these are the offsets just after the dropped messages. Otherwise
@@ -31,7 +31,7 @@ export interface LiveTailOptions {
 export function followTopic({ topic, from, max, onArrived, onFailure }: LiveTailOptions): () => void {
   const query = { offset: formatOffsets(from), partition: [...from.keys()].join(','), decode: true };
   const source = new EventSource(withQuery(`${pathOf(topic)}/stream`, query));
-  // Parsed lazily, because most messages on a busy topic are never shown.
+  // Events are kept unparsed until they are displayed, because most messages on a busy topic are never shown.
   let waiting: MessageEvent<string>[] = [];
   let skippedTo: Offsets | undefined;
   const timer = setInterval(() => {

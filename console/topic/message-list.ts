@@ -5,7 +5,7 @@ import { firstOffset, formatOffsets, type Offsets, parseOffsets } from '../forma
 import { type Arrived, followTopic } from './live-tail.ts';
 
 const PAGE = 50;
-/** Limits on the messages retained during a live tail. */
+/** The maximum number and total size of the messages that the list keeps during a live tail. */
 const MAX_LIVE_MESSAGES = 500;
 const MAX_LIVE_CHARACTERS = 20_000_000;
 
@@ -102,7 +102,7 @@ export class MessageList {
     }
   }
 
-  /** Stops the search and keeps its results. */
+  /** Stops the search, but keeps the matches found so far. */
   pause(): void {
     this.#reading.abort();
     this.#set({ isLoading: false, more: true });

@@ -7,7 +7,7 @@ import { SchemaText } from '../schemas/schema-text.tsx';
 
 interface SchemaProps {
   readonly subject: string;
-  /** Defaults to the latest version. */
+  /** The schema version to show. Defaults to the latest version. */
   readonly version?: number | undefined;
 }
 

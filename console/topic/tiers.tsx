@@ -1,4 +1,4 @@
-/** The local and remote storage of a tiered topic. */
+/** Shows how much of a tiered topic's data is in local storage and how much is in remote storage. */
 import type { Partition, TopicDetails } from '../api/topics.ts';
 import { bytes, count } from '../format/numbers.ts';
 import type { Column } from '../parts/data-table.tsx';

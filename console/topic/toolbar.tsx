@@ -103,7 +103,7 @@ export function Toolbar({ choice, choose, partitions, isLive, onLive }: ToolbarP
 
 interface TimeInputProps {
   readonly label: string;
-  /** An ISO date, or empty. */
+  /** The time as an ISO date string, or an empty string if no time is set. */
   readonly time: string;
   readonly onChange: (time: string) => void;
 }
@@ -154,7 +154,7 @@ function DeferredInput({ label, type, hint, value, onChange }: DeferredInputProp
         const input = event.currentTarget;
         setDraft(input.value);
         setIsWrong(false);
-        // Apply immediately when the browser's clear button empties the field.
+        // Apply the value immediately when the user empties the search field with its clear button.
         if (isSearch && input.value === '') apply(input);
       }}
       onBlur={(event) => apply(event.currentTarget)}

@@ -45,7 +45,7 @@ export function useView({ from, partition, offset, time, until, search }: Choice
   }, [from, partition, offset, time, until, search]);
 }
 
-/** Returns undefined if the text is not a valid date. */
+/** Converts a date string to ISO format. Returns undefined if the string is not a valid date. */
 export function isoOf(time: string): string | undefined {
   const date = new Date(time);
   return Number.isNaN(date.getTime()) ? undefined : date.toISOString();

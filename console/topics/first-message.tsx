@@ -20,7 +20,7 @@ export function FirstMessage() {
     await produce(topic, { key: null, value, headers: [] });
     go(['topics', topic]);
   };
-  // Wait for the response, to avoid a layout shift.
+  // Render nothing until the broker has responded, to avoid a layout shift.
   if (broker === undefined && failure === undefined) return null;
   // A user who cannot describe the broker may not be able to see all topics either.
   const isLimited = failure instanceof ApiError && failure.status === 403;

@@ -30,7 +30,7 @@ function ratesSince(
   return new Map(
     topics.flatMap((topic) => {
       const earlier = written.get(topic.name);
-      // The count resets when a topic is deleted and recreated.
+      // Skip a topic whose message count went down, which happens when the topic is deleted and recreated.
       if (typeof earlier !== 'number' || topic.written === null || topic.written < earlier) return [];
       return [[topic.name, (topic.written - earlier) / ((now - then) / 1000)]];
     }),

@@ -78,7 +78,7 @@ export class BatchView {
     return readInt8(this.buffer, this.start + MAGIC);
   }
 
-  /** Reading the base offset of a compressed legacy message requires decompression. */
+  /** The offset of the first record. For a compressed legacy message, reading it requires decompressing the message. */
   get baseOffset(): number {
     if (this.magic >= 2 || this.compression === 'none') return readInt64(this.buffer, this.start);
     return this.legacyMessages()[0]!.offset;
@@ -162,7 +162,7 @@ export class BatchView {
       : readInt8(this.buffer, this.start + LEGACY_ATTRIBUTES);
   }
 
-  /** Throws `UNSUPPORTED_COMPRESSION_TYPE` for an unknown codec. */
+  /** The batch's compression codec. Throws `UNSUPPORTED_COMPRESSION_TYPE` if the codec is unknown. */
   get compression(): CompressionType {
     return compressionType(this.attributes & COMPRESSION_MASK);
   }
@@ -183,7 +183,7 @@ export class BatchView {
     return this.magic >= 2 && (this.attributes & DELETE_HORIZON_FLAG) !== 0 ? this.baseTimestamp : null;
   }
 
-  /** The stored checksum, unsigned. */
+  /** The checksum stored in the batch header, as an unsigned integer. */
   get checksum(): number {
     return readUint32(this.buffer, this.start + (this.magic >= 2 ? CRC : LEGACY_CRC));
   }
@@ -233,7 +233,10 @@ export class BatchView {
     writeInt32(this.buffer, this.#computeChecksum(), this.start + CRC);
   }
 
-  /** @internal The messages inside a compressed legacy message, or the message itself. Decoded once. */
+  /**
+   * @internal Returns the inner messages of a compressed legacy message, or the message itself if it is uncompressed.
+   * The result is cached.
+   */
   legacyMessages(maxDecompressedBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): readonly LegacyMessage[] {
     this.#legacyMessages ??= readLegacyMessages(this.bytes(), maxDecompressedBytes);
     return this.#legacyMessages;

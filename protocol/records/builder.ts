@@ -36,7 +36,7 @@ export interface BatchOptions {
   readonly level?: number;
   /** With LogAppendTime, `maxTimestamp` is the timestamp of every record. */
   readonly timestampType?: TimestampType;
-  /** Defaults to the largest record timestamp. */
+  /** The batch's maximum timestamp. Defaults to the largest timestamp among its records. */
   readonly maxTimestamp?: number | bigint;
   readonly producerId?: number;
   readonly producerEpoch?: number;
@@ -109,7 +109,10 @@ interface WrittenRecords {
   readonly maxTimestamp: number | bigint;
 }
 
-/** @param base the base timestamp, or null to use the first record's */
+/**
+ * Encodes the records of a batch.
+ * @param base the batch's base timestamp, or null to use the timestamp of the first record
+ */
 function writeRecords(newRecords: Iterable<NewRecord>, base: number | null): WrittenRecords {
   const writer = new Writer(1024);
   let baseTimestamp: number | bigint | null = base;

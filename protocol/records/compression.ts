@@ -20,7 +20,10 @@ export function compressionCode(type: CompressionType): number {
   return TYPE_BY_CODE.indexOf(type);
 }
 
-/** The codec for an ID in the batch attributes. Throws `UNSUPPORTED_COMPRESSION_TYPE`. */
+/**
+ * Returns the compression codec for an ID from the batch attributes. Throws `UNSUPPORTED_COMPRESSION_TYPE` if the ID is
+ * unknown.
+ */
 export function compressionType(code: number): CompressionType {
   const type = TYPE_BY_CODE[code];
   if (type === undefined) {
@@ -30,16 +33,22 @@ export function compressionType(code: number): CompressionType {
 }
 
 export interface CompressOptions {
-  /** −1 to 9 for gzip, up to 22 for zstd; ignored by lz4 and snappy. Defaults to the codec's default level. */
+  /**
+   * The compression level: −1 to 9 for gzip, and up to 22 for zstd. It is ignored for lz4 and snappy. Defaults to the
+   * codec's default level.
+   */
   readonly level?: number;
-  /** The batch's magic. For magic 0, lz4 frames get the same incorrect header checksum that Kafka writes. */
+  /**
+   * The batch's format version (magic). For magic 0, lz4 frames are written with the same incorrect header checksum
+   * that Kafka writes.
+   */
   readonly magic?: number;
 }
 
 export interface DecompressOptions {
   /** The maximum size of the result. Default: `DEFAULT_MAX_DECOMPRESSED_BYTES`. */
   readonly maxBytes?: number;
-  /** The batch's magic. With magic 0, the header checksum of lz4 frames is ignored. */
+  /** The batch's format version (magic). For magic 0, the header checksum of lz4 frames is not verified. */
   readonly magic?: number;
   /** Allocates the output buffer, for codecs that support it (lz4). Defaults to a fresh allocation. */
   readonly allocate?: ((bytes: number) => Buffer) | undefined;
@@ -67,8 +76,8 @@ export function compress(type: CompressionType, data: Buffer, options: CompressO
 }
 
 /**
- * Decompresses a batch's records. Throws `INVALID_RECORD` for invalid bytes, and a `DecompressedTooLargeError` before
- * more than `maxBytes` are allocated.
+ * Decompresses a batch's records. Throws `INVALID_RECORD` if the data is malformed. Throws `DecompressedTooLargeError`
+ * rather than allocating more than `maxBytes`.
  */
 export function decompress(type: CompressionType, data: Buffer, options: DecompressOptions = {}): Buffer {
   const { maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES } = options;

@@ -39,8 +39,8 @@ const KEY_BYTES = 4;
 const MARKER_VERSION = 0;
 
 /**
- * The type of a control record, or `unknown` for types added in later Kafka versions, which readers skip. Throws
- * `INVALID_RECORD`.
+ * Returns the type of a control record. Types added in later Kafka versions are returned as `unknown`, and readers skip
+ * them. Throws `INVALID_RECORD` if the record's key is malformed.
  */
 export function controlType(record: Record): ControlType | 'unknown' {
   const { key } = record;
@@ -65,7 +65,7 @@ export interface EndTxnMarker {
   readonly coordinatorEpoch: number;
 }
 
-/** Decodes an abort or commit marker. Throws `INVALID_RECORD`. */
+/** Decodes an abort or commit marker. Throws `INVALID_RECORD` if the record is not a valid marker. */
 export function readEndTxnMarker(record: Record): EndTxnMarker {
   const type = controlType(record);
   const { value } = record;
@@ -99,7 +99,7 @@ export function buildEndTxnMarker(options: EndTxnOptions): Buffer {
   });
 }
 
-/** A metadata log control record: its value and the value's version. */
+/** A control record of the metadata log, consisting of its type, its value and the schema version of that value. */
 export type KRaftControl =
   | { readonly type: 'leaderChange'; readonly version?: 0 | 1; readonly value: Encodable<typeof leaderChangeMessage> }
   | { readonly type: 'snapshotHeader'; readonly value: Encodable<typeof snapshotHeaderRecord> }

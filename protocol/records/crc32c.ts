@@ -1,10 +1,14 @@
-// Imported statically so that it is bundled: loading a separate file would add 2 ms to startup.
+// This module is imported statically so that it is included in the bundle. Loading it from a separate file would add 2
+// ms to startup.
 import portable from 'crc-32/crc32c.js';
 import { packageRequire } from './package-require.ts';
 
 type Checksum = (data: Uint8Array, seed?: number) => number;
 
-/** For inputs below this size, the overhead of calling the native library outweighs its higher speed. */
+/**
+ * The minimum input size for which the native library is used. For smaller inputs, the call overhead outweighs the
+ * library's higher speed.
+ */
 const NATIVE_FROM_BYTES = 256;
 
 /**

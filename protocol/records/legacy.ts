@@ -1,4 +1,4 @@
-/** Reads messages of magic 0 and 1, which Kafka wrote before 0.11. */
+/** Reads legacy messages (magic 0 and 1), the formats that Kafka used before version 0.11. */
 import { KafkaError } from '../errors.ts';
 import { DecodeError } from '../wire/decode-error.ts';
 import { readInt64 } from '../wire/integers.ts';
@@ -16,7 +16,7 @@ export const LEGACY_OVERHEAD_BYTES: { readonly [magic: number]: number; readonly
 
 /** A legacy message. It has its own checksum, but no headers or sequence number. */
 export interface LegacyMessage extends Record {
-  /** The stored checksum, unsigned. */
+  /** The checksum stored in the message, as an unsigned integer. */
   readonly checksum: number;
   readonly isValid: boolean;
 }
@@ -56,7 +56,9 @@ export function readLegacyMessages(bytes: Buffer, maxDecompressedBytes: number):
   }));
 }
 
-/** As in Kafka, an incomplete message at the end is ignored. */
+/**
+ * Reads the inner messages of a compressed legacy message. As in Kafka, an incomplete message at the end is ignored.
+ */
 function readInner(body: Buffer, outerOffset: number): LegacyMessage[] {
   const messages: LegacyMessage[] = [];
   let at = 0;

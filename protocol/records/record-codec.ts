@@ -21,7 +21,7 @@ const NO_HEADERS: readonly RecordHeader[] = Object.freeze([]);
 
 /**
  * Reads `count` records from the bytes that `open` returns. `open` is called when the first record is read. Throws
- * `INVALID_RECORD` if the records do not fill the bytes exactly.
+ * `INVALID_RECORD` if the bytes end before the last record does, or if any bytes are left over.
  */
 export function* readRecords(open: () => Buffer, count: number, base: RecordBase): Generator<Record> {
   if (count < 0)
@@ -85,7 +85,10 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   };
 }
 
-/** Returns a number for varints of up to four bytes (the usual case), otherwise a bigint. */
+/**
+ * Reads a record's timestamp delta. Returns a number if the varint is at most four bytes long, which is the usual case,
+ * and a bigint otherwise.
+ */
 function readTimestampDelta(reader: Reader): number | bigint {
   const { buffer, end } = reader;
   let at = reader.position;
@@ -101,7 +104,7 @@ function readTimestampDelta(reader: Reader): number | bigint {
   return reader.varlongBits();
 }
 
-/** As in Kafka, any negative length means null. */
+/** Reads a length-prefixed byte array. As in Kafka, any negative length means null. */
 function nullableBytes(reader: Reader): Buffer | null {
   const size = reader.varint();
   return size < 0 ? null : reader.slice(size);
@@ -123,7 +126,10 @@ function readHeaders(reader: Reader, end: number): readonly RecordHeader[] {
   return headers;
 }
 
-/** A record's fields with deltas instead of absolute values. */
+/**
+ * A record's fields as they are stored in a batch, with the offset and timestamp given as deltas from the batch's base
+ * values.
+ */
 export interface RecordFields {
   readonly timestampDelta: number | bigint;
   readonly offsetDelta: number;

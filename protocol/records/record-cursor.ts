@@ -42,8 +42,8 @@ export class RecordCursor {
   }
 
   /**
-   * Advances to the next record. Returns false after the last record. Throws `INVALID_RECORD` if a record is malformed
-   * or the records do not fill the bytes exactly.
+   * Advances to the next record. Returns false after the last record. Throws `INVALID_RECORD` if a record is malformed,
+   * or if the batch ends too early or has bytes left over.
    */
   next(): boolean {
     const bytes = this.#bytes;
@@ -83,7 +83,7 @@ export class RecordCursor {
       field = uvarint(bytes, at - 1);
       at = skipVarint(bytes, at);
     }
-    // Any negative length means null.
+    // Any negative length means that the key is null.
     this.hasKey = !isNegative(field);
     if (this.hasKey) at += field >>> 1;
     if (at >= end) throw this.#fault('its key does not fit');
@@ -148,8 +148,8 @@ export class RecordCursor {
   }
 
   /**
-   * The current record's timestamp, as a bigint if it is outside ±(2^53 − 1). This getter ignores LogAppendTime, which
-   * gives all records the batch's timestamp.
+   * The current record's timestamp, as a bigint if it is outside ±(2^53 − 1). This is always the record's own
+   * timestamp, even in a LogAppendTime batch, where the batch's timestamp applies to all records.
    */
   get timestamp(): number | bigint {
     if (typeof this.#baseTimestamp === 'number') {
@@ -164,7 +164,7 @@ export class RecordCursor {
   #exactTimestampDelta(): bigint {
     if (this.timestampDelta !== Number.POSITIVE_INFINITY) return BigInt(this.timestampDelta);
     let bits = 0n;
-    // Skip the size and the attributes.
+    // Skip the record's size prefix and attributes byte to reach the timestamp delta.
     let at = skipVarint(this.#bytes, this.start) + 1;
     for (let shift = 0n; ; shift += 7n) {
       const byte = this.#bytes[at++]!;
@@ -243,7 +243,7 @@ function skipLongVarint(bytes: Buffer, start: number): number {
   return last + 1;
 }
 
-/** The position just after a record's headers. `start` points at the header count. */
+/** Skips a record's headers and returns the position just after them. `start` is the position of the header count. */
 function skipHeaders(bytes: Buffer, start: number, end: number): number {
   const count = uvarint(bytes, start);
   if (isNegative(count)) throw malformed('a negative number of headers');

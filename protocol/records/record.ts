@@ -18,7 +18,10 @@ export interface RecordHeader {
  */
 export interface Record {
   readonly offset: number;
-  /** In milliseconds. If `exactTimestamp` is not null, this is the nearest double. */
+  /**
+   * The record's timestamp in milliseconds since the epoch. If `exactTimestamp` is not null, this is that value rounded
+   * to the nearest double.
+   */
   readonly timestamp: number;
   /** The exact timestamp if it is outside ±(2^53 − 1), else null. Some clients send such timestamps. */
   readonly exactTimestamp: bigint | null;
@@ -36,7 +39,7 @@ export interface Record {
  */
 export interface NewRecord {
   readonly timestamp: number;
-  /** Takes precedence over `timestamp` unless it is null or undefined. */
+  /** The exact 64-bit timestamp. If it is set, it is used instead of `timestamp`. */
   readonly exactTimestamp?: bigint | null;
   readonly key: Buffer | null;
   readonly value: Buffer | null;

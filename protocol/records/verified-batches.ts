@@ -6,13 +6,13 @@ import { KafkaError } from '../errors.ts';
 import { type BatchView, batches } from './batch.ts';
 
 /**
- * Thrown when a stored batch is corrupt. Retrying does not help, unlike with a CORRUPT_MESSAGE error in a Produce
- * response.
+ * Thrown when a stored batch is corrupt. Unlike CORRUPT_MESSAGE in a Produce response, this error is not resolved by
+ * retrying.
  */
 export class CorruptBatchError extends KafkaError {
   readonly offset: number;
 
-  /** @param partition in `topic-partition` form */
+  /** @param partition the partition name, such as `orders-0` */
   constructor(partition: string, offset: number, fault = 'invalid checksum') {
     super(
       'CORRUPT_MESSAGE',
@@ -51,7 +51,7 @@ export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: n
   while (batch !== undefined) {
     if (typeof batch === 'string') throw new CorruptBatchError(partition, offset, batch);
     let next = take();
-    // The base offset of a legacy batch is known only after decompression.
+    // Skip the overlap check for a legacy batch, because finding its base offset would require decompressing it.
     if (typeof next === 'object' && next.magic >= 2 && next.baseOffset < batch.nextOffset) {
       // The two batches overlap. If there is also a gap before the current batch, then its base offset is the corrupt
       // one.

@@ -5,7 +5,10 @@
 import { createHash, createHmac, pbkdf2, pbkdf2Sync } from 'node:crypto';
 import { promisify } from 'node:util';
 
-/** `type` is Kafka's mechanism ID. Clients reject a server that uses fewer than `minIterations`. */
+/**
+ * The supported SCRAM mechanisms. `type` is Kafka's numeric ID for the mechanism. Clients reject a server whose
+ * iteration count is below `minIterations`.
+ */
 export const scramMechanisms = [
   { name: 'SCRAM-SHA-256', type: 1, hash: 'sha256', keyBytes: 32, minIterations: 4096 },
   { name: 'SCRAM-SHA-512', type: 2, hash: 'sha512', keyBytes: 64, minIterations: 4096 },
@@ -67,8 +70,8 @@ export function signature({ hash }: ScramMechanism, key: Buffer, authMessage: st
 }
 
 /**
- * Both buffers must have the same length. The client proof is the client key XOR the client signature, so XORing the
- * proof with the signature recovers the key.
+ * XORs two buffers of equal length. The client proof is the XOR of the client key and the client signature, so XORing
+ * the proof with the signature recovers the key.
  */
 export function xor(a: Buffer, b: Buffer): Buffer {
   return Buffer.from(a.map((byte, at) => byte ^ b[at]!));

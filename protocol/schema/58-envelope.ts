@@ -15,9 +15,9 @@ export const ENVELOPE = api({
     responseData: bytes('0+', { nullable: '0+', default: null }),
     errorCode: int16('0+'),
     /**
-     * Samsa extension. The metadata log offset at which this response's changes are included. The broker waits until it
-     * has caught up to this offset before responding to its client. Apache Kafka never sends this field, and ignores it
-     * if it receives it.
+     * Samsa extension. The metadata log offset that a broker must reach in order to see the changes made by the
+     * forwarded request. The broker waits until it has caught up to this offset before responding to its client. Apache
+     * Kafka never sends this field, and ignores it if it receives it.
      */
     metadataOffset: int64('0+', { tagged: '0+', tag: 10_000, default: -1, ignorable: true }),
   },

@@ -21,8 +21,8 @@ export const SHARE_ACKNOWLEDGE = api({
           lastOffset: int64('0+'),
           acknowledgeTypes: array('0+', 'int8'),
           /**
-           * Samsa extension. The reason why the records were released or rejected. If they are dead-lettered, the
-           * reason is added to their dead letters.
+           * Samsa extension. The reason why the records were released or rejected. If the records are dead-lettered,
+           * the reason is stored with them in the dead-letter topic.
            */
           errorMessage: string('0+', { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true }),
           /**

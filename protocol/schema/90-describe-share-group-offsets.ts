@@ -18,7 +18,10 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
         { nullable: '0+' },
       ),
     }),
-    /** Samsa extension. Asks the partition leader for `deliveries` instead of offsets. */
+    /**
+     * Samsa extension. If true, the request is addressed to the partition leader, which returns the `deliveries` field
+     * instead of offsets.
+     */
     asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
   },
   response: {

@@ -1,6 +1,6 @@
 /**
- * Buffers up to this size are copied with a loop. `Buffer.copy` has a fixed overhead, which is many times higher when
- * the CPU caches are cold, as they are at a rate of one request per millisecond.
+ * Buffers up to this size are copied with a loop, because `Buffer.copy` has a fixed cost per call. That cost is many
+ * times higher when the CPU caches are cold, which they already are when requests arrive one millisecond apart.
  */
 const MAX_LOOP_COPY_BYTES = 256;
 

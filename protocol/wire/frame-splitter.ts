@@ -10,7 +10,9 @@ export const SIZE_BYTES = 4;
  * still copied only twice.
  */
 const GROWTH_FACTOR = 4;
-/** If a frame is missing fewer bytes than this, reading directly into its buffer is not worthwhile. */
+/**
+ * The minimum number of outstanding bytes for which it is worth reading from the socket directly into a frame's buffer.
+ */
 const MIN_DIRECT_READ_BYTES = 4096;
 
 /** Allocator for frames that arrive in several chunks. */
@@ -24,9 +26,9 @@ export interface FrameMemory {
 const unpooled: FrameMemory = { take: (bytes) => Buffer.allocUnsafe(bytes), release: () => {} };
 
 /**
- * Splits a byte stream into frames. Chunks may have any size, and each frame gets its own buffer. Either pass the bytes
- * to `push`, or write them into `writableBuffer`, which avoids copying large frames. Then call `next` until it returns
- * null.
+ * Splits a byte stream into frames. The stream may arrive in chunks of any size, and each frame gets its own buffer.
+ * Either pass the bytes to `push`, or write them into `writableBuffer`, which avoids copying large frames. Then call
+ * `next` until it returns null.
  */
 export class FrameSplitter {
   /** The frame size limit, excluding the size prefix. A change takes effect from the next frame. */
@@ -48,7 +50,10 @@ export class FrameSplitter {
   #filled = 0;
   #buffered = 0;
 
-  /** @param isTrusted whether to allocate each frame's full size up front, which avoids copying as it grows */
+  /**
+   * @param isTrusted whether the peer is trusted. If so, each frame's full size is allocated up front, which avoids
+   * copying the buffer as it grows
+   */
   constructor(maxFrameBytes: number, memory: FrameMemory = unpooled, isTrusted = false) {
     this.maxFrameBytes = maxFrameBytes;
     this.#memory = memory;
@@ -65,7 +70,7 @@ export class FrameSplitter {
     return this.#frame === null ? 0 : this.#frameBytes - this.#filled;
   }
 
-  /** Adds `bytes[0, end)`. They are copied, so the caller may reuse the buffer. */
+  /** Adds `bytes[0, end)` to the stream. The bytes are copied, so the caller may reuse the buffer. */
   push(bytes: Buffer, end = bytes.length): void {
     this.#buffered += end;
     let at = 0;
@@ -117,7 +122,10 @@ export class FrameSplitter {
     return frame;
   }
 
-  /** Reads the size prefix in `bytes[start, end)`, and the frame if it is complete. Returns the position after them. */
+  /**
+   * Reads a size prefix from `bytes[start, end)`, and also the frame that follows if all of it has arrived. Returns the
+   * position after the last byte consumed.
+   */
   #begin(bytes: Buffer, start: number, end: number): number {
     let at = start;
     let size: number;

@@ -33,7 +33,7 @@ export function writeInt16(bytes: Uint8Array, value: number, at: number): void {
   bytes[at + 1] = value;
 }
 
-/** Works for both signed and unsigned values. */
+/** Writes a 32-bit integer, which may be signed or unsigned. */
 export function writeInt32(bytes: Uint8Array, value: number, at: number): void {
   bytes[at] = value >>> 24;
   bytes[at + 1] = value >>> 16;

@@ -23,7 +23,7 @@ export interface FileRegion {
   sendTo(socket: number, at: number, bytes: number): number;
 }
 
-/** Returns the parts if all are in memory; throws `EncodeError` otherwise. */
+/** Returns the parts as buffers. Throws `EncodeError` if any part is a file region. */
 export function inMemory(parts: readonly MessagePart[]): Buffer[] {
   return parts.map((part) => {
     if (Buffer.isBuffer(part)) return part;

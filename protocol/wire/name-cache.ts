@@ -18,7 +18,9 @@ export class NameCache {
   readonly #strings: (Name | undefined)[] = new Array(SLOTS).fill(undefined);
   readonly #uuids: (Name | undefined)[] = new Array(SLOTS).fill(undefined);
 
-  /** `bytes[start, end)` as a string; `undefined` if it is too long to be a name. */
+  /**
+   * Decodes `bytes[start, end)` as UTF-8, using the cache. Returns `undefined` if the string is too long to be cached.
+   */
   utf8(bytes: Buffer, start: number, end: number): string | undefined {
     if (end - start > MAX_NAME_BYTES) return undefined;
     let hash = 0;

@@ -10,13 +10,13 @@ const MAX_ELEMENTS = 1_000_000;
 /** Kafka's limit for one tagged field section. */
 const MAX_TAGGED_FIELDS = 10_000;
 /**
- * A long string counts as one element per this many bytes, so that a request with many megabytes of strings is decoded
- * incrementally instead of blocking the event loop.
+ * The number of string bytes that count as one array element. A request with many megabytes of strings is therefore
+ * decoded incrementally, like one with many elements, and does not block the event loop.
  */
 const STRING_BYTES_PER_ELEMENT = 2048;
 /**
- * These limits bound hash collisions. At most about 500 of the IDs below `SMALL_IDS` can collide in a map. Larger IDs
- * could all collide, so a message may contain at most 500 distinct ones.
+ * These limits protect against hash collision attacks. Among the IDs below `SMALL_IDS`, at most about 500 can fall into
+ * the same bucket of a map. Any number of larger IDs could, so a message may contain at most 500 distinct large IDs.
  */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;
@@ -164,7 +164,7 @@ export class Reader {
     return this.#names?.uuid(this.buffer, at) ?? this.buffer.toString('base64url', at, at + 16);
   }
 
-  /** The next `size` bytes as a view. */
+  /** Reads the next `size` bytes, returning a view of the buffer instead of a copy. */
   slice(size: number): Buffer {
     if (size < 0) throw new DecodeError(`negative length ${size} before byte ${this.position}`);
     const at = this.#take(size);
@@ -201,8 +201,9 @@ export class Reader {
   }
 
   /**
-   * Reads an array's length; −1 for null. Rejects the length if that many elements of `minimumBytes` each cannot fit in
-   * the remaining bytes. `compact` lengths are stored as a uvarint of the length plus one.
+   * Reads an array's length, or −1 for a null array. Throws if that many elements, each at least `minimumBytes` long,
+   * cannot fit in the remaining bytes. If `compact` is set, the length is stored as an unsigned varint whose value is
+   * the length plus one.
    */
   arrayLength(compact: boolean, minimumBytes: number): number {
     const length = compact ? this.uvarint() - 1 : this.int32();
@@ -253,7 +254,9 @@ export class Reader {
     return length;
   }
 
-  /** Reads a tagged section that has no known fields; `undefined` if it is empty. */
+  /**
+   * Reads a tagged field section for which the schema defines no fields. Returns `undefined` if the section is empty.
+   */
   unknownTaggedFields(): { tag: number; data: Buffer }[] | undefined {
     let fields: { tag: number; data: Buffer }[] | undefined;
     for (let count = this.taggedFieldCount(); count > 0; count--) {

@@ -13,7 +13,8 @@ for (const [bits, character] of [...'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopq
 }
 
 /**
- * Writes the UUID's bytes. Returns false if the text is not a valid UUID. Five times faster than Node's base64 decoder.
+ * Converts a UUID from its text form and writes its 16 bytes at position `start`. Returns false if the text is not a
+ * valid UUID. This is five times faster than Node's base64 decoder.
  */
 export function writeUuid(bytes: Uint8Array, text: string, start: number): boolean {
   if (text.length !== TEXT_CHARACTERS) return false;

@@ -19,8 +19,8 @@ const MAX_CHUNK_BYTES = 64 * 1024;
  */
 const UNLIMITED = 2 ** 30 - 1;
 /**
- * A long string counts as one element per this many bytes, so that a response with many megabytes of strings is encoded
- * incrementally instead of blocking the event loop.
+ * The number of string bytes that count as one array element. A response with many megabytes of strings is therefore
+ * encoded incrementally, like one with many elements, and does not block the event loop.
  */
 const STRING_BYTES_PER_ELEMENT = 512;
 
@@ -52,7 +52,7 @@ export class Writer {
     return this.#finishedBytes + this.#position - this.#start;
   }
 
-  /** Everything written, in order. Do not use the writer afterwards. */
+  /** Returns everything that has been written, as an ordered list of parts. Do not use the writer afterwards. */
   parts(): MessagePart[] {
     if (this.#finished.length === 0 && this.#position === this.#chunk.length) return [this.#chunk];
     this.#cut();
@@ -142,7 +142,7 @@ export class Writer {
     const at = this.#reserve(8);
     this.#chunk.writeBigInt64BE(value, at);
   }
-  /** A double cannot represent the int64 maximum, so 2^63 is written as 2^63 − 1. */
+  /** Writes an int64. A double cannot represent the int64 maximum exactly, so the value 2^63 is written as 2^63 − 1. */
   int64(value: number): void {
     if (!Number.isInteger(value) || Math.abs(value) > TWO_63) throw invalidValue('int64', value);
     const at = this.#reserve(8);
@@ -186,7 +186,10 @@ export class Writer {
     }
   }
 
-  /** Writes bytes without a length prefix. Small buffers are copied, and large buffers are referenced. */
+  /**
+   * Writes bytes without a length prefix. Small buffers are copied into the output, whereas large buffers are added by
+   * reference.
+   */
   raw(value: Buffer): void {
     if (value.length >= COPY_BELOW_BYTES) {
       this.#appendPart(value);
@@ -291,7 +294,7 @@ function invalidValue(kind: string, value: number): EncodeError {
   return new EncodeError(`${value} is not a valid ${kind}`);
 }
 
-/** The size of an unsigned 32-bit integer as an unsigned varint. */
+/** Returns the number of bytes needed to encode an unsigned 32-bit integer as a varint. */
 export function uvarintSize(value: number): number {
   if (value < 0x80) return 1;
   if (value < 0x4000) return 2;

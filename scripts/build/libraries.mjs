@@ -17,7 +17,10 @@ import { packagesOf } from './packages.mjs';
 const require = createRequire(import.meta.url);
 const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
 
-/** Matches imports as esbuild prints them. `require2` is a function returned by `createRequire`. */
+/**
+ * These patterns match imports in esbuild's output. Numbered names such as `require2` refer to functions returned by
+ * `createRequire`.
+ */
 const IMPORT = /(\bfrom |^import |\bimport\()"([^".][^"\n]*)"/gm;
 const REQUIRE = /(__toESM\()?\b(require\d*)\("([^".][^"\n]*)"\)(, 1\))?/g;
 
@@ -97,7 +100,7 @@ async function buildLibraries(esbuild, specifiers, into) {
   for (const [specifier, module] of Object.entries(modules)) {
     const { name, file } = module;
     module.isModule = formats.get(join(directoryOf(name), file)) === 'esm';
-    // JSON files are only loaded with require.
+    // JSON files need no ES module wrapper, because they are only ever loaded with `require`.
     if (file.endsWith('.json')) continue;
     const names = Object.keys(require(join(outdir, `${fileName(name)}.cjs`))[file]());
     writeFileSync(join(outdir, `${fileName(specifier)}.js`), facade(module, names));
@@ -161,7 +164,8 @@ function sharing(imported) {
         const name = packageName(specifier);
         if (pluginData === 'again' || !isForeign(name, importer)) return undefined;
         const { path } = await build.resolve(specifier, { resolveDir, kind, pluginData: 'again' });
-        // Do not share a different version of the package, or an import that expects an ES module.
+        // Bundle a separate copy instead of sharing the library if the import resolves to a different version of the
+        // package, or expects an ES module.
         if (isForeign(name, path) || kind !== 'require-call') return undefined;
         imported.get(name).add(fileIn(name, path));
         return { path: loader(name, fileIn(name, path)), namespace: 'shared' };

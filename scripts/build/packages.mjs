@@ -6,7 +6,10 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../bootstrap.mjs';
 
-/** The packages that contain these build inputs, as named in the lock file: `node_modules/a/node_modules/b`. */
+/**
+ * Returns the packages that the given build inputs belong to. Each package is identified by its path in the lock file,
+ * such as `node_modules/a/node_modules/b`.
+ */
 export function packagesOf(inputs) {
   const directories = inputs.flatMap(
     (path) => /node_modules\/(?:.*\/node_modules\/)?(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? [],

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { cached, root } from '../bootstrap.mjs';
 import { releaseTools } from '../release/install.mjs';
 
-/** @param entries the source file of each entry, by its path in `dist/` without an extension */
+/** @param entries maps each entry point's path in `dist/`, without an extension, to its source file */
 export async function buildTypes(entries) {
   const key = readFileSync(join(root, 'dist', '.sources'), 'utf8');
   cpSync(await cached('types', key, (into) => bundleTypes(entries, into)), join(root, 'dist'), { recursive: true });

@@ -21,7 +21,7 @@ registerHooks({
   },
 });
 
-// Hooks apply to one thread, so each worker thread preloads this script.
+// Module hooks apply only to the thread that registers them, so make every worker thread preload this script.
 threads.Worker = class Worker extends threads.Worker {
   constructor(file, options = {}) {
     super(file, { ...options, execArgv: ['--require', __filename, ...(options.execArgv ?? [])] });

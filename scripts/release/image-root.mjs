@@ -63,7 +63,7 @@ const TESTCONTAINERS_PROGRAMS = {
   sed: ['sed'],
 };
 const NO_OP = '#!/bin/bash\n';
-/** The files of Confluent's image that those scripts run or edit. */
+/** The files in Confluent's Kafka image that the Testcontainers start scripts run or edit. */
 const TESTCONTAINERS_SCRIPTS = {
   '/etc/confluent/docker/bash-config': NO_OP,
   '/etc/confluent/docker/ensure': NO_OP,
@@ -76,7 +76,8 @@ function kafka-storage {
   done
 }
 `,
-  // The Python module starts ZooKeeper by default, but nothing connects to it.
+  // The Testcontainers module for Python starts ZooKeeper by default. Nothing connects to it, so a no-op script is
+  // enough.
   '/usr/local/bin/zookeeper-server-start': NO_OP,
 };
 
@@ -122,7 +123,7 @@ function addTestcontainers(to, binaries) {
   to.directory('/etc/confluent/docker', 0o777);
   for (const [path, text] of Object.entries(TESTCONTAINERS_SCRIPTS)) to.write(path, text, 0o777);
   to.link('/etc/confluent/docker/run', '/etc/confluent/docker/launch');
-  // The Go module copies its start script here.
+  // The Testcontainers module for Go copies its start script into this directory.
   to.directory('/usr/sbin', 0o755);
   const installed = programs.map((path) => to.pathOf(path));
   return addSystem(to, [...binaries, ...installed], Object.keys(TESTCONTAINERS_PROGRAMS));
@@ -148,12 +149,15 @@ function addSystem(to, binaries, programPackages = []) {
   });
 }
 
-/** The shared libraries that these programs need, and the loader. */
+/** Returns the paths of the shared libraries that these programs need, including the dynamic loader. */
 export function librariesOf(binaries) {
   return [...new Set([...output('ldd', binaries).matchAll(/(\/\S+) \(0x/g)].map(([, path]) => path))];
 }
 
-/** Writes files under `base`, using their paths in the image. */
+/**
+ * Returns helpers for creating an image's files under the directory `base`. The helpers take paths as they will appear
+ * inside the image.
+ */
 export function tree(base) {
   const place = (path) => {
     mkdirSync(dirname(join(base, path)), { recursive: true });

@@ -1,6 +1,6 @@
 /**
- * Installs the tools needed only for packing and releases, on first use and from lock files. `npm test` does not wait
- * for them.
+ * Installs the tools that are needed only for packaging and releases. They are installed from their own lock files on
+ * first use, so that they do not slow down `npm test`.
  */
 import { createHash } from 'node:crypto';
 import { copyFileSync, readFileSync } from 'node:fs';

@@ -8,7 +8,7 @@ import { root } from '../bootstrap.mjs';
 import { fileNameOf, targets } from './targets.mjs';
 
 const { version, repository } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-/** The URL in the checked-in POM. */
+/** The placeholder URL in the checked-in POM, which is replaced during the build. */
 const PLACEHOLDER_URL = 'https://repository.invalid';
 
 /** @param out the directory that has the single executables, and receives the artifacts */

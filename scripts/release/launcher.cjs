@@ -14,7 +14,8 @@ const directory = unpacked();
 // `samsa start --brokers` and the image's `#!` lines pass a script path to this executable, as they would to Node.
 if (isInside(process.argv[2])) process.argv.splice(1, 1);
 else process.argv[1] = join(directory, 'dist', 'cli', 'main.js');
-// This script can import only Node built-ins, but a file on disk can import anything.
+// The entry script of a single executable can import only Node built-ins, so hand over to an unpacked file, which can
+// import anything.
 createRequire(process.execPath)(join(directory, 'import.cjs'))(process.argv[1]);
 
 function isInside(path = '') {

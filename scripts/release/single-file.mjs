@@ -8,7 +8,10 @@ import { releaseTools } from './install.mjs';
 import { nodeOf } from './program.mjs';
 import { ownTarget, targets } from './targets.mjs';
 
-/** The injection options that Node documents. */
+/**
+ * The options for injecting the program into the Node binary, as given in Node's documentation on single executable
+ * applications.
+ */
 const INJECTION = [
   ...['--sentinel-fuse', 'NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2'],
   ...['--macho-segment-name', 'NODE_SEA'],
@@ -69,7 +72,8 @@ function withoutSymbols(elf) {
   const gap = Math.floor((injectedAt - othersEnd) / alignment) * alignment;
   if (gap < 0 || number(32) >= injectedAt) throw new Error('postject produced an unexpected ELF layout');
   for (const { header } of injected) elf.writeBigUInt64LE(BigInt(injectedAt - gap), header + 8);
-  // Clear e_shoff, e_shnum and e_shstrndx, since the sections are gone.
+  // Clear the ELF header fields that describe the section table (e_shoff, e_shnum and e_shstrndx), because that table
+  // has been removed.
   elf.fill(0, 40, 48).fill(0, 60, 64);
   const end = Math.max(...injected.map((segment) => segment.end));
   return Buffer.concat([elf.subarray(0, injectedAt - gap), elf.subarray(injectedAt, end)]);

@@ -8,7 +8,7 @@ import { posix } from 'node:path';
 import { root } from '../bootstrap.mjs';
 
 const IMAGE = /\.(png|svg)$/;
-/** Matches code first, so that text inside code is not taken for a link. */
+/** Matches either code or a Markdown link. Code is tried first, so that text inside code is not mistaken for a link. */
 const CODE_OR_LINK = /^(`{3,})[\s\S]*?^\1$|`[^`\n]*`|\]\(([^)\s#:]+)(#[^)\s]*)?\)/gm;
 const LANGUAGES = {
   mjs: 'js',
@@ -62,7 +62,7 @@ function pageOf(source) {
   if (source === 'CHANGELOG.md' || source === 'CONTRIBUTING.md') return source.toLowerCase();
   if (source.startsWith('docs/') && (source.endsWith('.md') || IMAGE.test(source))) return source.slice('docs/'.length);
   if (IMAGE.test(source)) return `source/${source}`;
-  // Static hosts and VitePress both treat dots in a path specially.
+  // Replace dots with hyphens, because both static file hosts and VitePress treat dots in a path specially.
   return `source/${source.replace(/\.md$/, '').replaceAll('.', '-')}.md`;
 }
 

@@ -9,7 +9,10 @@ import { throwIfFailed } from '../client/errors.ts';
 type Filter = Decoded<typeof describeAclsRequest>;
 type Creation = Decoded<typeof createAclsRequest>['creations'][number];
 
-/** Like the other ACL functions, rejects with SECURITY_DISABLED if the broker has no authorizer. */
+/**
+ * Lists the ACLs that match the filter. Like the other ACL functions, it rejects with SECURITY_DISABLED if the broker
+ * has no authorizer.
+ */
 export async function describeAcls(cluster: Cluster, filter: Filter) {
   const response = await (await cluster.any()).send(DESCRIBE_ACLS, filter);
   throwIfFailed(response, 'ACLs');

@@ -1,4 +1,4 @@
-/** Finds the partitions that need an election, and elects their leaders. */
+/** Finds the partitions that need a leader election, and triggers those elections. */
 import { partitionName, type TopicPartition } from '../../protocol/topic-partition.ts';
 import type { Cluster } from '../client/cluster.ts';
 import { electLeaders } from './partitions.ts';

@@ -86,7 +86,7 @@ export async function sampleLayout(cluster: Cluster, sampleMs: number, signal: A
   return {
     brokers,
     partitions: partitions.map((each) => {
-      // Retention and compaction can shrink a log.
+      // Clamp the growth at zero, because retention and compaction can shrink a log.
       const growth = Math.max(0, each.bytes - (earlier.get(partitionName(each)) ?? each.bytes));
       return { ...each, traffic: Math.round(growth / seconds) };
     }),

@@ -21,7 +21,7 @@ const TIMEOUT_MS = 2_000;
 export interface Assignment extends TopicPartition {
   /** The first replica is the preferred leader. */
   readonly replicas: readonly number[];
-  /** A log directory for each replica, or `any`. */
+  /** The target log directory of each replica, or `any` to let the broker choose. */
   readonly log_dirs?: readonly string[] | undefined;
 }
 

@@ -10,7 +10,7 @@ import { errorOf, throwIfFailed } from '../client/errors.ts';
 import { groupByLeader } from '../client/offsets.ts';
 
 const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionType.UNCLEAN };
-/** The DeleteRecords sentinel offset for the high watermark. */
+/** The special offset that tells DeleteRecords to delete everything up to the high watermark. */
 const HIGH_WATERMARK = -1;
 
 /** @param count the new total number of partitions */

@@ -28,7 +28,10 @@ export async function describeQuotas(cluster: Cluster, owner: QuotaOwner = {}): 
   }));
 }
 
-/** @param changes pairs of a key, such as `producer_byte_rate`, and a value. Null removes the quota. */
+/**
+ * @param changes key-value pairs, where the key is a quota name such as `producer_byte_rate`. A null value removes the
+ * quota.
+ */
 export async function alterQuotas(
   cluster: Cluster,
   owner: QuotaOwner,

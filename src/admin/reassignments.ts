@@ -27,12 +27,12 @@ const BROKER_TIMEOUT_MS = 60_000;
 /** How long a broker's metadata may lag behind the controller. */
 const METADATA_LAG_MS = 10_000;
 
-/** A move without its balancing reason. */
+/** A replica move without the `reason` field that the balancer assigns. */
 export type Transfer = Omit<Move, 'reason'>;
 type Reassignment = Awaited<ReturnType<typeof listReassignments>>[number];
 
 export interface ReassignmentOptions {
-  /** The replication throttle, per broker and per direction. */
+  /** The replication throttle, which limits each broker's send rate and receive rate separately. */
   readonly bytesPerSecond: number;
   /** Whether to preserve throttles set by other tools or operators, even if no reassignment needs them. */
   readonly sparesOthers?: boolean;
@@ -45,7 +45,7 @@ export interface ReassignmentOptions {
   readonly onCopying?: (copiedBytes: number) => void;
 }
 
-/** A move that was skipped or cancelled. `why` is a sentence without a trailing period. */
+/** A move that was skipped or cancelled. `why` gives the reason, as a sentence without a trailing period. */
 interface Dropped {
   readonly move: Transfer;
   readonly why: string;
@@ -200,7 +200,7 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   const { partitionOf, isLive } = await stateOf(cluster, moves);
   const objection = (move: Transfer): string | undefined => {
     const [now, target] = [partitionOf(move), targets.get(partitionName(move))];
-    // A deleted partition is harmless: the controller skips it.
+    // A move of a deleted partition needs no special handling, because the controller skips it.
     if (now === undefined) return undefined;
     if (target !== undefined) return target === move.to.join() ? undefined : 'another reassignment is in progress';
     if (![move.from.join(), move.to.join()].includes(now.replicaNodes.join()))
@@ -215,7 +215,10 @@ async function outdatedOf(cluster: Cluster, moves: readonly Transfer[]): Promise
   });
 }
 
-/** Waits for a batch and returns its dropped moves. `onProgress` receives only newly completed moves. */
+/**
+ * Waits for a batch of moves to finish, and returns those that were skipped or cancelled. `onProgress` receives only
+ * newly completed moves.
+ */
 async function awaitBatch(
   cluster: Cluster,
   batch: readonly Transfer[],
@@ -288,7 +291,10 @@ async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   return { copiedBytes, hindered };
 }
 
-/** Verifies that the target replicas are in place, since a cancelled reassignment also disappears from the list. */
+/**
+ * Verifies that the partitions have their target replicas. It is not enough that a reassignment is no longer listed as
+ * ongoing, because it may have been cancelled.
+ */
 async function expectArrived(cluster: Cluster, moves: readonly Transfer[], signal: AbortSignal): Promise<void> {
   const { clock } = cluster.ports;
   for (const endMs = clock.monotonic() + METADATA_LAG_MS; ; await sleep(cluster.ports.clock, POLL_MS, signal)) {

@@ -15,8 +15,9 @@ import { throwIfFailed } from '../client/errors.ts';
 type Broker = Pick<ClusterMetadata['brokers'][number], 'nodeId' | 'rack'> & { readonly isClosed?: boolean };
 
 /**
- * Starts reassignments across topics; null `replicas` cancels one. Skips deleted partitions. Unless `mayResize` is set,
- * the controller rejects replication factor changes, which a plan based on stale metadata might cause.
+ * Starts reassignments for partitions of any number of topics. A target whose `replicas` is null cancels that
+ * partition's reassignment. Deleted partitions are skipped. Unless `mayResize` is set, the controller rejects
+ * replication factor changes, which a plan based on stale metadata might cause.
  */
 export async function alterReassignments(
   cluster: Cluster,

@@ -11,7 +11,10 @@ const REPLICAS = ['leader.replication.throttled.replicas', 'follower.replication
 
 /** The replication throttles of a cluster. Broker rates apply only to replicas in a topic's throttled replica lists. */
 export interface Throttles {
-  /** Leader send and follower receive rates, in bytes per second. A null broker is the cluster-wide default. */
+  /**
+   * Each broker's leader send rate and follower receive rate, in bytes per second. An entry whose `broker` is null
+   * holds the cluster-wide default.
+   */
   readonly brokers: {
     readonly broker: number | null;
     readonly leader: number | null;
@@ -21,7 +24,10 @@ export interface Throttles {
   readonly topics: { readonly topic: string; readonly leader: string | null; readonly follower: string | null }[];
 }
 
-/** Lists only the live brokers and topics that have a throttle. */
+/**
+ * Returns the current replication throttles. Brokers that are down, and brokers and topics without a throttle, are
+ * omitted.
+ */
 export function listThrottles(cluster: Cluster): Promise<Throttles> {
   return cluster.retrying(async () => {
     const { brokers, topics } = await cluster.metadata(null);

@@ -44,14 +44,14 @@ export interface TopicChange {
   readonly partitions: Change<number> | null;
   /** If partitions have different replica counts, `from` is the count furthest from `to`. */
   readonly replicationFactor: Change<number> | null;
-  /** Topic-level overrides; null means the value is inherited. */
+  /** The changes to the topic's config overrides. A null value means that the config is inherited from the broker. */
   readonly configs: (Change<string | null> & { readonly name: string })[];
 }
 
 /** The effective `min.insync.replicas` values, whether inherited or overridden. */
 interface MinIsr {
   readonly before: number;
-  /** The value while the reassignment runs. */
+  /** The `min.insync.replicas` value that applies while the reassignment is running. */
   readonly during: number;
   readonly after: number;
   /** The original topic-level override, or null if there was none. */
@@ -65,7 +65,10 @@ export interface TopicPlan {
   readonly minIsrs: ReadonlyMap<string, MinIsr>;
 }
 
-/** Validates every change against the cluster up front, so that none is applied if any is invalid. */
+/**
+ * Plans the topic changes. Every change is validated against the cluster up front, so that nothing is applied if any of
+ * them is invalid.
+ */
 export async function planTopicChanges(cluster: Cluster, request: TopicChangeRequest): Promise<TopicPlan> {
   const { partitions: count, replicationFactor: factor } = request;
   const matched = await matchTopics(cluster, request.topics);
@@ -170,7 +173,7 @@ async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor:
   const brokers = layout.brokers.flatMap(({ id: nodeId, rack, state, isClosed = false }) =>
     state === 'up' ? [{ nodeId, rack, isClosed }] : [],
   );
-  // Drop out-of-sync replicas first.
+  // When reducing the replication factor, remove the out-of-sync replicas first.
   const ordered = changing.map(({ replicas, isr }) =>
     replicas.length < factor
       ? replicas
@@ -208,7 +211,8 @@ async function configsFor(cluster: Cluster, topic: string, request: TopicChangeR
   }
   const inherited = synonyms.find(({ source }) => source !== ConfigSource.TOPIC_CONFIG)?.value ?? 1;
   const after = wanted.has(MIN_ISR) ? Number(wanted.get(MIN_ISR) ?? inherited) : before;
-  // A leader caps min ISR at its replica count, which includes new replicas before they are in sync.
+  // A leader caps `min.insync.replicas` at the partition's replica count, and that count includes new replicas that are
+  // not yet in sync.
   const during = sizes.reduce((min, size) => Math.min(min, size), Math.min(before, after));
   const configs = [...wanted].map(([name, to]) => ({ name, from: ownValue(name), to }));
   return {

@@ -22,7 +22,8 @@ export interface PartitionChoice {
  * `_schemas`. Avoids regular expressions, which can take exponential time on patterns with many wildcards.
  */
 export function globMatcher(pattern: string): (name: string) => boolean {
-  // Each literal between wildcards consumes at least one character, so the name's length bounds the number of steps.
+  // Each literal between wildcards consumes at least one character, so the number of matching steps never exceeds the
+  // length of the name.
   const [first = '', ...rest] = pattern.split(/\*+/);
   const last = rest.pop();
   return (name) => {

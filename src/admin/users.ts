@@ -42,7 +42,10 @@ export async function setPassword(
   await alterUsers(cluster, { deletions: [], upsertions: [upsertion] });
 }
 
-/** Rejects with RESOURCE_NOT_FOUND if the user has no password for the mechanism. */
+/**
+ * Removes a user's password for one SCRAM mechanism. Rejects with RESOURCE_NOT_FOUND if the user has no password for
+ * that mechanism.
+ */
 export function removePassword(cluster: Cluster, name: string, { type }: ScramMechanism): Promise<void> {
   return alterUsers(cluster, { deletions: [{ name, mechanism: type }], upsertions: [] });
 }

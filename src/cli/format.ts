@@ -98,7 +98,7 @@ async function formatNode(options: StorageOptions, given: FormatArguments): Prom
   );
 }
 
-/** Formats the nodes of `samsa start --brokers N`. */
+/** Formats the directories of all the nodes that `samsa start --brokers N` runs. */
 function formatCluster(options: StorageOptions, given: FormatArguments, brokers: number): Promise<string[]> {
   const { config } = loadBrokerConfig(sourcesOf(options));
   const ports = systemPorts();

@@ -1,7 +1,7 @@
 /** The layout of `--help`: commands grouped by task, and examples for every command. */
 import { type Command, Help } from 'commander';
 
-/** Command groups by parent command, in display order. */
+/** The headings under which each command's subcommands are grouped in `--help`, in display order. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': {
     'Everyday commands:': 'start topic produce consume tail group',
@@ -18,7 +18,10 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
 };
 
-/** A command without an entry shows the first example of each of its subcommands. */
+/**
+ * The usage examples for each command. A command that is not listed here shows the first example of each of its
+ * subcommands.
+ */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   '': [
     'samsa',
@@ -139,7 +142,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   completion: ['samsa completion bash > ~/.local/share/bash-completion/completions/samsa'],
 };
 
-/** Call this after all commands have been declared. */
+/** Adds command groups and usage examples to the help output. Call this after all commands have been declared. */
 export function addHelp(command: Command, path = ''): void {
   const groups = Object.entries(GROUPS[path] ?? {}).map(([heading, names]) => ({ heading, names: names.split(' ') }));
   const order = groups.flatMap(({ names }) => names);
@@ -153,7 +156,8 @@ export function addHelp(command: Command, path = ''): void {
       return visible.sort((a, b) => order.indexOf(a.name()) - order.indexOf(b.name()));
     },
     subcommandTerm: (each) => each.name(),
-    // Commander orders groups by declaration. Order them by their visible items instead, with plain options first.
+    // By default, Commander lists help groups in the order in which they were declared. Order them by their visible
+    // items instead, with ungrouped options first.
     groupItems(_declared, visible, headingOf) {
       const entries = [...help.groupItems(visible, visible, headingOf)];
       return new Map(entries.sort(([a], [b]) => Number(b === 'Options:') - Number(a === 'Options:')));

@@ -8,7 +8,7 @@ export const PORT = ['-p, --port <port>', 'the port for Kafka clients (default: 
 export const HTTP_PORT = ['--http-port <port>', 'serve the HTTP API and the console on this port', portNumber] as const;
 export const DATA_DIR = ['-d, --data-dir <path>', 'the data directory (default: ./samsa-data)'] as const;
 
-/** The `key=value` settings of `--set` and `--data-dir`. */
+/** Converts the `--set` and `--data-dir` flags to a list of `key=value` settings. */
 export function settingsOf({ set = [], dataDir }: { set?: readonly string[]; dataDir?: string }): string[] {
   return [...set, ...(dataDir === undefined ? [] : [`log.dirs=${dataDir}`])];
 }

@@ -4,16 +4,17 @@ import packageJson from '../../package.json' with { type: 'json' };
 import { addDumpLogCommand } from './dump-log/command.ts';
 import type { FormatArguments } from './format.ts';
 
-// Includes Node.js startup time, but not anything that ran earlier in the same process. Bun and Deno have no node timing.
+// The time at which the command started. Measurements from this point include Node.js's own startup time, but not
+// anything else that ran earlier in the same process. Bun and Deno do not provide `performance.nodeTiming`.
 const startedMs = performance.now() - (performance.nodeTiming?.bootstrapComplete ?? performance.now());
-// Read this first, because the value changes if the parent exits.
+// Read the parent process ID as early as possible, because it changes if the parent exits.
 const parentAtStart = process.ppid;
 const { Command, InvalidArgumentError, Option } = await import('commander');
 const { DATA_DIR, HTTP_PORT, PORT, settingsOf } = await import('./node-options.ts');
 
 const COMPLETION_COMMANDS = ['completion', 'complete'];
 
-/** `samsa` without a command starts a broker with HTTP and the console. */
+/** Running `samsa` without a command starts a broker with the HTTP API and the web console enabled. */
 const DEFAULT_COMMAND = ['start', '--default', 'http.listeners=http://localhost:8082'];
 const PROGRAM_OPTIONS = ['-h', '--help', '-V', '--version'];
 
@@ -81,7 +82,8 @@ export async function createProgram(args: readonly string[]): Promise<CommandTyp
       process.exitCode = exitCode;
     };
     addClientCommands(program, { environment: processEnvironment, done });
-    // Add completion last, since it covers only the commands registered so far. Its shell script calls `samsa complete`.
+    // Add shell completion last, because it covers only the commands that have been registered so far. The generated
+    // shell script calls `samsa complete`.
     if (COMPLETION_COMMANDS.includes(name)) {
       const { default: addCompletion } = await import('@bomb.sh/tab/commander');
       addCompletion(program, { completionCommandName: 'completion' });
@@ -181,7 +183,8 @@ function addStartCommand(program: CommandType): void {
           await tuneEngine();
         },
       });
-      // Shutdown is complete and the log is flushed, so leftover handles must not keep the process alive.
+      // Exit explicitly. Shutdown is complete and the log output has been flushed, so leftover handles must not keep
+      // the process alive.
       process.exit(exitCode);
     });
 }
@@ -283,8 +286,9 @@ async function tuneEngine(): Promise<void> {
   // Raise the inlining budget from its default of 920 bytes of bytecode. A request passes through many small functions,
   // which are slow to call with cold CPU caches. This cuts single-record latency by 8 µs (`latency-1000`).
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
-  // With pretenuring, delayed requests make V8 allocate later request objects in the old generation, where they keep
-  // whole requests alive. The resulting full GCs multiply a work queue's p99 latency.
+  // Disable pretenuring. With it, long-waiting requests cause V8 to allocate the objects of later requests in the old
+  // generation, where they keep entire requests alive. The resulting full garbage collections increase a work queue's
+  // p99 latency several times over.
   setFlagsFromString('--no-allocation-site-pretenuring');
   // By default V8 lets the heap grow to four times the live data before collecting, so memory use far exceeds the
   // configured limits.

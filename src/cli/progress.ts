@@ -1,4 +1,7 @@
-/** A progress bar with rate and remaining time, on standard error so that it does not mix with results. */
+/**
+ * A progress bar that shows the rate and the remaining time. It is written to standard error so that it does not mix
+ * with the command's output.
+ */
 import { roughly } from '../common/config/units.ts';
 import type { Clock } from '../common/platform/clock.ts';
 
@@ -11,7 +14,7 @@ export interface Progress {
    */
   readonly done: number;
   readonly total: number;
-  /** The bytes transferred so far. Without it, the rate is shown in records per second. */
+  /** The number of bytes transferred so far. If this is omitted, the rate is shown in records per second. */
   readonly bytes?: number;
 }
 

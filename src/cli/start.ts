@@ -31,7 +31,7 @@ export interface StartOptions extends Pick<ConfigSources, 'port' | 'httpPort'> {
   readonly set?: readonly string[];
   /** `key=value` pairs that apply only if no other source sets the key. */
   readonly defaults?: readonly string[];
-  /** The path of an init file. */
+  /** The path of the `--init` file, which lists topics and other resources to create at startup. */
   readonly init?: string | undefined;
   /** Whether this node was spawned by `startNodes`. */
   readonly isSupervised?: boolean;
@@ -156,7 +156,7 @@ async function startHttp(
   }
 }
 
-/** Loads the node's modules only after the configuration has been validated. */
+/** Starts the node. The broker's modules are loaded here, only after the configuration has been validated. */
 async function runNode(
   config: BrokerConfig,
   logger: Logger,
@@ -178,7 +178,8 @@ async function runNode(
     : await (await import('../broker/node/controller-node.ts')).ControllerNode.start(options);
   // Only brokers apply the init file; a controller-only node ignores it.
   if (init !== undefined && 'localClient' in broker) {
-    // Without a controller listener, no other broker can join.
+    // More brokers are expected only if a controller listener is configured, because no other broker can join without
+    // one.
     const expectsBrokers = config.settings.originals.has('controller.listener.names');
     try {
       await init.apply(broker, {

@@ -20,7 +20,7 @@ import { printable } from '../common/platform/printable.ts';
 export interface WireOptions {
   /** Whether `hex` is a whole request or response including its header, with or without a size prefix. */
   readonly frame: boolean;
-  /** Aborted when the output is closed. */
+  /** A signal that is aborted when the output stream is closed. */
   readonly signal?: AbortSignal;
 }
 
@@ -127,7 +127,7 @@ function hexIn(members: Members): Buffer {
   const hex = text(members, 'hex');
   if (hex === undefined) throw new TypeError('hex is missing');
   const bytes = Buffer.from(hex, 'hex');
-  // `Buffer.from` stops silently at the first invalid hex digit.
+  // Check the length, because `Buffer.from` silently stops at the first invalid hex digit.
   if (bytes.length * 2 !== hex.length)
     throw new TypeError(`hex has an invalid digit pair at position ${bytes.length * 2}`);
   return bytes;

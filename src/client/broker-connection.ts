@@ -38,7 +38,7 @@ export interface ClientPorts {
   readonly onTrouble?: (failure: unknown) => void;
   /** Called when a batch that was fetched from this broker is corrupt, so that it can be repaired. */
   readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
-  /** Decompresses fetched batches on another thread. Default: the current thread. */
+  /** Decompresses fetched batches on another thread. If omitted, they are decompressed on the current thread. */
   readonly excerpt?: Excerpt;
   /** Lets reads yield to the event loop periodically. Without a scheduler, they never yield. */
   readonly scheduler?: Scheduler;
@@ -55,7 +55,7 @@ export interface ExcerptLimits {
   readonly fromOffset: number;
   readonly maxRecords: number;
   readonly maxBytes: number;
-  /** Larger records are rejected with MESSAGE_TOO_LARGE. */
+  /** The maximum size of a record. Larger records are rejected with MESSAGE_TOO_LARGE. */
   readonly maxRecordBytes?: number;
 }
 

@@ -35,7 +35,7 @@ export interface ClientConfig {
   readonly sasl: SaslCredentials | undefined;
   /** `request.timeout.ms`: how long to wait for a response. */
   readonly requestTimeoutMs: number;
-  /** `default.api.timeout.ms`: how long to retry. */
+  /** `default.api.timeout.ms`: how long to keep retrying an operation after transient failures. */
   readonly apiTimeoutMs: number;
   /** `retry.backoff.max.ms`: the maximum backoff between attempts. */
   readonly retryBackoffMaxMs: number;
@@ -49,7 +49,7 @@ export interface ClientConfig {
   readonly heartbeatIntervalMs: number;
 }
 
-/** An invalid configuration. The message explains how to fix it. */
+/** Thrown when the client configuration is invalid. The message explains how to fix it. */
 export class ClientConfigError extends Error {
   override readonly name = 'ClientConfigError';
 }

@@ -120,7 +120,8 @@ export class Cluster {
         this.#responded = address;
         return link;
       } catch (failure) {
-        // If one broker rejects the credentials, all of them will.
+        // Do not try other brokers after an error such as rejected credentials, because they would all return the same
+        // error.
         if (failure instanceof KafkaError && !isWrongBroker(failure)) throw failure;
         failures.push(failure);
       }
@@ -278,7 +279,7 @@ export class Cluster {
     const endMs = startMs + retryTimeoutMs;
     let isReported = onTrouble === undefined;
     return retry(clock, work, (failure, retries) => {
-      // `retry.backoff.max.ms` does not cap the first backoff.
+      // The first backoff is not limited by `retry.backoff.max.ms`.
       const maxMs = retries === 0 ? FIRST_BACKOFF_MS : this.config.retryBackoffMaxMs;
       const backoffMs = exponentialBackoff(FIRST_BACKOFF_MS, maxMs, retries);
       const isFinal =
@@ -307,7 +308,7 @@ export class Cluster {
   }
 }
 
-/** Whether a retry may succeed. */
+/** Whether a failure is transient, meaning that the operation may succeed if it is retried. */
 export function isTransientFailure(failure: unknown): boolean {
   if (failure instanceof ConnectionError || isWrongBroker(failure)) return true;
   return failure instanceof KafkaError && isRetriable(failure.error) && !(failure instanceof CorruptBatchError);
@@ -321,7 +322,7 @@ function isWrongBroker(failure: unknown): boolean {
   return failure instanceof KafkaError && failure.error === 'REBOOTSTRAP_REQUIRED';
 }
 
-/** The topic does not exist and will not be auto-created, so retrying is pointless. */
+/** Thrown when a topic does not exist and will not be created automatically, so that there is no point in retrying. */
 class UnknownTopicError extends KafkaError {
   constructor(name: string) {
     super('UNKNOWN_TOPIC_OR_PARTITION', unknownTopic(name).message);

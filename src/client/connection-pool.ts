@@ -15,7 +15,10 @@ interface Pooled {
  * closed.
  */
 export class ConnectionPool {
-  /** Concurrent callers share a pending connection attempt. */
+  /**
+   * The connections by name, including those that are still being opened, so that concurrent callers share one
+   * connection attempt.
+   */
   readonly #connections = new Map<string, Pooled>();
   #isClosed = false;
 

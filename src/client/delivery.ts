@@ -17,12 +17,9 @@ export interface ProduceOutcome {
    * cancellation, this field holds the number of cancelled messages instead.
    */
   readonly offset: number;
-  /**
-   * The message's timestamp in milliseconds. If the topic uses LogAppendTime, this is the time at which the broker
-   * appended the message.
-   */
+  /** In milliseconds. If the topic uses LogAppendTime, the broker assigns it. */
   readonly timestamp: number;
-  /** The message ID. Only messages that are scheduled for later delivery have one. */
+  /** The ID of a delayed message. */
   readonly id?: string;
   readonly error: KafkaError | null;
 }
@@ -31,7 +28,7 @@ export interface ProduceOutcome {
 export interface PlacedRecord {
   readonly partition: number;
   readonly record: NewRecord;
-  /** Why the message cannot be sent. */
+  /** If set, the message cannot be sent, and this error explains why. */
   readonly refusal?: KafkaError | undefined;
 }
 
@@ -47,7 +44,10 @@ export interface BatchResponse {
   readonly errorCode: number;
   readonly errorMessage?: string | null;
   readonly baseOffset: number;
-  /** −1 if records keep their own timestamps. */
+  /**
+   * The time at which the broker appended the batch, or −1 if the records keep the timestamps that the producer gave
+   * them.
+   */
   readonly logAppendTimeMs: number;
 }
 
@@ -90,8 +90,8 @@ export class Delivery {
   #waiting: Map<number, Batch[]>;
 
   /**
-   * @param failsAlone also split batches that contain an invalid record, so that one caller's bad record does not fail
-   * another caller's records
+   * @param failsAlone whether to also split batches that are rejected for containing an invalid record, so that one
+   * caller's bad record does not cause another caller's records to fail
    */
   constructor(topic: string, placed: readonly PlacedRecord[], { failsAlone = false } = {}) {
     this.#splitErrors = failsAlone ? ERRORS_OF_ONE_RECORD : ['MESSAGE_TOO_LARGE'];

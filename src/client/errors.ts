@@ -1,7 +1,7 @@
 import { ErrorCode, errorName, KafkaError } from '../../protocol/errors.ts';
 import { ConnectionError } from '../common/net/client-socket.ts';
 
-/** Explanations for errors that are caused by the user but that brokers return without a message. */
+/** Explanations for errors that are caused by the user, and for which brokers return no error message. */
 const MEANINGS: Readonly<Record<string, string>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 'there is no such topic or partition',
   OFFSET_OUT_OF_RANGE: 'the partition has no such offset; start from earliest or latest',
@@ -36,7 +36,10 @@ export function throwIfFailed(...args: Parameters<typeof errorOf>): void {
 
 const NO_TOPIC = 'there is no topic ';
 
-/** The error for a topic that does not exist. Brokers word it differently for each API. */
+/**
+ * Creates the error for a topic that does not exist. It has a fixed message, because brokers use different wording for
+ * each API.
+ */
 export function unknownTopic(name: string): KafkaError {
   return new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${NO_TOPIC}${name}`);
 }

@@ -18,7 +18,10 @@ import { Unpacker } from './unpacker.ts';
  * lagging could report valid offsets as out of range.
  */
 export const FETCH_VERSION = 10;
-/** Smaller than the Java consumer's 50 MiB, because all fetched records are deserialized at once. */
+/**
+ * The default fetch size. It is smaller than the Java consumer's 50 MiB because this client deserializes all fetched
+ * records at once.
+ */
 const DEFAULT_MAX_BYTES = 1024 * 1024;
 /**
  * The memory budget for one read, as a multiple of `maxBytes`. It is large enough that only compressed or very small
@@ -26,9 +29,9 @@ const DEFAULT_MAX_BYTES = 1024 * 1024;
  */
 const BUDGET_FACTOR = 4;
 const MIN_BUDGET_BYTES = 1024 * 1024;
-/** The maximum time that a fetch may wait on any one leader when the partitions being read have several leaders. */
+/** The maximum wait time of each fetch request when the partitions being read are spread across several leaders. */
 const SHARED_WAIT_MS = 500;
-/** Added to a fetch's max wait time to get its request timeout. */
+/** A fetch's request timeout is its maximum wait time plus this margin. */
 const GRACE_MS = 5000;
 
 type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
@@ -41,7 +44,7 @@ export interface FetchOptions {
   readonly partitions: readonly Position[];
   /** Maximum bytes to fetch per leader, before decompression. At least one batch is returned. Default: 1 MiB. */
   readonly maxBytes?: number;
-  /** Default: `maxBytes`. */
+  /** The maximum number of bytes to fetch per partition. Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
   readonly maxMessages?: number;
   /** How long to wait for `minBytes`. Default: 0, which returns immediately with whatever is available. */
@@ -261,7 +264,10 @@ function intactPrefix(bytes: Buffer, position: Position, onCorruption: (offset: 
   return bytes.subarray(0, end);
 }
 
-/** Skips these batches. Returns the next offset and the number of skipped records. */
+/**
+ * Skips the batches in `bytes` without returning their records. Returns the next offset to fetch and the number of
+ * records skipped.
+ */
 function passOver(bytes: Buffer, fetchOffset: number) {
   let [nextOffset, leftOut] = [fetchOffset, 0];
   for (const batch of batches(bytes)) {

@@ -65,7 +65,10 @@ export class IdempotentProducer {
     return this.#identity;
   }
 
-  /** Each transaction bumps the epoch and restarts its sequences at 0 (KIP-890). */
+  /**
+   * Switches to the producer ID and epoch for the next transaction. Each transaction has a new epoch, and its sequence
+   * numbers start at 0 (KIP-890).
+   */
   nextTransaction({ producerId, producerEpoch }: ProducerIdentity): void {
     this.#identity = { producerId, producerEpoch };
     this.#sequences.clear();

@@ -54,7 +54,7 @@ export async function leadersBytes(
   return sizes;
 }
 
-/** Sums sizes or offsets. Null if any value is unknown. */
+/** Returns the sum of the values, or null if any of them is unknown. */
 export function sumOf(values: readonly (number | undefined)[]): number | null {
   return values.includes(undefined) ? null : values.reduce((sum: number, value = 0) => sum + value, 0);
 }

@@ -138,7 +138,10 @@ async function assertionOf(source: TokenSource, { clock, random }: Ports): Promi
   return new SignJWT(claims).setProtectedHeader(header).sign(createPrivateKey({ key, passphrase }));
 }
 
-/** Kafka's default for development: an unsecured JWT whose claims come from the JAAS options. */
+/**
+ * Creates an unsecured JWT whose claims come from the JAAS options. Kafka's clients do the same by default, for use in
+ * development.
+ */
 function unsignedToken(source: TokenSource, { clock }: Ports): string {
   const claims: Record<string, unknown> = {};
   for (const [option, value] of source) {

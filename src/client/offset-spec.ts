@@ -9,12 +9,12 @@ import { type Isolation, listOffsets } from './offsets.ts';
 export type OffsetSpec =
   | { readonly kind: 'earliest' | 'latest' }
   | { readonly kind: 'offset'; readonly offset: number }
-  /** `count` records before the end. */
+  /** The position that is `count` records before the end of the partition. */
   | { readonly kind: 'fromEnd'; readonly count: number }
   /** The first record at or after this timestamp (milliseconds since the epoch). */
   | { readonly kind: 'time'; readonly timestamp: number };
 
-/** What `parseOffsetSpec` accepts, for error messages. */
+/** Describes the formats that `parseOffsetSpec` accepts. Used in error messages. */
 export const OFFSET_SPECS =
   'use earliest, latest, an offset, -N for the last N, ' +
   's@MILLISECONDS, a date such as 2026-01-31T12:00:00Z, or 5m for five minutes ago';

@@ -6,7 +6,10 @@ import { byTopic, partitionName, type TopicPartition } from '../../protocol/topi
 import { type Cluster, isTransientFailure } from './cluster.ts';
 import { errorOf } from './errors.ts';
 
-/** ListOffsets versions above 9 only add special timestamps (−4 and below). */
+/**
+ * The highest ListOffsets version that this client uses. Later versions only add special timestamp values (−4 and
+ * below).
+ */
 const LIST_OFFSETS_VERSION = 9;
 
 /**
@@ -75,7 +78,7 @@ export async function listOffsetsOnce(
   return { found, failure: worstOf(failures) };
 }
 
-/** The first non-retriable error, or else the first error. */
+/** Selects the error to report: the first non-retriable one, or the first one if all are retriable. */
 export function worstOf(failures: readonly unknown[]): unknown {
   return failures.find((each) => !isTransientFailure(each)) ?? failures[0];
 }

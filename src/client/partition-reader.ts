@@ -25,7 +25,7 @@ export interface PartitionReaderOptions {
 }
 
 interface MovingPosition extends TopicPartition {
-  /** −1 until the `offsetReset` position has been resolved. */
+  /** The next offset to read, or −1 until the starting offset has been looked up according to `offsetReset`. */
   offset: number;
 }
 
@@ -147,7 +147,8 @@ export class PartitionReader {
       });
       for (const { error, ...batch } of fetched) {
         const position = this.#positions.get(partitionName(batch));
-        // The partition was unassigned or repositioned during the fetch.
+        // Discard the result if the partition was unassigned, or its position was changed, while the fetch was in
+        // flight.
         if (position === undefined || !known.includes(position)) continue;
         if (error === null) {
           position.offset = batch.nextOffset;

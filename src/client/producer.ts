@@ -37,7 +37,7 @@ export interface ProduceOptions {
 }
 
 interface ProducerOptions extends ProduceOptions {
-  /** How long to reuse a topic's partition count, which saves a Metadata request per send. Default: 0. */
+  /** How long a topic's partition count is cached. Caching it avoids a Metadata request for every send. Default: 0. */
   readonly metadataMaxAgeMs?: number;
 }
 

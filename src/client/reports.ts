@@ -23,7 +23,10 @@ export async function fromBrokers<T>(
   return responses.map((each, at) => ({ id: ids[at]!, report: 'value' in each ? each.value : null }));
 }
 
-/** A broker's report as JSON; null if it reports nothing. */
+/**
+ * Reads one of a broker's status reports and decodes it from JSON. Resolves with null if the broker does not provide
+ * that report.
+ */
 export async function readReport<Name extends ReportName>(cluster: Cluster, id: number, name: Name) {
   return decodeReport(name, await describeBroker(cluster, id, [REPORT_KEYS[name]]));
 }

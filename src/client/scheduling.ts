@@ -36,12 +36,15 @@ export async function cancelScheduled(
   return outcome!.offset > 0;
 }
 
-/** Whether Samsa, rather than Apache Kafka, leads the partition. */
+/** Whether the partition's leader is a Samsa broker rather than an Apache Kafka broker. */
 export function isLedBySamsa(cluster: Cluster, partition: TopicPartition): Promise<boolean> {
   return countsAt(cluster, [partition]).then((counts) => counts.length > 0);
 }
 
-/** Counts the scheduled messages of each partition of one leader. Empty if the leader is an Apache Kafka broker. */
+/**
+ * Counts the scheduled messages in each of the given partitions, which must all have the same leader. Returns an empty
+ * array if that leader is an Apache Kafka broker.
+ */
 async function countsAt(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<number[]> {
   try {
     return [...(await listOffsets(cluster, partitions, SCHEDULED_COUNT_TIMESTAMP)).values()];

@@ -11,7 +11,7 @@ import { type FetchedPartition, Fetcher } from './fetch.ts';
 import { toRecord } from './messages.ts';
 import { createTopics } from './topics.ts';
 
-/** A null value is a tombstone. */
+/** A record in the schema registry's topic. A null value is a tombstone. */
 export interface SchemaRecord {
   readonly key: string;
   readonly value: string | null;

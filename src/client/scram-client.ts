@@ -11,7 +11,7 @@ import {
   xor,
 } from '../../protocol/sasl/scram.ts';
 
-/** "n,,": no channel binding and no authorization ID. */
+/** The GS2 header (RFC 5802). This value specifies no channel binding and no authorization ID. */
 const GS2_HEADER = 'n,,';
 /** The maximum iteration count that this client accepts from a server. Kafka's own limit is lower. */
 const MAX_ITERATIONS = 1_000_000;

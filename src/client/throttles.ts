@@ -13,8 +13,8 @@ export class Throttles {
   }
 
   /**
-   * Returns a view of these throttles that covers only a subset of requests, such as those of one user or to one
-   * broker.
+   * Returns a view of these throttles that covers only a subset of requests, such as the requests made by one user or
+   * sent to one broker.
    */
   of(name: string): Throttles {
     return new Throttles(this.#clock, this.#untilMs, `${this.#prefix}${name.length} ${name} `);

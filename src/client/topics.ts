@@ -24,7 +24,7 @@ export interface NewTopic {
 
 export interface CreateTopicsOptions {
   readonly timeoutMs?: number;
-  /** Only checks whether the topics could be created. */
+  /** If true, the broker validates the request without creating the topics. */
   readonly validateOnly?: boolean;
 }
 

@@ -43,8 +43,8 @@ export class Unpacker {
   }
 
   /**
-   * Returns a slice of the batch that is cheap to read (see `Excerpt`). Resolves with MESSAGE_TOO_LARGE if the first
-   * requested record exceeds a limit, and rejects on other errors.
+   * Returns an excerpt of the batch that is cheap to read (see `Excerpt`). Resolves with a MESSAGE_TOO_LARGE error if
+   * the first requested record exceeds a limit. Any other error causes a rejection.
    */
   async part(batch: BatchView, wanted: ExcerptLimits): Promise<BatchView | KafkaError> {
     if (this.#slices?.isOver) await this.#slices.pause();
@@ -92,7 +92,9 @@ export class Unpacker {
     return isCopy ? parts[0]! : Buffer.concat(parts);
   }
 
-  /** Runs `steps` to completion within this read's time slices. */
+  /**
+   * Runs the `steps` generator to completion, yielding to the event loop whenever this read has used up its time slice.
+   */
   async run<T>(steps: Generator<undefined, T>): Promise<T> {
     return this.#slices === undefined ? runToEnd(steps) : this.#slices.run(steps);
   }

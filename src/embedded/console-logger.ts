@@ -10,7 +10,10 @@ export interface ConsoleLike {
   error: Write;
 }
 
-/** Returns pino-like loggers unchanged. Wraps other loggers to swap the arguments: message first, then fields. */
+/**
+ * Adapts a logger to the `Logger` interface. A pino-like logger is returned unchanged. Any other logger is wrapped so
+ * that it receives the message first and the fields second.
+ */
 export function loggerOf(given: Logger | ConsoleLike): Logger {
   return 'child' in given ? given : consoleLogger(given, {});
 }

@@ -18,7 +18,7 @@ export class EarlierTopics {
     for (const name of names) this.#names.add(name);
   }
 
-  /** See `Interceptor`. */
+  /** Recreates the remembered topics that a request writes to, before the request is handled. See `Interceptor`. */
   intercept({ handler, request, context, broker }: Intercepted): Promise<void> | undefined {
     if (this.#names.size === 0) return undefined;
     if (handler.request.apiKey === deleteTopicsRequest.apiKey) {
@@ -39,7 +39,9 @@ export class EarlierTopics {
     return this.#names.has(name) && !broker.image().topicsByName.has(name);
   }
 
-  /** If a topic cannot be created, the request gets the usual missing-topic response. */
+  /**
+   * Creates the missing topics. If a topic cannot be created, the request gets the usual error for an unknown topic.
+   */
   async #make(names: readonly string[], broker: Intercepted['broker']): Promise<void> {
     await broker.topics.createMissing(names);
     for (const name of names) this.#names.delete(name);

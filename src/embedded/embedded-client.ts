@@ -335,7 +335,7 @@ async function outcomeOf<T>(callback: () => T | Promise<T>): Promise<{ value: T 
   }
 }
 
-/** A one-shot signal that stays raised. */
+/** A one-shot signal. Once `raise` has been called, the `raised` promise stays resolved. */
 class Signal {
   raise: () => void = () => {};
   readonly raised = new Promise<void>((resolve) => {

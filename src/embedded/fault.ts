@@ -61,12 +61,12 @@ export interface RefusedWrites {
  */
 export type Fault = FaultTarget & FaultEffect;
 
-/** Converts a request message name to its Kafka API name. */
+/** Converts a request type name to its Kafka API name, for example `ProduceRequest` to `Produce`. */
 export function apiName(message: string): string {
   return message.replace(/Request$/, '');
 }
 
-/** Copies the fault without undefined properties. */
+/** Returns a copy of the fault that omits the properties whose value is undefined. */
 export function withoutAbsent(fault: Fault): Fault {
   const present = { ...fault };
   for (const [name, value] of Object.entries(fault)) if (value === undefined) Reflect.deleteProperty(present, name);

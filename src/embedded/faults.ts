@@ -13,7 +13,10 @@ export interface FaultsOptions {
   readonly clock: Clock;
   /** The broker's current disk, or null if it does not support fault injection. */
   readonly disk: () => MemoryFileSystem | null;
-  /** The ID of the broker's built-in client. Only faults that name this client ID affect it. */
+  /**
+   * The client ID of the broker's built-in client. A fault affects that client only if the fault's `clientId` is set to
+   * this ID.
+   */
   readonly ownClientId: string;
 }
 
@@ -25,7 +28,7 @@ export class Faults {
   readonly #active = new Set<ActiveFault>();
   /** Faults that are still holding requests, including faults that have already reached their `count`. */
   readonly #holding = new Set<ActiveFault>();
-  /** Per connection, the promise that its next request must wait for. */
+  /** Maps each connection to the promise that its next request must wait for. */
   readonly #held = new WeakMap<object, Promise<void>>();
 
   constructor(options: FaultsOptions) {
@@ -54,7 +57,7 @@ export class Faults {
     for (const fault of [...this.#active, ...this.#holding]) fault.abandon();
   }
 
-  /** See `Interceptor`. */
+  /** Applies the matching faults to an incoming request. See `Interceptor`. */
   intercept({ handler, request, context, broker, afterwards }: Intercepted): Promise<void> | undefined {
     if (this.#active.size === 0 && !this.#held.has(context.session)) return undefined;
     const nameOf = (topicId: string): string | undefined => broker.image().topicsById.get(topicId)?.name;
@@ -141,7 +144,7 @@ export class Faults {
   }
 }
 
-/** Whether the fault holds requests or responses. */
+/** Whether the fault is of a kind that blocks requests or responses: a delay, a black hole or a barrier. */
 function isHolding(fault: Fault): boolean {
   return 'delayMs' in fault || 'blackHole' in fault || 'barrier' in fault;
 }

@@ -54,7 +54,10 @@ const EMBEDDED_CONFIGS = {
   // Tests change the clock on purpose, even between restarts, so the broker accepts clock jumps immediately.
   'samsa.clock.jump.grace.ms': 0,
 };
-/** In-memory brokers are only used in tests, so one partition per internal topic is enough. Creating 50 is slow. */
+/**
+ * In-memory brokers are used only in tests, so one partition per internal topic is enough. Creating the default 50
+ * partitions would be slow.
+ */
 const MEMORY_CONFIGS = {
   'offsets.topic.num.partitions': '1',
   'transaction.state.log.num.partitions': '1',
@@ -137,8 +140,8 @@ interface StorageSetup {
 }
 
 /**
- * Runs jobs inline to avoid thread startup time in tests. Only very large jobs, which would block the event loop, use
- * threads.
+ * Creates an executor that runs jobs on the event loop, so that tests do not wait for threads to start. It uses worker
+ * threads only for very large jobs, which would block the event loop.
  */
 function memoryExecutor(clock: AdjustableClock): Executor {
   const [inline, threads] = [new InlineExecutor({ clock }), new DefaultExecutor(clock, silentLogger)];

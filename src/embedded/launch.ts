@@ -48,7 +48,10 @@ export interface LaunchOptions extends Pick<InternalOptions, 'defersHttp'> {
   readonly topics: readonly NewTopic[];
   /** State to apply before the broker is returned. */
   readonly init?: Init | undefined;
-  /** The built-in client's ID. After a broker failure, its requests are rejected with the cause. */
+  /**
+   * The client ID of the built-in client. If the broker fails, this client's requests are rejected with the cause of
+   * the failure.
+   */
   readonly ownClientId: string;
   /** Recovery advice to append to the error message after a failure. */
   readonly advice: string;
@@ -63,7 +66,7 @@ export interface LaunchedBroker {
   readonly initOptions: ApplyOptions;
   /** Throws if HTTP is not enabled. */
   httpUrl(): string;
-  /** Throws if there is no schema registry. */
+  /** Returns the URL of the schema registry. Throws if the schema registry is not enabled. */
   schemaRegistryUrl(): string;
   /** Resolves if the broker's metadata disk fails. */
   readonly failed: Promise<BrokerFailedError>;

@@ -19,13 +19,16 @@ export class Lifetime {
     if (!this.isOpen) throw new Error(`the ${this.#what} is closed; start another one`);
   }
 
-  /** Calls `work` when earlier resets are done. Rejects after `close`. */
+  /** Runs `work` once all earlier resets have finished. Rejects if `close` has already been called. */
   async reset(work: () => Promise<void>): Promise<void> {
     this.expectOpen();
     return this.#resets.run(work);
   }
 
-  /** Calls `work` on the first call only, passing a promise that resolves once no reset is running. */
+  /**
+   * Runs `work` the first time this method is called; later calls return the same promise. `work` receives a promise
+   * that resolves once no reset is running.
+   */
   close(work: (resetDone: Promise<void>) => Promise<void>): Promise<void> {
     this.#closing ??= work(this.#resets.settled());
     return this.#closing;

@@ -56,7 +56,10 @@ export async function encodeMessages(
   return values.encodeAll(asJson, choices, { maxBytes: 2 ** 31, where });
 }
 
-/** Bytes are treated as JSON text. Null is passed through, as a missing key or a tombstone. */
+/**
+ * Converts a key or value to JSON text. Binary data is assumed to be JSON text already. Null is passed through, because
+ * it stands for a missing key or a tombstone.
+ */
 function jsonOf(data: Message['value']): Message['value'] {
   return data === undefined || data === null || ArrayBuffer.isView(data) ? data : JSON.stringify(data);
 }

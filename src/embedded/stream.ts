@@ -4,7 +4,7 @@ import { type ConsumedMessage, toConsumed } from '../client/consumed-message.ts'
 import type { Isolation } from '../client/offsets.ts';
 import type { EmbeddedLink } from './link.ts';
 
-/** How long a single fetch waits before the stream sends the next one. */
+/** The maximum time that each of the stream's fetch requests waits for new messages. */
 const WAIT_MS = 5_000;
 
 /**

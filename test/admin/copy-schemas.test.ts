@@ -13,7 +13,7 @@ function schema(subject: string, id: number, type: string, deleted = false) {
   };
 }
 
-test('addSchemas() writes only changes, and rejects an ID or a version that refers to a different schema', async () => {
+test('addSchemas() writes only what has changed, and rejects an ID or version that is already used by a different schema', async () => {
   const broker = await startBroker();
   const config = clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${broker.port}`]]), () => '');
   const cluster = new Cluster(config, { clock: new SystemClock(), random: systemRandom });

@@ -14,17 +14,20 @@ test.each([
   ['evil.LOCAL.', false, false],
   ['cluster.local', false, false],
   ['localhost.example.com', false, false],
-])('allows or rejects the Host header %s depending on the bound address', (host, onLoopback, onAll) => {
-  const isAllowed = (address: string): boolean => {
-    try {
-      rejectBrowsers({ host }, address, address);
-      return true;
-    } catch {
-      return false;
-    }
-  };
-  expect(['127.0.0.1', '::1', '0.0.0.0'].map(isAllowed)).toEqual([onLoopback, onLoopback, onAll]);
-});
+])(
+  'the Host header %s is allowed or rejected depending on the address that the server is bound to',
+  (host, onLoopback, onAll) => {
+    const isAllowed = (address: string): boolean => {
+      try {
+        rejectBrowsers({ host }, address, address);
+        return true;
+      } catch {
+        return false;
+      }
+    };
+    expect(['127.0.0.1', '::1', '0.0.0.0'].map(isAllowed)).toEqual([onLoopback, onLoopback, onAll]);
+  },
+);
 
 test('the host given in --control is allowed, because the startup output tells clients to use it', () => {
   expect(() => rejectBrowsers({ host: 'laptop.local:8083' }, 'laptop.local', '127.0.1.1')).not.toThrow();

@@ -129,7 +129,7 @@ describe('log segment validation', () => {
   const markerOffset = 10;
   const markerPosition = 226;
 
-  test('correctly predicts that log recovery removes a batch with a bad checksum', async () => {
+  test('reports a batch with a bad checksum, and correctly predicts that log recovery will remove it', async () => {
     const directory = copyOf('txn-0');
     const path = join(directory, LOG);
     change(path, (bytes) => {
@@ -190,7 +190,7 @@ describe('log segment validation', () => {
     expect(stderr).toContain(`at byte ${one.length} the batch has base offset 7, below the next offset 8`);
   });
 
-  test('detects unreadable records only with deep iteration', async () => {
+  test('detects unreadable records only if deep iteration is enabled', async () => {
     const batch = buildBatch([{ timestamp: 5, key: null, value: Buffer.from('abc') }]);
     // Make the record count one too high, and recompute the checksum so that it still matches.
     batch.writeInt32BE(2, 57);
@@ -239,7 +239,7 @@ describe('index validation', () => {
     expect(stderr).toContain('The index is rebuilt from the log when it is first needed.');
   });
 
-  test('treats trailing zeros as preallocation', async () => {
+  test('treats trailing zeros as preallocated space, not as corruption', async () => {
     const directory = copyOf('codecs-0');
     change(join(directory, `${name}.index`), (bytes) => Buffer.concat([bytes, Buffer.alloc(800)]));
     const { exitCode, stderr } = await dump([join(directory, `${name}.index`)]);
@@ -272,7 +272,7 @@ describe('index validation', () => {
     );
   });
 
-  test('reports an index without a log', async () => {
+  test('reports an index file that has no matching .log file', async () => {
     const path = written(`${name}.index`, Buffer.alloc(16, 1));
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
@@ -287,7 +287,9 @@ describe('index validation', () => {
     });
     const { exitCode, stderr } = await dump([path]);
     expect(exitCode).toBe(1);
-    expect(stderr).toContain('wrong: its checksum is invalid. If the broker needs this snapshot at startup, it deletes the file');
+    expect(stderr).toContain(
+      'wrong: its checksum is invalid. If the broker needs this snapshot at startup, it deletes the file',
+    );
   });
 });
 
@@ -372,7 +374,7 @@ describe('command line', () => {
     expect(stdout).toContain(' key: 255 payload: v\n');
   });
 
-  test('the verdict on whether each file is valid can be turned off', async () => {
+  test('can omit the verdict on whether each file is valid', async () => {
     expect((await dump([join(GOLDEN, 'kafka-log', 'txn-0')], { verdict: false })).stderr).toBe('');
   });
 
@@ -399,7 +401,7 @@ describe('command line', () => {
   });
 });
 
-test('a file of any type that contains random bytes gets a validation result instead of causing a crash', async () => {
+test('dump-log reports a validation result instead of crashing if a file of any type contains random bytes', async () => {
   const names = [LOG, '00000000000000000000.index', '00000000000000000000.timeindex', '00000000000000000000.txnindex'];
   names.push('00000000000000000009.snapshot', '00000000000000000000-0000000000.checkpoint', 'meta.properties');
   names.push('leader-epoch-checkpoint', 'quorum-state', 'partition.metadata', 'log-start-offset-checkpoint');

@@ -50,14 +50,14 @@ test('a directory added to log.dirs must also be empty', async () => {
   await expect(startTestBroker({ 'log.dirs': `${cwd}/first,${cwd}/data` }, cwd)).rejects.toThrow(/refusing to format/);
 });
 
-test("accepts a new volume that contains only file system metadata and the node's other directories", async () => {
+test("samsa accepts a new volume that contains only file system metadata and the node's other directories", async () => {
   const { cwd } = project(['lost+found/#12', '.snapshot/hourly', '.gitkeep', 'System Volume Information/x']);
   const settings = { 'metadata.log.dir': cwd, 'log.dirs': `${cwd}/disks/one` };
   await (await startTestBroker(settings, cwd)).broker.stop();
   expect(readdirSync(cwd)).toContain('meta.properties');
 });
 
-test("defaults to ./samsa-data and leaves a project's ./data alone", async () => {
+test("the data directory defaults to ./samsa-data, and a project's own ./data is left untouched", async () => {
   const { cwd, samsa } = project(PROJECT);
   expect(await samsa('format')).toMatchObject({ code: 0 });
   expect(readdirSync(join(cwd, 'samsa-data'))).toContain('meta.properties');

@@ -87,7 +87,7 @@ describe('samsa format', () => {
       record.type === 'FeatureLevelRecord' ? [[record.value.name, record.value.featureLevel]] : [],
     );
 
-  it('formats a standalone quorum that the node can start from', async () => {
+  it('formats the directories for a standalone quorum, and the node then starts from them', async () => {
     expect(await run()).toBe(0);
     const level = metadataVersionName(NEW_CLUSTER_VERSION);
     expect(out).toBe(
@@ -145,7 +145,7 @@ describe('samsa format', () => {
         ['group.version', 1],
       ],
     ],
-  ])('bootstraps the feature levels of release %s', async (releaseVersion, levels) => {
+  ])('writes the feature levels of release %s to the bootstrap records', async (releaseVersion, levels) => {
     expect(await run({ releaseVersion })).toBe(0);
     expect(features()).toEqual(levels);
   });
@@ -172,7 +172,7 @@ describe('samsa format', () => {
     expect(codes.sort()).toEqual([0, 1, 1]);
     expect(err.trimEnd().split('\n')).toHaveLength(2);
     for (const line of err.trimEnd().split('\n')) expect(line).toMatch(/is in use by another broker/);
-    // The directories are completely formatted and belong to the same cluster.
+    // Starting a broker shows that the directories are fully formatted and belong to the same cluster.
     const { broker } = await startTestBroker({ 'log.dirs': `${directory}/a,${directory}/b` }, directory);
     await broker.stop();
   });

@@ -35,20 +35,20 @@ async function selectedBy(line: string): Promise<string> {
 const program = await createProgram(['--help']);
 const commands = withDescendants(program).map((command) => [pathOf(command), command] as const);
 
-test.each(commands)('%s has examples that parse and select it', async (path, command) => {
+test.each(commands)('the help for %s has examples that are valid and invoke that command', async (path, command) => {
   const examples = helpOf(command).split('\nExamples:\n')[1]?.trim().split('\n') ?? [];
   expect(examples).not.toEqual([]);
   for (const line of examples) expect(`${await selectedBy(line)} `, line).toMatch(new RegExp(`^${path} `));
 });
 
-test("the site's reference finds exactly the subcommands in each help text", () => {
+test("the website's CLI reference lists exactly the subcommands that appear in each help text", () => {
   for (const [path, command] of commands) {
     const names = command.commands.map((each) => each.name());
     expect(subcommandsIn(helpOf(command)).sort(), path).toEqual(names.sort());
   }
 });
 
-test('every command is in a group, and everyday commands come first', () => {
+test('the help lists every command under a heading, with the everyday commands first', () => {
   const help = helpOf(program);
   expect(help).not.toContain('\nCommands:');
   expect(subcommandsIn(help).slice(0, 4)).toEqual(['start', 'topic', 'produce', 'consume']);

@@ -59,7 +59,7 @@ test('a reset in test mode restores the state declared in the init file', async 
   });
 });
 
-test('an invalid file fails startup with exit code 2, before any directory is created', async () => {
+test('an invalid init file makes startup fail with exit code 2, before any directory is created', async () => {
   const { cwd, child, exited } = samsa('topic: []', []);
   expect(await text(child.stderr)).toMatch(/^samsa: init.yaml:1:1: .* no property "topic"; did you mean topics\?\n$/);
   expect((await exited)[0]).toBe(2);

@@ -129,7 +129,7 @@ it('with samsa.mirror.config.dir, a mirror connects only to the servers listed i
   }
 });
 
-it("a mirror's status does not reveal the contents of responses from other servers", async () => {
+it("a mirror's status does not reveal the contents of responses from the servers that it connects to", async () => {
   const { write } = await files();
   const web = await listen(
     createHttpServer((request, response) => response.writeHead(Number(request.url!.slice(1, 4))).end('top secret')),

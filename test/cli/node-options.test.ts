@@ -34,7 +34,7 @@ test.each([
     },
   ],
   [{ set: ['log.retention.hours=90m'] }, { 'log.retention.hours': '90m' }],
-])('%j results in %j', (sources, expected) => {
+])('the options %j produce the settings %j', (sources, expected) => {
   expect(Object.fromEntries(givenProperties(sources).given)).toEqual(expected);
 });
 

@@ -1,4 +1,7 @@
-/** Like a JVM, a broker shuts down gracefully on SIGHUP, SIGINT and SIGTERM, even if its log output is not writable. */
+/**
+ * Checks that, like a JVM process, a broker shuts down gracefully on SIGHUP, SIGINT and SIGTERM, even if it cannot
+ * write its log output.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
@@ -16,7 +19,7 @@ const SCRIPT = '/usr/bin/script';
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
-/** Resolves when the broker that `run` starts is ready. */
+/** Starts a broker process by calling `run`, and resolves when the broker is ready. */
 async function startedBy(run: (command: string[], home: string) => ChildProcess) {
   const home = mkdtempSync(join(tmpdir(), 'samsa-signals-'));
   const port = await freePort();
@@ -45,7 +48,7 @@ test('--durable sets log.flush.interval.messages=1, even without a subcommand', 
 
 /** Writes to /dev/full fail as they do on a full disk. */
 test.runIf(existsSync('/dev/full')).each<NodeJS.Signals>(['SIGHUP', 'SIGINT', 'SIGTERM'])(
-  'shuts down gracefully on %s when log output fails',
+  'the broker shuts down gracefully on %s even if it cannot write its log output',
   { tags: 'long' },
   async (signal) => {
     const { child, exited, wasClean } = await startedBy(([file, ...args]) => {
@@ -61,7 +64,7 @@ test.runIf(existsSync('/dev/full')).each<NodeJS.Signals>(['SIGHUP', 'SIGINT', 'S
 );
 
 test.runIf(process.platform === 'linux' && existsSync(SCRIPT))(
-  'shuts down gracefully when its terminal closes',
+  'the broker shuts down gracefully when its terminal is closed',
   async () => {
     const { child, home, wasClean } = await startedBy((command, directory) => {
       // The outer shell exits when its terminal closes, which sends SIGHUP to the broker. The inner shell survives and

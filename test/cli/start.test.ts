@@ -78,7 +78,7 @@ describe('samsa start', () => {
       { set: ['process.roles=controller', 'listeners=CONTROLLER://:0', 'controller.listener.names=CONTROLLER'] },
     ],
     ['run by a supervisor', { isSupervised: true }],
-  ])('prints no console hint if the node is %s', async (_what, options) => {
+  ])('does not mention the web console if the node is %s', async (_what, options) => {
     const { lines, signals, exitCode, isReady } = harness(options);
     await isReady;
     signals.emit('SIGTERM');
@@ -156,7 +156,7 @@ describe('samsa start', () => {
   test.each([
     ['listeners', '--port'],
     ['http.listeners', '--http-port'],
-  ])('suggests a flag if a port of %s is in use', async (key, flag) => {
+  ])('suggests the matching command-line flag if a port from %s is in use', async (key, flag) => {
     const taken = new Error(`the port is in use; stop the process using it, or choose another in \`${key}\``);
     const { lines, exitCode } = harness({ run: () => Promise.reject(taken) });
     await exitCode;

@@ -63,12 +63,12 @@ function inTestMode(options: Partial<TestModeOptions>) {
 
 const valuesOf = ({ body }: { body: { records: { value: unknown }[] } }) => body.records.map(({ value }) => value);
 
-describe('a single broker', () => {
+describe('test mode with a single broker', () => {
   const samsa = inTestMode({ set: [`log.dirs=${LOG_DIR}`] });
   const produce = (...records: object[]) => samsa.call('POST /topics/orders/records', { records });
   const HELLO = { topic: 'greetings', value: 'Hello' };
 
-  test('the line printed on startup lists free loopback addresses that accept Kafka clients', async () => {
+  test('prints a startup line that lists free loopback addresses, which accept Kafka clients', async () => {
     const url = expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+$/);
     const { bootstrapServers } = samsa.ready;
     const urls = { httpUrl: url, schemaRegistryUrl: url };
@@ -81,7 +81,7 @@ describe('a single broker', () => {
     expect(brokers.map(({ host, port }) => `${host}:${port}`)).toEqual([bootstrapServers]);
   });
 
-  test('a reset removes all data, and nothing is written to disk', async () => {
+  test('removes all data on a reset, and writes nothing to disk', async () => {
     await produce({ value: 'tea' });
     expect(existsSync(LOG_DIR)).toBe(false);
     expect((await samsa.call('GET /topics')).body).toEqual({ topics: ['orders'] });
@@ -90,7 +90,7 @@ describe('a single broker', () => {
     expect((await produce({ value: 'tea' })).body.records).toMatchObject([{ partition: 0, offset: 0 }]);
   });
 
-  test('records keep their bytes, headers and timestamps', async () => {
+  test('preserves the bytes, headers and timestamps of records', async () => {
     const record = { key: { base64: '/wA=' }, headers: { a: ['1', null], b: 'x' }, timestamp: 1_700_000_000_000 };
     await produce({ ...record, value: { json: { total: 3 } } }, { key: null, value: null });
     expect((await samsa.call('GET /topics/orders/records')).body.records).toMatchObject([
@@ -101,7 +101,7 @@ describe('a single broker', () => {
     expect(valuesOf(await samsa.call('POST /topics/orders/consume', { offset: 1 }))).toEqual([null]);
   });
 
-  test('records can be encoded with a schema', async () => {
+  test('can encode records with a schema', async () => {
     const body = { records: [{ value: { json: 250 } }], valueSchema: { schema: { type: 'int' } } };
     expect((await samsa.call('POST /topics/orders/records', body)).status).toBe(200);
     // The magic byte, schema ID 1, and 250 as a zigzag varint.
@@ -109,7 +109,7 @@ describe('a single broker', () => {
     expect(valuesOf(await samsa.call('GET /topics/orders/records?format=base64'))).toEqual([{ base64 }]);
   });
 
-  test('topics can be created, described and deleted', async () => {
+  test('can create, describe and delete topics', async () => {
     await samsa.call('POST /topics', { name: 'orders', numPartitions: 2, configs: { 'retention.ms': 5_000 } });
     expect((await samsa.call('GET /topics/orders')).body.partitions).toMatchObject([
       { partition: 0, leader: 1 },
@@ -120,7 +120,7 @@ describe('a single broker', () => {
     expect((await samsa.call('GET /topics/orders')).body.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
-  test('a request to wait for records returns them, or times out with an explanation', async () => {
+  test('responds to a wait request with the records, or with an explanation if it times out', async () => {
     const waiting = samsa.call('POST /topics/orders/wait', { count: 2, ...LONG });
     await produce({ value: 'tea' });
     await produce({ value: 'milk' });
@@ -132,7 +132,7 @@ describe('a single broker', () => {
     });
   });
 
-  test('a transaction commits records and offsets together, or aborts', async () => {
+  test('commits the records and offsets of a transaction together, or aborts both', async () => {
     await produce({ value: 'tea' });
     const offset = { topic: 'orders', partition: 0, offset: 1 };
     const invoice = (value: string) => ({
@@ -148,7 +148,7 @@ describe('a single broker', () => {
     expect(valuesOf(all)).toEqual(['aborted', 'committed']);
   });
 
-  test('waiting for a queue fails while it holds a message, and then returns its counts', async () => {
+  test("fails a request to wait for a queue while the queue still has a message, and returns the queue's counts once it is empty", async () => {
     await produce({ value: 'tea' });
     const { body } = await samsa.http('POST /queues/orders/receive?wait=30000');
     expect((await samsa.call('POST /queues/orders/wait', { timeoutMs: 1 })).body.error).toBe('REQUEST_TIMED_OUT');
@@ -157,14 +157,14 @@ describe('a single broker', () => {
     expect(drained.body).toEqual({ waiting: 0, active: 0, delayed: 0, dead: 0 });
   });
 
-  test('any Kafka request can be sent', async () => {
+  test('can send any Kafka request to the broker', async () => {
     await produce({ value: 'tea' }, { value: 'milk' });
     const body = { topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: '1' }] }], timeoutMs: 30_000 };
     const response = await samsa.call('POST /requests', { api: 'DeleteRecords', version: 2, body });
     expect(response.body.topics[0].partitions).toMatchObject([{ lowWatermark: '1', errorCode: 0 }]);
   });
 
-  test('an injected fault affects client requests the given number of times, and never affects the control interface', async () => {
+  test('applies an injected fault to the given number of client requests, and never to the control interface', async () => {
     const fault = { api: 'Produce', error: 'TOPIC_AUTHORIZATION_FAILED', count: 1 };
     const { body } = await samsa.call('POST /faults', { ...fault, topic: null });
     expect(body).toEqual({ id: body.id, fired: 0, fault });
@@ -179,7 +179,7 @@ describe('a single broker', () => {
     expect((await samsa.call(`GET /faults/${body.id}`)).status).toBe(404);
   });
 
-  test('requests blocked by a barrier resume when the barrier is removed', async () => {
+  test('resumes the requests that a barrier has blocked once the barrier is removed', async () => {
     const { id } = (await samsa.call('POST /faults', { api: 'Produce', barrier: true })).body;
     const produced = samsa.http('POST /produce', HELLO);
     expect((await samsa.call(`POST /faults/${id}/wait`, LONG)).body.fired).toBe(1);
@@ -188,7 +188,7 @@ describe('a single broker', () => {
     expect((await produced).status).toBe(200);
   });
 
-  test('the clock can be advanced, and a reset returns it to real time', async () => {
+  test("can advance the broker's clock, and returns to real time on a reset", async () => {
     const before = (await samsa.call('GET /clock')).body.now;
     expect((await samsa.call('POST /clock/advance', { ms: 60_000 })).body.now).toBeGreaterThanOrEqual(before + 60_000);
     await samsa.call('POST /reset');
@@ -202,7 +202,7 @@ describe('a single broker', () => {
     ['POST /topics/orders/records', { records: [{ value: 3 }] }, /records\[0\]\.value must be a string/],
     ['POST /requests', { api: 'Metadata', version: 99 }, /invalid Metadata request/],
     ['POST /brokers/1/kill', undefined, /--brokers 3/],
-  ])('%s rejects %j with an explanation', async (operation, body, detail) => {
+  ])('responds to %s with an explanation if the body %j is invalid', async (operation, body, detail) => {
     expect(await samsa.call(operation, body)).toMatchObject({
       status: 400,
       body: { error: 'INVALID_REQUEST', detail: expect.stringMatching(detail) },
@@ -215,22 +215,22 @@ describe('a single broker', () => {
     { host: 'evil.local:8083' },
     { host: 'evil' },
     { 'sec-fetch-site': 'cross-site' },
-  ])('a request from a web page is rejected: %j', async (headers) => {
+  ])('rejects a request that comes from a web page: %j', async (headers) => {
     const response = await new Promise<IncomingMessage>((resolve) => get(samsa.ready.controlUrl, { headers }, resolve));
     expect(response.resume().statusCode).toBe(403);
   });
 
-  test("the broker's HTTP API has no control routes", async () => {
+  test("does not expose the control routes on the broker's HTTP API", async () => {
     for (const path of ['/reset', '/test/reset']) expect((await samsa.http(`POST ${path}`)).status).toBe(404);
   });
 });
 
-describe('a cluster', () => {
+describe('test mode with a cluster', () => {
   const samsa = inTestMode({ brokers: 3 });
   const produce = (value: string) => samsa.call('POST /topics/orders/records', { records: [{ value }] });
   const leader = async () => (await samsa.call('GET /topics/orders/partitions/0/leader?timeoutMs=60000')).body;
 
-  test('keeps its records when the leader is killed, and a reset restarts the broker', async () => {
+  test('keeps the records when the leader is killed, and restarts the killed broker on a reset', async () => {
     await produce('tea');
     const { nodeId, address } = await leader();
     const killed = await samsa.call(`POST /brokers/${nodeId}/kill`);
@@ -243,7 +243,7 @@ describe('a cluster', () => {
     expect((await samsa.call('GET /')).body).toEqual(samsa.ready);
   });
 
-  test('an isolated leader is replaced', { tags: 'long' }, async () => {
+  test('replaces a leader that is isolated from the other brokers', { tags: 'long' }, async () => {
     await produce('tea');
     const { nodeId } = await leader();
     await samsa.call(`POST /brokers/${nodeId}/isolate`, { fromClients: true });
@@ -251,7 +251,7 @@ describe('a cluster', () => {
     expect((await samsa.call('POST /heal')).status).toBe(204);
   });
 
-  test('a fault can target one broker', async () => {
+  test('can inject a fault into a single broker', async () => {
     const fault = { api: 'ListGroups', clientId: 'samsa-embedded', error: 'COORDINATOR_LOAD_IN_PROGRESS', nodeId: 2 };
     await samsa.call('POST /faults', fault);
     const errorAt = async (nodeId: number) =>
@@ -263,7 +263,7 @@ describe('a cluster', () => {
   });
 });
 
-describe('the process', () => {
+describe('the test mode process', () => {
   test('exits and removes its data when its parent is killed with SIGKILL', async () => {
     const home = mkdtempSync(join(tmpdir(), 'samsa-parent-'));
     onTestFinished(() => rmSync(home, { recursive: true, force: true }));

@@ -59,7 +59,7 @@ function sized(hex: string): string {
 
 describe('samsa wire', () => {
   test.each([isLong ? 'messages-wide.jsonl.gz' : 'messages.jsonl.gz'])(
-    'round-trips the bytes of every message in %s',
+    'decodes and re-encodes every message in %s to the same bytes',
     { tags: 'both' },
     async (file) => {
       const lines = golden(file);

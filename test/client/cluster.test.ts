@@ -101,7 +101,7 @@ describe('cluster client', () => {
     await expect(producer.send('t', [{ value: 'a' }])).rejects.toThrow('no connection to no-such-host.invalid:1');
   });
 
-  test("does not send records to a different cluster at the broker's advertised address", async () => {
+  test("does not send records if a broker's advertised address leads to a different cluster", async () => {
     const other = await startTestBroker();
     const listeners = `PLAINTEXT://127.0.0.1:${await freePort()}`;
     const own = await startTestBroker({ listeners, 'advertised.listeners': `PLAINTEXT://127.0.0.1:${other.port}` });
@@ -221,7 +221,7 @@ describe('cluster client', () => {
     expect(read).toEqual([1, 0]);
   });
 
-  test('a client created by apart() knows the same brokers as its parent, and is closed when the parent is closed', async () => {
+  test('a client derived with apart() knows the same brokers as its parent, and is closed when the parent is closed', async () => {
     const { port } = await startTestBroker();
     let isBootstrapGone = false;
     const cluster = clusterAt(port, { 'bootstrap.servers': `localhost:${port}` }, (address, ...rest) =>

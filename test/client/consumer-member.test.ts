@@ -65,7 +65,7 @@ test('a partition is reassigned only after its owner has stopped consuming it', 
   expect(await rebalance(second)).toEqual([1]);
 });
 
-test('heartbeats report an assigned partition as owned before the caller starts consuming it', async () => {
+test('heartbeats report a newly assigned partition as owned even before the application starts consuming it', async () => {
   const { newMember, watched } = await twoPartitions();
   const bodies: object[] = [];
   const first = newMember(watched());
@@ -155,7 +155,7 @@ test('heartbeats resume after a coordinator outage, and stop on a fatal error', 
   cluster.close();
 });
 
-test('close() leaks no member or timer, even while the join response is in flight', async () => {
+test('close() leaves no group member or timer behind, even if it is called while the join response is in flight', async () => {
   let response: ((nothing: undefined) => void) | undefined;
   // The first response contains a topic ID, which the member must resolve with a metadata request.
   const { consumer, cluster, clock } = await newcomer('consumer', (request) =>

@@ -22,7 +22,7 @@ describe('member subscriptions', () => {
     );
   });
 
-  test('newer versions are parsed by ignoring their trailing fields', () => {
+  test('a subscription with an unknown, newer version is parsed by ignoring its trailing fields', () => {
     // Version 9, one topic "t", no user data, and two unknown trailing bytes.
     const metadata = Buffer.from(
       '0009 00000001 0001 74 ffffffff 00000000 ffffffff ffff beef'.replaceAll(' ', ''),

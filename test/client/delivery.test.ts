@@ -3,10 +3,10 @@ import { ErrorCode, KafkaError } from '../../protocol/errors.ts';
 import { type BatchResponse, Delivery, type PartitionBatch } from '../../src/client/delivery.ts';
 import { toRecord } from '../../src/client/messages.ts';
 
-/** Two records of this size do not fit in one batch. */
+/** A record size so large that two such records do not fit in one batch. */
 const LARGE_BYTES = 400 * 1024;
 
-test('a batch that may or may not have been written is retried before later batches, regardless of subsequent errors', async () => {
+test('a batch whose outcome is unknown is retried before any later batch, whatever errors occur afterwards', async () => {
   const placed = ['a', 'b'].map((letter) => ({
     partition: 0,
     record: toRecord({ value: letter.repeat(LARGE_BYTES) }, 0),
@@ -54,7 +54,7 @@ test('after a disconnect, only unacknowledged batches are resent', async () => {
   expect(delivery.isUnsettled).toBe(false);
 });
 
-test('a batch that may or may not have been written is split if it is too large for the topic', async () => {
+test('a batch whose outcome is unknown is split if it turns out to be too large for the topic', async () => {
   const placed = ['a', 'b'].map((value) => ({ partition: 0, record: toRecord({ value }, 0) }));
   const delivery = new Delivery('t', placed);
   const errors = ['NOT_LEADER_OR_FOLLOWER', 'MESSAGE_TOO_LARGE', 'NONE', 'NONE'] as const;

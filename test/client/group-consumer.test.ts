@@ -173,7 +173,7 @@ test('classic: partitions assigned in the previous generation are neither fetche
   cluster.close();
 });
 
-test('classic: a member survives a temporary coordinator outage', async () => {
+test('classic: a member stays in the group during a temporary coordinator outage', async () => {
   let refusals = 0;
   let beats = 0;
   const { consumer, cluster } = await member('classic', (request) => {
@@ -220,7 +220,7 @@ test('classic: no further heartbeat is sent if close() is called while one is in
   expect([beats, lookups, after.mock.calls.length]).toEqual([1, 0, 0]);
 });
 
-test('classic: a member sends heartbeats during a rebalance even if it is not polled', async () => {
+test('classic: a member sends heartbeats during a rebalance even if the application does not call poll()', async () => {
   let beats = 0;
   const { consumer, cluster } = await member('classic', (request) => {
     if (request !== 'HeartbeatRequest') return undefined;

@@ -8,7 +8,7 @@ import { type Before, watchedClient } from '../support/watched-client.ts';
 export const PROTOCOLS = ['classic', 'consumer'] as const;
 type Protocol = (typeof PROTOCOLS)[number];
 
-/** Broker settings that make consumers select a given protocol. */
+/** The broker settings that force consumers to use each group protocol. */
 export const ONLY = { classic: { 'group.coordinator.rebalance.protocols': 'classic' }, consumer: {} };
 
 /** A clock that makes heartbeats 30 times more frequent. Longer delays, such as timeouts, are unchanged. */

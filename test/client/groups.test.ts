@@ -4,7 +4,7 @@ import { lagsOf } from '../../src/client/groups/groups.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 import { watchedClient } from '../support/watched-client.ts';
 
-test('reports group lag while a partition has no leader', async () => {
+test('group lag is reported even while a partition has no leader', async () => {
   const { broker } = await startTestBroker({ 'num.partitions': '2' });
   const client = broker.localClient();
   for (const partition of [0, 1]) await client.produce('t', [{ partition, value: 'a' }]);

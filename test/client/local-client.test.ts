@@ -90,7 +90,7 @@ describe('local client', () => {
     );
   });
 
-  test('creates, lists and deletes topics, with the same errors as over a socket', async () => {
+  test('creates, lists and deletes topics, and returns the same errors as a network client would get', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     const created = await client.createTopics([
@@ -196,7 +196,7 @@ describe('local client', () => {
     expect((await client.produce('t', values.slice(1))).map(({ offset }) => offset)).toEqual([0, 1]);
   });
 
-  test('shutdown cancels pending requests and rejects later ones', async () => {
+  test('cancels pending requests when the broker shuts down, and rejects later ones', async () => {
     const { broker } = await startTestBroker();
     const client = broker.localClient();
     await client.produce('t', [{ value: 'a' }]);

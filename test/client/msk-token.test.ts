@@ -28,7 +28,7 @@ it('requires aws.region if the address does not contain a region', () => {
   expect(() => saslOf({ 'sasl.mechanism': 'AWS_MSK_IAM', 'bootstrap.servers': 'proxy:9098' })).toThrow('aws.region');
 });
 
-it("a mirror sends the brokers' IAM tokens only to Amazon MSK, over verified TLS", () => {
+it("a mirror sends IAM tokens for its broker's AWS identity only to Amazon MSK, and only over verified TLS", () => {
   const msk = 'b-1.shop.abc123.c2.kafka.eu-west-1.amazonaws.com';
   const iam = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'AWS_MSK_IAM', 'aws.region': 'eu-west-1' };
   const rest = { topics: [], excludedTopics: [], acls: 'none' as const, schemasTopic: null, bytesPerSecond: null };

@@ -89,7 +89,7 @@ class StandingClock extends SystemClock {
   }
 }
 
-test('failures are reported after a delay, and thrown once the retry timeout expires', async () => {
+test('fetch failures are reported after a delay, and are thrown once the retry timeout expires', async () => {
   const clock = new StandingClock();
   const away = new ConnectionError('no connection');
   const troubles: unknown[] = [];
@@ -105,7 +105,7 @@ test('failures are reported after a delay, and thrown once the retry timeout exp
   await expect(reader.poll()).rejects.toBe(away);
 });
 
-test('an unreadable partition is reported while other partitions are read, and its error is eventually thrown', async () => {
+test('a partition that cannot be read is reported while the others continue to be read, and its error is eventually thrown', async () => {
   const { broker } = await startTestBroker();
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   const clock = new StandingClock();

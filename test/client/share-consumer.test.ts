@@ -5,7 +5,7 @@ import { prepareQueue } from '../../src/client/share/queue-settings.ts';
 import { ShareConsumer } from '../../src/client/share/share-consumer.ts';
 import { GROUP, Scene, TOPIC } from '../broker/share/scene.ts';
 
-test('a record lock is considered lost as soon as the connection closes, without waiting for the next request', () =>
+test('a record lock is considered lost as soon as the connection closes, rather than at the next request', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {
     await scene.produce(1);
     const consumer = new ShareConsumer(scene.client, { groupId: GROUP, topics: [TOPIC] });
@@ -15,7 +15,7 @@ test('a record lock is considered lost as soon as the connection closes, without
     consumer.abandon();
   }));
 
-test('a new queue waits until all brokers have its offset reset config, even if another worker set it', () =>
+test('a new queue waits until all brokers have applied its offset reset config, even if another worker was the one that set it', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {
     await scene.configure({ 'share.isolation.level': 'read_committed' });
     const { send } = PacedLink.prototype;

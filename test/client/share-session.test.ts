@@ -1,4 +1,4 @@
-/** Share session error handling, tested against a broker with scripted responses. */
+/** Tests how a share session handles errors, using a broker with scripted responses. */
 import { expect, test, vi } from 'vitest';
 import { ErrorCode } from '../../protocol/errors.ts';
 import { buildBatch } from '../../protocol/records/builder.ts';

@@ -2,7 +2,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { Subscription } from '../../src/client/groups/subscription.ts';
 import { startTestBroker } from '../support/test-broker.ts';
 
-/** A subscription to all topics on a single-topic broker, with a spy on its topic lookups. */
+/** Creates a subscription to all topics on a broker that has one topic, and spies on its topic lookups. */
 async function subscriptionToAll() {
   const { broker } = await startTestBroker();
   const client = broker.localClient();

@@ -9,7 +9,7 @@ import { startTestBroker } from '../support/test-broker.ts';
 const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' };
 const ORDERS = 20;
 
-/** Drops some responses after the broker has processed their requests. */
+/** Makes the client lose a fraction (`share`) of its responses after the broker has processed the requests. */
 function loseResponses(client: LocalClient, share: number): { lost: number } {
   const random = seededRandom(7);
   const count = { lost: 0 };
@@ -23,7 +23,9 @@ function loseResponses(client: LocalClient, share: number): { lost: number } {
   return count;
 }
 
-test('each order is billed exactly once despite lost responses and failed transactions', { tags: 'long' }, async () => {
+test('an order-billing pipeline processes each order exactly once, despite lost responses and failed transactions', {
+  tags: 'long',
+}, async () => {
   const { broker } = await startTestBroker(settings);
   const client = broker.localClient();
   await client.createTopics([{ name: 'orders' }, { name: 'bills' }]);

@@ -48,7 +48,7 @@ test('a hex dump shows offsets and ASCII characters', () => {
   );
 });
 
-test('an excerpt from a long text starts shortly before the search term', () => {
+test('an excerpt from a long text starts just before the search term', () => {
   const text = `${'a'.repeat(5000)}\n  before NEEDLE after`;
   expect(excerpt(text, 'needle')).toEqual({ before: '… before ', found: 'NEEDLE', after: ' after' });
   expect(excerpt('all\n of it', '')).toEqual({ before: '', found: '', after: 'all of it' });
@@ -67,14 +67,14 @@ test.each([
   expect(parts.map((part, at) => (at % 2 === 0 ? part : escaped(part)))).toEqual(shown);
 });
 
-test('a date includes the year unless it is the current year', () => {
+test('a formatted date includes the year only if it is not the current year', () => {
   const now = new Date(2026, 11, 24, 12).getTime();
   const days = [new Date(2026, 11, 24), new Date(2026, 11, 23, 23, 59), new Date(2025, 11, 24, 12)];
   expect(days.map((day) => kindOfDay(day.getTime(), now))).toEqual(['today', 'this-year', 'other-year']);
   expect(dayOf(new Date(1970, 0, 1).getTime())).toBe('Jan 1, 1970');
 });
 
-test('a timestamp outside the date range is shown as a number', () => {
+test('a timestamp that is too large or too small for a Date is shown as a number', () => {
   const nanoseconds = 1.7e18;
   expect([dayOf(nanoseconds), clockTime(nanoseconds), isoTime(nanoseconds)]).toEqual(['', '–', '1700000000000000000']);
 });

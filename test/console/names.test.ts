@@ -16,7 +16,7 @@ describe.each(['', '.', '..', '%2e', '-', 'a/b', '50 %', '#1', 'why?', '=', 'ü+
     });
     afterEach(() => void vi.unstubAllGlobals());
 
-    test('can be described, have its offsets reset, and be deleted', async () => {
+    test('can be described and deleted, and its offsets can be reset', async () => {
       const { call } = await startHttp();
       await call('POST', '/topics', { name: 't', partitions: 1 });
       await call('POST', '/produce', { topic: 't', value: 'x' });
@@ -28,7 +28,7 @@ describe.each(['', '.', '..', '%2e', '-', 'a/b', '50 %', '#1', 'why?', '=', 'ü+
       expect(await listGroups()).toEqual([]);
     });
 
-    test('round-trips through the page URL', () => {
+    test('keeps its name when the name is encoded in the page URL and parsed again', () => {
       const { hash } = new URL(href(['groups', group], { sort: 'lag' }), 'http://localhost/');
       expect(parse(hash).path).toEqual(['groups', group]);
     });

@@ -10,13 +10,13 @@ const MARKS = { same: ' ', added: '+', removed: '-', skipped: '@' };
 const marked = (lines: readonly DiffLine[]) => lines.map(({ kind, text }) => MARKS[kind] + text);
 const diffOf = (a: string, b: string) => diffLines([...a].join('\n'), [...b].join('\n'));
 
-test('a diff is minimal', () => {
+test('a diff uses the smallest possible number of edits', () => {
   expect(marked(diffOf('abcd', 'axcde'))).toEqual([' a', '-b', '+x', ' c', ' d', '+e']);
   // The example in Myers' paper, whose shortest edit script has five steps.
   expect(diffOf('abcabba', 'cbabac').filter(({ kind }) => kind !== 'same')).toHaveLength(5);
 });
 
-test('a diff contains both texts, even if they are too large to compare line by line', () => {
+test('both texts can be reconstructed from their diff, even if they are too large to compare line by line', () => {
   const check = (a: string, b: string): void => {
     const lines = diffOf(a, b);
     const without = (other: string) => lines.flatMap(({ kind, text }) => (kind === other ? [] : text)).join('');
@@ -31,7 +31,7 @@ test('unchanged lines far from a change are folded', () => {
   expect(marked(folded(diffOf('abcdefg', 'abcdXfg'), 1))).toEqual(['@3 unchanged lines', ' d', '-e', '+X', ' f', ' g']);
 });
 
-test('subjects map to topics, and references round-trip', () => {
+test('the topic name is derived from the subject name, and formatted schema references can be parsed again', () => {
   expect(['a-b-value', 'a-key', '-value', 'shop.Address'].map(topicOf)).toEqual(['a-b', 'a', undefined, undefined]);
   const references = [{ name: 'shop/address.proto', subject: ':.eu:a@b', version: 2 }];
   expect(parseReferences(`\n${formatReferences(references)} \n`)).toEqual(references);

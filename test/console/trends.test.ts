@@ -10,7 +10,7 @@ function watch(seconds: number, lagAt: (second: number) => number): LagSample[] 
   return samples;
 }
 
-/** The lag between commits, of a consumer that commits every five seconds. */
+/** The lag at a given second for a consumer that keeps up but commits only every five seconds. */
 const uncommitted = (second: number): number => 1000 * (second % 5);
 
 test.each<[string, string | undefined, LagSample[]]>([
@@ -24,15 +24,15 @@ test.each<[string, string | undefined, LagSample[]]>([
   expect(trendOf(samples)).toBe(trend);
 });
 
-test('the swings between commits are not a trend', () => {
+test('lag that rises and falls between commits is not reported as a trend', () => {
   for (let seconds = 12; seconds < 90; seconds += 3) expect(trendOf(watch(seconds, uncommitted))).toBe('steady');
 });
 
-test('samples are kept for five minutes', () => {
+test('lag samples are kept for five minutes', () => {
   expect(watch(900, () => 1)).toHaveLength(100);
 });
 
-test('lag is described in time, and never understated', () => {
+test('lag is described as a duration, which is marked as a lower bound if the lag of a partition is unknown', () => {
   const of = (...times: (number | null)[]) => timeLagOf(times.map((timeLagMs) => ({ timeLagMs })));
   expect(lagSentence(9, of(0, 250_000, 1000), 'growing')).toBe('4 minutes behind, growing');
   expect(lagSentence(9, of(90_000, null), undefined)).toBe('at least 90 seconds behind');
@@ -45,7 +45,7 @@ function history(...seconds: number[]): History {
   return { intervalMs: 10_000, seconds, ...figures, residentBytes: seconds, cpu: seconds };
 }
 
-test('a broker keeps its history when it dies or restarts, until it is removed or an hour has passed', () => {
+test('the metric history of a broker that dies or restarts is kept until the broker is removed or an hour has passed', () => {
   const before = [1, 2, 3, 4].map((id) => ({ id, history: history(10, 20) }));
   const now = [
     { id: 1, history: history(10, 20, 30, 40) },

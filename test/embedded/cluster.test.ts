@@ -23,7 +23,7 @@ async function brokersSeenBy(address: string): Promise<string[]> {
 
 const text = (messages: readonly { value: Buffer | null }[]) => messages.map(({ value }) => String(value));
 
-test('clients on any port see all brokers, and topics have three replicas', async () => {
+test('clients see all brokers whichever broker they connect to, and topics have three replicas', async () => {
   expect(cluster.bootstrapServers.split(',')).toEqual(cluster.addresses);
   for (const address of cluster.addresses) expect(await brokersSeenBy(address)).toEqual([...cluster.addresses].sort());
   const { partitions } = await cluster.getTopicMetadata('orders');
@@ -52,7 +52,7 @@ test('reset() works after all brokers were killed', async () => {
   expect(await cluster.records('orders')).toEqual([]);
 });
 
-test('acknowledged messages survive killing the leader, which restarts on the same port', async () => {
+test('acknowledged messages are not lost when the leader is killed, and the killed broker restarts on the same port', async () => {
   await cluster.produce('orders', { value: 'tea', partition: 0 });
   const leader = await cluster.leaderOf('orders');
   await cluster.kill(leader);

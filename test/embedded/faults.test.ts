@@ -94,7 +94,7 @@ describe('faults', () => {
     expect([(await broker.records('t')).length, (await broker.records('u')).length]).toEqual([2, 1]);
   });
 
-  test('clear() releases delayed requests and closes black-holed connections', async () => {
+  test('clear() releases delayed requests and closes the connections affected by a blackHole fault', async () => {
     const broker = await started();
     const [delayed, swallowed] = [await connected(broker), await connected(broker)];
     const delay = broker.faults.inject({ api: 'Produce', topic: 't', delayMs: 3_600_000, count: 1 });
@@ -205,7 +205,7 @@ describe('faults', () => {
     expect(outcomes).toEqual(['closed', 'closed']);
   });
 
-  test('refuseWrites fails disk writes for a topic', async () => {
+  test('a refuseWrites fault makes disk writes for the given topic fail', async () => {
     const broker = await started();
     const fault = broker.faults.inject({ refuseWrites: 'ENOSPC', topic: 't', count: 1 });
     await expect(broker.produce('t', { value: 'a' })).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
@@ -224,7 +224,7 @@ describe('faults', () => {
     expect(fault.fired).toBe(1);
   });
 
-  test('refuseWrites stops failing writes once it is removed or has fired the given number of times', async () => {
+  test('a refuseWrites fault no longer affects writes once it has been removed or has fired the given number of times', async () => {
     const broker = await started();
     const client = await connected(broker);
     broker.faults.inject({ refuseWrites: 'EIO', clientId: 'struck' }).remove();
@@ -255,7 +255,7 @@ describe('faults', () => {
     expect(await broker.topics()).toEqual([]);
     expect(await produceTo(await connected(broker), 'u')).toBe(3);
     expect(await broker.produce('t', { value: 'b' })).toMatchObject({ offset: 0 });
-    // Faults can be injected into the new disk too.
+    // Faults can also be injected into the disk that replaced the failed one.
     const fault = broker.faults.inject({ refuseWrites: 'ENOSPC', topic: 't' });
     await expect(broker.produce('t', { value: 'c' })).rejects.toMatchObject({ error: 'KAFKA_STORAGE_ERROR' });
     expect(fault.fired).toBe(1);

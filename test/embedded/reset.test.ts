@@ -31,7 +31,7 @@ async function produceTo(client: RawClient, name: string, value = 'x'): Promise<
   return responses[0]!.partitionResponses[0]!.errorCode;
 }
 
-/** Fails the metadata disk, which is fatal for the broker. */
+/** Makes the metadata disk fail, which is fatal for the broker. */
 async function failDisk(broker: EmbeddedBroker): Promise<void> {
   await broker.createTopic('t');
   broker.faults.inject({ refuseWrites: 'EIO' });
@@ -70,7 +70,7 @@ describe('reset', () => {
     }
   });
 
-  test('producing does not auto-create a topic that was explicitly deleted after the reset', async () => {
+  test('does not allow producers to auto-create a topic that is explicitly deleted after the reset', async () => {
     const broker = await started();
     const client = await connected(broker);
     await broker.createTopic('t');
@@ -81,7 +81,7 @@ describe('reset', () => {
     expect(await broker.topics()).toEqual([]);
   });
 
-  test('records sent while a topic is being recreated keep their per-connection order', async () => {
+  test('preserves the order of records that a connection sends while their topic is being recreated', async () => {
     const broker = await started();
     const client = await connected(broker);
     await broker.createTopic('t');
@@ -111,7 +111,7 @@ describe('reset', () => {
     expect(await ask()).toBe(0);
   });
 
-  test('concurrent resets and a close are serialized', async () => {
+  test('runs sequentially when it is called concurrently with other resets and with close()', async () => {
     const broker = await started();
     const { port } = broker;
     await failDisk(broker);

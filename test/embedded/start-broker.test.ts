@@ -30,7 +30,7 @@ async function connected(broker: EmbeddedBroker): Promise<RawClient> {
 /** Returns options that make the next `waitFor` time out after this many failed attempts, however long they take. */
 function timeoutAfter(attempts: number) {
   let left = attempts;
-  // Unique delays, to distinguish these timers from all others.
+  // Use unusual delays so that the timers of `waitFor` can be distinguished from all other timers.
   const options = { timeout: NEVER_MS + 1, interval: 1.25 };
   const { after } = SystemClock.prototype;
   let expire = (): void => {};
@@ -62,7 +62,7 @@ describe('embedded broker', () => {
     expect(response.responses[0]!.partitions[0]!.highWatermark).toBe(1);
   });
 
-  test('twenty brokers run side by side in one process, each with its own port and topics', {
+  test('twenty brokers can run concurrently in one process, each with its own port and topics', {
     tags: 'long',
   }, async () => {
     const brokers = await Promise.all(Array.from({ length: 20 }, () => started()));
@@ -72,7 +72,7 @@ describe('embedded broker', () => {
     expect(all.map((records) => text(records))).toEqual(brokers.map((_, i) => [`${i}`]));
   });
 
-  test('a broker declared with `await using` is closed at the end of its scope', async () => {
+  test('is closed at the end of its scope if it is declared with `await using`', async () => {
     let port = 0;
     {
       await using broker = await startBroker();
@@ -118,7 +118,7 @@ describe('embedded broker', () => {
     await expect(broker.consume('t', { offset: 9 })).rejects.toMatchObject({ error: 'OFFSET_OUT_OF_RANGE' });
   });
 
-  test('consume and records handle topics of any size', { tags: 'long' }, async () => {
+  test('consume() and records() can read topics of any size', { tags: 'long' }, async () => {
     const broker = await started();
     const total = 200_000;
     await broker.produce(
@@ -152,7 +152,7 @@ describe('embedded broker', () => {
     expect(six.bootstrapServers).toBe(`[::1]:${six.port}`);
   });
 
-  test('fetch waits are capped so that consumers disconnect quickly, but consume() honours its full maxWaitMs', async () => {
+  test('caps the wait time of fetch requests so that consumers disconnect quickly, but honours the full maxWaitMs of consume()', async () => {
     const broker = await started();
     await broker.createTopic('t');
     const client = await connected(broker);
@@ -335,7 +335,7 @@ describe('embedded broker', () => {
     expect(log).toHaveBeenCalled();
   });
 
-  test('creates the given topics and leaves existing topics in a directory unchanged', async () => {
+  test('creates the topics given in its options, and leaves topics that already exist in its data directory unchanged', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'samsa-embedded-'));
     onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const compacted = { configs: { 'cleanup.policy': 'compact' } };
@@ -402,7 +402,7 @@ describe('embedded broker', () => {
     expect(await broker.committedOffsets('other')).toEqual([]);
   });
 
-  test('waitForConsumerGroup resolves once the group has consumed all its assigned partitions', {
+  test('waitForConsumerGroup resolves once the group has caught up on all of its assigned partitions', {
     tags: 'long',
   }, async () => {
     const broker = await started({ topics: { t: 2 } });
@@ -604,7 +604,7 @@ describe('embedded broker', () => {
     await broker.produce('t', { value: 'a' });
   });
 
-  test('a consumer that outlives a reset must rediscover its coordinator before fetching offsets', async () => {
+  test('a consumer that keeps running across a reset must rediscover its coordinator before fetching offsets', async () => {
     const broker = await started();
     const client = await connected(broker);
     await client.request(findCoordinator, 4, { coordinatorKeys: ['g'] });
@@ -613,7 +613,7 @@ describe('embedded broker', () => {
     expect(errorCode).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
-  test('a producer that outlives a reset recreates its topic with its first record', async () => {
+  test('a producer that keeps running across a reset recreates its topic by sending a record', async () => {
     const broker = await started();
     const client = await connected(broker);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('x') }]);
@@ -626,7 +626,8 @@ describe('embedded broker', () => {
     await broker.reset();
     expect(await Promise.all([produceTo('t'), produceTo('t'), produceTo('other')])).toEqual([0, 0, 3]);
     expect(text(await broker.records('t'))).toEqual(['x', 'x']);
-    // After an explicit delete, the topic is unknown, as in Kafka.
+    // A topic that is explicitly deleted is not recreated, so producing to it fails with UNKNOWN_TOPIC_OR_PARTITION, as
+    // in Kafka.
     await broker.deleteTopic('t');
     expect(await produceTo('t')).toBe(3);
   });

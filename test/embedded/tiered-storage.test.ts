@@ -9,7 +9,7 @@ import { POLL_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const EARLIEST_LOCAL = -4n;
 
-it('embedded readers, HTTP and share groups read records that exist only in remote storage', async () => {
+it('records that exist only in remote storage can be read through the embedded API, over HTTP and by share groups', async () => {
   const broker = await startBroker({
     configs: {
       'http.listeners': 'http://127.0.0.1:0',

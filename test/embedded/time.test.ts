@@ -14,7 +14,7 @@ async function started(): Promise<EmbeddedBroker> {
 }
 
 describe('the broker clock', () => {
-  test('a broker works under the fake timers of the test runner, and its clock is independent of them', async () => {
+  test("is independent of the test runner's fake timers, and the broker keeps working while they are enabled", async () => {
     vi.useFakeTimers({ now: 0, toFake: [...FAKED] });
     onTestFinished(() => void vi.useRealTimers());
     const broker = await started();
@@ -174,7 +174,7 @@ describe.each([
   ['broker', startBroker],
   ['cluster', startCluster],
 ])('resetting a %s', (_, start) => {
-  test('returns the clock to real time, so that later records do not expire', async () => {
+  test('sets the clock back to real time, so that records produced afterwards do not expire early', async () => {
     await using samsa = await start({ topics: { orders: 1 } });
     await samsa.produce('orders', { value: 'tea' });
     // The reset also undoes an advance that the test did not await.
@@ -188,7 +188,7 @@ describe.each([
     await samsa.produce('orders', { value: 'milk', timestamp: Date.now() });
     await samsa.clock.advance(DAY_MS);
     expect((await samsa.records('orders')).map(({ value }) => String(value))).toEqual(['milk']);
-    // Retention still runs, after its default of 7 days.
+    // Retention still works: the records are deleted after the default retention period of 7 days.
     await samsa.clock.advance(7 * DAY_MS);
     await samsa.waitFor(async () => (await samsa.records('orders')).length === 0, POLL_TIMEOUT_MS);
   });

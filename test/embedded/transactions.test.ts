@@ -83,7 +83,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['bill for tea', 'bill for milk']);
   });
 
-  test('is aborted if the generation of the committing member does not match the group', async () => {
+  test('is aborted if it commits offsets with a generation that differs from the current generation of the group', async () => {
     const member = { memberId: 'unknown', generationId: 3 };
     const failing = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });

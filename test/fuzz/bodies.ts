@@ -14,13 +14,13 @@ import type { FuzzRandom } from './support.ts';
 export type Values = Readonly<Record<string, readonly unknown[]>>;
 
 export interface Known {
-  /** Valid values. */
+  /** Valid values for each field, keyed by field name. */
   readonly byName: Values;
   /** Values for fields that are never fuzzed, because they set a wait time or could legitimately stop the broker. */
   readonly fixed?: Values;
   /** How rare invalid values are: on average, one field in every `oddness` gets one. */
   readonly oddness: number;
-  /** Additional values of each type, for any field. */
+  /** Additional candidate numbers, strings and UUIDs, which may be used for any field of the matching type. */
   readonly numbers: readonly number[];
   readonly strings: readonly string[];
   readonly uuids: readonly string[];

@@ -46,8 +46,8 @@ function damagedFile(random: FuzzRandom, path: string): Buffer {
 }
 
 /**
- * Reads, searches and writes every partition, and queries the coordinators. Error responses are fine; hangs and
- * disconnects are not.
+ * Reads from, searches and writes to every partition, and queries the coordinators. Error responses are acceptable, but
+ * a hang or a disconnect fails the test.
  */
 async function use(broker: Broker, random: FuzzRandom): Promise<void> {
   const client = await RawClient.connect(broker.boundListeners[0]!.port);
@@ -69,7 +69,10 @@ async function use(broker: Broker, random: FuzzRandom): Promise<void> {
   client.close();
 }
 
-/** Resolves with the failure if the broker refuses to start. Adds warnings and errors to `logged`. */
+/**
+ * Runs `work` against a broker, and appends the broker's warnings and errors to `logged`. If the broker refuses to
+ * start, resolves with the startup error.
+ */
 async function run(directory: string, logged: unknown[], work: (broker: Broker) => Promise<unknown>): Promise<unknown> {
   const add = (fields: object, message: string) => void logged.push([message, fields]);
   const logger: Logger = { ...silentLogger, warn: add, error: add, child: () => logger };

@@ -51,7 +51,7 @@ function hostileStream(random: FuzzRandom): Buffer {
 }
 
 test(
-  'hostile streams do not affect other connections, however they are chunked',
+  'malicious byte streams do not affect other connections, regardless of how the bytes are split into chunks',
   async () => {
     const { port, server } = await startServer(readEverything, { limits: { socketRequestMaxBytes: 1_000_000 } });
     const bystander = await TestClient.connect(port);

@@ -44,7 +44,7 @@ function encode({ message, version }: Vector, value: object): Buffer {
 }
 
 test(
-  'random bytes are decoded or rejected',
+  'random bytes either decode successfully or are rejected with a DecodeError',
   () =>
     fuzz(1_500, (random) => {
       decode({ ...random.one(vectors), bytes: random.bytes(random.below(200)) });

@@ -14,7 +14,7 @@ import { bodyOf, type Known } from './bodies.ts';
 import { fuzz, timeoutMs } from './support.ts';
 
 const REQUESTS = 60;
-/** API keys of the quorum requests. */
+/** The API keys of the requests used by the KRaft quorum. */
 const OF_QUORUM = [1, 52, 53, 54, 59];
 const OF_CONTROLLERS = [56, 58, 62, 63, 67, 70, 73, 82];
 const OF_BROKERS = [1, 23, 24, 27];

@@ -21,7 +21,10 @@ function defaultSeed(): number {
   return isLong ? Date.now() >>> 0 : 1;
 }
 
-/** Calls `round` with a new random generator each time: `rounds` times, or for the duration of a long run. */
+/**
+ * Calls `round` repeatedly, each time with a new random generator. A normal test run makes `rounds` calls; a long run
+ * continues until `FUZZ_SECONDS` have elapsed.
+ */
 export async function fuzz(rounds: number, round: (random: FuzzRandom) => void | Promise<void>): Promise<void> {
   const endMs = performance.now() + longMs;
   for (let index = 0; isLong ? performance.now() < endMs : index < rounds; index++) {
@@ -39,7 +42,7 @@ export const PROGRAMMING_ERROR = /\b(TypeError|RangeError|ReferenceError|EncodeE
 
 const HANG_MS = isLong ? 45_000 : POLL_TIMEOUT_MS;
 
-/** Rejects if `work` hangs. */
+/** Waits for `work`, and rejects if it takes so long that it is considered hung. */
 export function inTime<T>(what: string, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const timer = setTimeout(() => reject(new Error(`a hang in ${what}`)), HANG_MS);

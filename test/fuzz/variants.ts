@@ -13,7 +13,7 @@ import { FuzzRandom } from './support.ts';
 
 export interface Sizes {
   readonly longNames: number;
-  /** Maximum number of consecutive requests per variant. */
+  /** The maximum number of consecutive requests that are sent for one variant. */
   readonly requests: number;
   readonly entries: number;
   readonly jsonBytes: number;
@@ -40,9 +40,12 @@ interface Site {
 }
 
 const PATTERN_FIELD = /regex|pattern$/i;
-/** Properties that accept arbitrary JSON. */
+/** Matches the paths of properties that accept arbitrary JSON. */
 const FREE_FIELD = /value\.(json|data)$|^records\.0\.value$/;
-/** Just below the length limit for most names, so that names of this length reach the handlers. */
+/**
+ * A name length just below the limit that applies to most names, so that such names pass validation and reach the
+ * request handlers.
+ */
 const LEGAL_LENGTH = 4000;
 const PLACEHOLDER = '<placeholder>';
 
@@ -66,7 +69,7 @@ class FirstChoice extends FuzzRandom {
   }
 }
 
-/** The variants of a Kafka request in its latest stable version. */
+/** Returns the malicious variants of a Kafka request, using the latest stable version of the request. */
 export function requestVariants(request: Message, scene: Scene, sizes: Sizes) {
   const { low, high } = versionRange(request.versions);
   const version = request.latestVersionUnstable ? Math.max(low, high - 1) : high;
@@ -174,7 +177,7 @@ function replaced(valid: unknown, complete: unknown, [first, ...rest]: Path, cha
 /** Makes an array entry unique by changing its first string, or its first number if it has no strings. */
 function distinct(entry: unknown, index: number): unknown {
   if (typeof entry === 'number') return index;
-  // Preserve the UUID format.
+  // A 22-character string is treated as a UUID, so its replacement must also be a valid UUID.
   if (typeof entry === 'string') return entry.length === 22 ? `${index}A`.padEnd(22, 'A') : `${entry}${index}`;
   const fields = Object.entries(Object(entry));
   const [name, value] =

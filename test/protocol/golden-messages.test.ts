@@ -35,11 +35,11 @@ describe.each(['messages.jsonl.gz', 'messages-wide.jsonl.gz'])('Kafka’s golden
     failsWhenCutShort(message, cases.at(-1)!);
   });
 
-  it.each([...byName])('%s decodes and encodes incrementally', { tags: 'long' }, (name, cases) => {
+  it.each([...byName])('%s can be decoded and encoded incrementally', { tags: 'long' }, (name, cases) => {
     for (const vector of cases) decodesInSteps(messageNamed(name)!, vector);
   });
 
-  it('the latest versions decode and encode incrementally', () => {
+  it('the latest message versions can be decoded and encoded incrementally', () => {
     for (const [name, cases] of byName) decodesInSteps(messageNamed(name)!, cases.at(-1)!);
   });
 });

@@ -70,11 +70,11 @@ describe('encodeResponseHeader', () => {
   });
 });
 
-describe('hand-written header codecs agree with the generated ones', () => {
+describe('the hand-written header codecs', () => {
   const clientIds = fc.option(fc.string({ unit: 'grapheme', maxLength: 40 }), { nil: null });
   const tagged = fc.array(fc.record({ tag: fc.nat(200), data: fc.uint8Array({ maxLength: 9 }).map(Buffer.from) }));
 
-  test('when decoding', () => {
+  test('decode headers in the same way as the generated codecs', () => {
     fc.assert(
       fc.property(fc.integer({ min: 0, max: 13 }), clientIds, tagged, (requestApiVersion, clientId, fields) => {
         const request = messageNamed('ProduceRequest')!;
@@ -102,7 +102,7 @@ describe('hand-written header codecs agree with the generated ones', () => {
     );
   });
 
-  test('when encoding', () => {
+  test('encode headers in the same way as the generated codecs', () => {
     fc.assert(
       fc.property(
         fc.integer({ min: -(2 ** 31), max: 2 ** 31 - 1 }),

@@ -48,7 +48,7 @@ class Backups extends BrokerCluster {
     return this.#client;
   }
 
-  /** Each message is a batch of its own. */
+  /** Produces each message in a separate batch. */
   async produce(...messages: readonly (string | Message)[]): Promise<void> {
     for (const each of messages) {
       const message = { partition: 0, ...(typeof each === 'string' ? { value: each } : each) };
@@ -56,7 +56,7 @@ class Backups extends BrokerCluster {
     }
   }
 
-  /** The committed records as `offset:value`. */
+  /** Returns the committed records of a partition, each formatted as `offset:value`. */
   async read(topic: string, partition = 0): Promise<string[]> {
     const offsetAt = async (timestamp: number) =>
       (await this.finish(listOffsets(this.client, [{ topic, partition }], timestamp))).get(`${topic}-${partition}`)!;
@@ -100,7 +100,7 @@ class Backups extends BrokerCluster {
     return this.nodes.find(({ id }) => id === leader)!.machine;
   }
 
-  /** Wraps the bucket so that the `before` hook is awaited before each change. */
+  /** Returns a wrapper around the bucket that awaits the `before` hook ahead of every modification. */
   hooked(before: (key: string) => unknown): Store {
     const { bucket } = this;
     const hook = async (key: string) => before(key);
@@ -122,7 +122,7 @@ class Backups extends BrokerCluster {
   }
 }
 
-/** A hook that fails from its `n`th call on, as if the process had been killed. */
+/** Returns a hook that throws on its `n`th call and on every later call, as if the process had been killed. */
 function killedAt(n: number): () => void {
   let calls = 0;
   return () => {
@@ -184,7 +184,7 @@ describe('with three nodes', () => {
     expect(await world.read('copy')).toEqual(['0:a']);
   });
 
-  it('records that an unclean election has replaced are copied again', async () => {
+  it('records that were replaced after an unclean election are backed up again', async () => {
     const world = await Backups.start([1, 2, 3]);
     await world.deleteTopic('orders');
     const configs = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
@@ -332,7 +332,8 @@ describe('a restore', () => {
       });
       const wasKilled = await isKilled(world.restore({ renames: renamed(name) }, client));
       client.close();
-      // Only a restore that was killed after its last change has nothing left to do.
+      // Running the restore again fails only if the killed attempt had already made its last change, in which case the
+      // topic exists.
       if (wasKilled)
         await world.restore({ renames: renamed(name) }).catch((error) => expect(error.message).toContain('exist'));
       expect([await world.read(name), await world.read(name, 1)]).toEqual([['1:b'], ['0:c']]);
@@ -342,7 +343,7 @@ describe('a restore', () => {
     }
   });
 
-  it('reports the delayed messages that its backup left out', async () => {
+  it('reports the delayed messages that were not included in the backup', async () => {
     const world = await Backups.start([1]);
     await world.produce({ value: 'a', delayMs: 3_600_000 }, { value: 'b', delayMs: 3_600_000 });
     expect((await world.backUp()).warnings).toEqual([expect.stringContaining('2 delayed messages')]);
@@ -353,7 +354,7 @@ describe('a restore', () => {
 });
 
 describe('an archive', () => {
-  it('stays intact if a backup or pruning is killed at any step, and keeps unrelated objects', async () => {
+  it('stays intact, and keeps unrelated objects, if a backup or a prune operation is killed at any step', async () => {
     const world = await Backups.start([1], 2);
     await world.produce('a', { partition: 1, value: 'b' });
     await world.backUp();
@@ -401,7 +402,7 @@ describe('an archive', () => {
     expect(await world.finish(listBackups(world.bucket))).toEqual([]);
   });
 
-  it('contains no damaged backup, whichever step pruning has reached when a slow incremental backup commits', async () => {
+  it('contains no damaged backup if a slow incremental backup commits at any point during pruning', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     await world.backUp();

@@ -119,7 +119,7 @@ export class BrokerCluster extends World {
     return this.machines.flatMap((machine) => (machine.isRunning ? (this.#nodes.get(machine) ?? []) : []));
   }
 
-  /** Whether every running machine is serving and sees exactly these brokers as unfenced. */
+  /** Returns true if every running machine is serving and sees exactly the given brokers as unfenced. */
   allKnow(liveBrokers: readonly number[]): boolean {
     const running = this.machines.filter(({ isRunning }) => isRunning).length;
     return this.nodes.length === running && this.nodes.every((node) => unfenced(imageOf(node)) === liveBrokers.join());
@@ -190,7 +190,7 @@ function unfenced({ brokers }: MetadataImage): string {
     .join();
 }
 
-/** Cached, because loading a configuration and formatting a disk take longer than starting a broker. */
+/** Configurations and formatted disks are cached, because creating them takes longer than starting a broker. */
 const configs = new Map<string, BrokerConfig>();
 const disks = new Map<string, MemoryFileSystem>();
 

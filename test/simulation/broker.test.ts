@@ -11,7 +11,7 @@ async function startBroker(seed: number): Promise<OneBroker> {
   return world;
 }
 
-it('keeps a topic across a power failure, and is deterministic for a given seed', async () => {
+it('a broker keeps a topic after a power failure, and behaves deterministically for a given seed', async () => {
   const run = async (): Promise<number> => {
     const world = await startBroker(1);
     const client = world.newClient();
@@ -25,7 +25,7 @@ it('keeps a topic across a power failure, and is deterministic for a given seed'
   expect(await run()).toBe(await run());
 });
 
-it('sends records from segment files to a slow client', async () => {
+it('a broker sends records from its segment files to a slow client', async () => {
   const world = await startBroker(2);
   const client = world.newClient();
   const broker = await world.finish(client.broker(1));

@@ -52,7 +52,7 @@ it('nothing is deleted if the clock is corrected in time', async () => {
   expect([logStart(), world.node(1).broker.problems()]).toEqual([0, []]);
 });
 
-it('a jump that recurs after a partial correction gets a new grace period', async () => {
+it('a new grace period starts if the clock jumps again after being partly corrected', async () => {
   const { world, machine, logStart } = await started();
   for (const days of [8, 1, 8]) {
     machine.clockSkewMs = days * DAY_MS;

@@ -39,7 +39,7 @@ async function found(seed: number): Promise<NewNodes> {
 }
 
 describe('new nodes with the same bootstrap servers', () => {
-  it('bootstrap exactly one cluster for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  it('bootstrap exactly one cluster, whichever random seed is used', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     for (const { clusterIds } of await overSeeds(SEEDS, found)) expect(clusterIds.size).toBe(1);
   });
 });

@@ -89,7 +89,7 @@ describe('samsa cluster', () => {
     nodes.boot(3, [BOOTSTRAP]);
     await nodes.form([1, 2, 3]);
     await nodes.says([starts('controller 3 is no longer a voter'), HEALTHY[1]]);
-    // Follow the reported advice.
+    // Follow the advice that `samsa cluster` gave.
     nodes.kill(3);
     nodes.boot(3, JOINING);
     await nodes.says(HEALTHY);
@@ -108,7 +108,7 @@ describe('samsa cluster', () => {
       'until the missing replicas are back, the loss of another broker would stop 1 topic: orders',
       'the loss of one broker would stop 1 topic: strict',
     ]);
-    // The commands themselves decide whether the advice is right.
+    // Verify the advice by checking which of the admin commands can actually plan their operation.
     await nodes.operate(async (cluster) => {
       const { findings } = await clusterHealth(cluster, 5000);
       expect(findings.flatMap(({ advice }) => advice?.match(/samsa [^.]+/g) ?? [])).toEqual([

@@ -1,4 +1,4 @@
-/** Metadata handling in a cluster of complete brokers on simulated machines. */
+/** Tests metadata handling in a cluster of real brokers that run on simulated machines. */
 import { expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../protocol/constants.ts';
 import { ErrorCode } from '../../protocol/errors.ts';
@@ -71,7 +71,7 @@ it('a broker validates changes to its own configs, which the controller cannot d
   expect(await setListeners('PLAINTEXT://node4:9092,CONTROLLER://node4:9093')).toBe(ErrorCode.NONE);
 });
 
-it('a client retries an unreachable broker if another broker has already responded', async () => {
+it('a client that has already reached one broker keeps retrying when another broker is unreachable', async () => {
   const world = new BrokerCluster(6);
   await world.boot([1, 2], [1]);
   const client = world.newClient();

@@ -1,6 +1,6 @@
 /**
- * Clients create topics while nodes crash. `npm run test:simulation -- topics --seed 7` replays one seed and prints its
- * events.
+ * Simulates clients that create topics while nodes crash. Use `npm run test:simulation -- topics --seed 7` to replay
+ * one seed and print its events.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { BrokerSessions } from '../../src/broker/metadata/broker-sessions.ts';
@@ -10,11 +10,11 @@ import { runCreatedTopics } from './created-topics.ts';
 import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = seeds(1, 25);
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const MUTATION_SEEDS = 20;
 
 describe('a three-node cluster on simulated machines', () => {
-  it('elects controllers, registers and unfences brokers, and survives controller failures for every seed', {
+  it('elects controllers, registers and unfences brokers, and survives controller failures, whichever random seed is used', {
     ...forSeeds(SEEDS),
     tags: 'both',
   }, async () => {

@@ -21,7 +21,7 @@ export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> 
   await world.boot(IDS);
 
   let isCalm = false;
-  /** Topic IDs by name. */
+  /** The IDs of the topics created so far, keyed by topic name. */
   const created = new Map<string, string>();
   const createTopic = async (name: string): Promise<void> => {
     const node = world.pick(world.nodes);

@@ -28,7 +28,7 @@ it('a failover is logged in a single line that covers all affected partitions', 
   ]);
 });
 
-it('DeleteRecords, retention and a reassignment are logged with their offsets', async () => {
+it('DeleteRecords requests, retention and reassignments are logged with the affected offsets', async () => {
   const world = await ObservedCluster.start([2], {
     'log.retention.ms': '60000',
     'log.retention.check.interval.ms': '5000',

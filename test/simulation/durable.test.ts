@@ -1,4 +1,4 @@
-/** A broker with `log.flush.interval.messages=1`, which is what `samsa start --durable` sets. */
+/** Tests a broker with `log.flush.interval.messages=1`, which is the setting that `samsa start --durable` applies. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryFile } from '../../src/common/platform/files/memory-file.ts';
 import { batch } from '../broker/log/fixture.ts';
@@ -13,7 +13,7 @@ it.each([
 ])('a Produce request with %s batches for 50 partitions causes only one or two flushes', async (_, valueBytes) => {
   const world = new OneBroker(1);
   await world.boot(brokerConfig({ 'log.flush.interval.messages': '1' }));
-  // Make the disk large enough for the journal to have its full capacity.
+  // Make the disk large enough that it does not limit the size of the journal.
   world.machine.disk.capacityBytes = 100 * 1024 ** 3;
   await world.createTopics([{ name: 'orders', numPartitions: PARTITIONS }]);
   const link = await world.finish(world.newClient().any());

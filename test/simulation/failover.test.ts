@@ -10,7 +10,7 @@ import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 const IDS = [1, 2, 3];
 const SEEDS = seeds(1, 10);
 const BOTH = SEEDS.flatMap((seed) => [true, false].map((isController) => ({ seed, isController })));
-/** How long a supervisor takes to restart a killed process. */
+/** The time that a process supervisor takes to restart a killed process. */
 const RESTART_MS = 300;
 
 /** A cluster with one topic, in which each broker leads a partition. */
@@ -40,24 +40,28 @@ async function moved(world: BrokerCluster, lost: number): Promise<number> {
   return world.time.monotonic() - startMs;
 }
 
-it.each(SEEDS)('a killed broker fails over immediately (seed %i)', { tags: 'both' }, async (seed) => {
+it.each(SEEDS)('the partitions of a killed broker fail over immediately (seed %i)', { tags: 'both' }, async (seed) => {
   const world = await cluster(seed);
   const { id, machine } = world.nodes.find((node) => node !== world.controller)!;
   machine.kill();
   expect(await moved(world, id)).toBeLessThan(50);
 });
 
-it.each(SEEDS)('a killed controller and its broker fail over immediately (seed %i)', { tags: 'both' }, async (seed) => {
-  const world = await cluster(seed);
-  const { id, machine } = world.controller!;
-  machine.kill();
-  const killedMs = world.time.monotonic();
-  const created = world.createTopic(world.nodes[0]!, 'later', 1);
-  expect((await world.finish(created)).errorCode).toBe(ErrorCode.NONE);
-  expect(world.time.monotonic() - killedMs).toBeLessThan(150);
-  await moved(world, id);
-  expect(world.time.monotonic() - killedMs).toBeLessThan(150);
-});
+it.each(SEEDS)(
+  'when the active controller is killed, both the controller role and its partitions fail over immediately (seed %i)',
+  { tags: 'both' },
+  async (seed) => {
+    const world = await cluster(seed);
+    const { id, machine } = world.controller!;
+    machine.kill();
+    const killedMs = world.time.monotonic();
+    const created = world.createTopic(world.nodes[0]!, 'later', 1);
+    expect((await world.finish(created)).errorCode).toBe(ErrorCode.NONE);
+    expect(world.time.monotonic() - killedMs).toBeLessThan(150);
+    await moved(world, id);
+    expect(world.time.monotonic() - killedMs).toBeLessThan(150);
+  },
+);
 
 it.each(BOTH)(
   'a killed node can restart without waiting for its session to expire (%o)',

@@ -1,6 +1,6 @@
 /**
- * Producers write while nodes crash. `npm run test:simulation -- producers --seed 7` replays one seed and prints its
- * events.
+ * Simulates idempotent producers that write while nodes crash. Use `npm run test:simulation -- producers --seed 7` to
+ * replay one seed and print its events.
  */
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { ProducerState } from '../../src/broker/log/appends/producer-state.ts';
@@ -9,14 +9,18 @@ import { runIdempotentProducers } from './idempotent-producers.ts';
 import { forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = 30;
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const MUTATION_SEEDS = 20;
 
 describe('three brokers on simulated machines', { tags: 'long' }, () => {
-  it('store acknowledged records exactly once and in order for every seed', forSeeds(SEEDS), async () => {
-    for (const { acknowledged } of await overSeeds(SEEDS, runIdempotentProducers))
-      expect(acknowledged).toBeGreaterThan(0);
-  });
+  it(
+    'store acknowledged records exactly once and in order, whichever random seed is used',
+    forSeeds(SEEDS),
+    async () => {
+      for (const { acknowledged } of await overSeeds(SEEDS, runIdempotentProducers))
+        expect(acknowledged).toBeGreaterThan(0);
+    },
+  );
 
   it('are deterministic for a given seed', { ...forSeeds(SEEDS), tags: 'long' }, async () => {
     expect(await runIdempotentProducers(1)).toEqual(await runIdempotentProducers(1));

@@ -20,7 +20,7 @@ const CALM_MS = 100_000;
 export interface IdempotentProducersRun {
   readonly digest: number;
   readonly acknowledged: number;
-  /** The number of records whose outcome is unknown to the producer. */
+  /** The number of records for which the producer does not know whether the write succeeded. */
   readonly unsettled: number;
   readonly story: readonly string[];
 }

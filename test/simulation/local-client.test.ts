@@ -16,7 +16,7 @@ it('an in-process client produces to and fetches from partitions on all brokers'
   expect(outcomes.map(({ error, offset }) => error ?? offset)).toEqual(messages.map(() => 0));
 
   const values = async (offset: number, maxWaitMs?: number) => {
-    // Only partition 4 gets further messages.
+    // Only partition 4 receives further messages, so the fetch positions of the other partitions stop at offset 1.
     const positions = messages.map(({ partition }) => ({
       ...{ topic: 't', partition },
       offset: partition === 4 ? offset : Math.min(offset, 1),
@@ -25,7 +25,8 @@ it('an in-process client produces to and fetches from partitions on all brokers'
     return fetched.flatMap((each) => each.messages.map(({ value }) => String(value))).sort();
   };
   expect(await world.finish(values(0))).toEqual(messages.map(({ value }) => value));
-  // A new message is returned without waiting for the leaders that have nothing to return.
+  // The fetch returns a new message as soon as it arrives, without waiting for the other leaders, which have no new
+  // data.
   for (const offset of [1, 2, 3]) {
     const waiting = values(offset, 60_000);
     await world.run(100);

@@ -1,11 +1,11 @@
-/** Static voters that restart with an empty disk (ADR 0086). */
+/** Tests members of a static controller quorum that restart with an empty disk (ADR 0086). */
 import { describe, expect, it } from 'vitest';
 import * as api from '../support/apis.ts';
 import { NewNodes } from './new-nodes.ts';
 
 const IDS = [1, 2, 3];
 const SOON_MS = 30_000;
-/** Long enough for several elections to take place. */
+/** A period that is long enough for several elections to take place. */
 const ELECTIONS_MS = 10_000;
 const METADATA = '/data/__cluster_metadata-0';
 
@@ -68,21 +68,24 @@ describe('a static voter that lost its disk', () => {
     expect(nodes.lines).toContainEqual(expect.stringMatching(/^not voting for node 3: .* node 1 may have newer/));
   });
 
-  it.each(['behind', 'ahead of'])('does not vote while its partial log is %s that of node 3', async (place) => {
-    // Limit each fetch to a single batch.
-    const nodes = await StaticVoters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
-    const copiedBytes = place === 'behind' ? 0 : nodes.metadataBytes(3);
-    nodes.lines.length = 0;
-    nodes.calm();
-    await nodes.until('node 1 leads', () => nodes.lines.includes('became leader in the metadata quorum'), SOON_MS);
-    nodes.node(3).kill();
-    await nodes.until('node 2 has a part of the log', () => nodes.metadataBytes(2) > copiedBytes, SOON_MS);
-    nodes.node(1).kill();
-    nodes.crash(nodes.node(2), false);
-    nodes.start(nodes.node(3));
-    await nodes.run(ELECTIONS_MS);
-    await nodes.expectTopicEverywhere();
-  });
+  it.each(['behind', 'ahead of'])(
+    'does not vote while its partially restored log is %s the log of node 3',
+    async (place) => {
+      // Limit each fetch to a single batch.
+      const nodes = await StaticVoters.afterLoss(2, ['controller.quorum.fetch.max.bytes=1']);
+      const copiedBytes = place === 'behind' ? 0 : nodes.metadataBytes(3);
+      nodes.lines.length = 0;
+      nodes.calm();
+      await nodes.until('node 1 leads', () => nodes.lines.includes('became leader in the metadata quorum'), SOON_MS);
+      nodes.node(3).kill();
+      await nodes.until('node 2 has a part of the log', () => nodes.metadataBytes(2) > copiedBytes, SOON_MS);
+      nodes.node(1).kill();
+      nodes.crash(nodes.node(2), false);
+      nodes.start(nodes.node(3));
+      await nodes.run(ELECTIONS_MS);
+      await nodes.expectTopicEverywhere();
+    },
+  );
 
   it('votes again once it has caught up', async () => {
     const nodes = await StaticVoters.afterLoss(3);
@@ -93,13 +96,13 @@ describe('a static voter that lost its disk', () => {
     await nodes.form([2, 3]);
   });
 
-  it('helps elect the only intact voter if all voters are running', async () => {
+  it('helps elect the only voter with an intact log, provided that all voters are running', async () => {
     const nodes = await StaticVoters.afterLoss(4);
     nodes.loseDisk(nodes.node(3));
     await nodes.expectTopicEverywhere();
   });
 
-  it('votes after the operator has deleted the file named in the warning', async () => {
+  it('votes again after the operator deletes the file that its warning message refers to', async () => {
     const nodes = await StaticVoters.afterLoss(5);
     nodes.start(nodes.node(3));
     await nodes.run(ELECTIONS_MS);
@@ -117,7 +120,7 @@ it('new static voters bootstrap a cluster even if the first leader crashes befor
   await nodes.form(IDS);
 });
 
-it('a static voter refuses to start with only bootstrap servers until the quorum is upgraded', async () => {
+it('a static voter that is configured with only bootstrap servers refuses to start until the quorum has been upgraded', async () => {
   const switchNode3 = async (isUpgraded: boolean): Promise<void> => {
     const nodes = StaticVoters.boot(7);
     await nodes.form(IDS);

@@ -1,4 +1,4 @@
-/** Multi-machine clusters in which each machine runs `samsa start --brokers N` (ADR 0061). */
+/** Tests clusters of several machines, each of which runs `samsa start --brokers N` (ADR 0061). */
 import { expect, test } from 'vitest';
 import { addController, removeController } from '../../src/admin/nodes/controllers.ts';
 import { topicConfigs } from '../../src/client/configs.ts';
@@ -8,7 +8,7 @@ import { forSeeds, overSeeds } from './seeds.ts';
 
 const LOST_MS = 15_000;
 const set = [`samsa.auto.voters.lost.ms=${LOST_MS}`];
-/** Long enough for the cluster to adjust its set of voters. */
+/** A period that is long enough for the cluster to adjust its set of voters. */
 const WHILE_MS = 7000;
 
 async function threeMachines(seed: number): Promise<Machines> {
@@ -48,7 +48,7 @@ test('a cluster started on localhost grows to three machines, and spreads its vo
   expect(await world.create('b', 'without-a')).toHaveLength(4);
 });
 
-test('three machines require two in-sync replicas by default, and report topics that require only one', async () => {
+test('a three-machine cluster requires two in-sync replicas by default, and reports topics that require only one', async () => {
   const world = await threeMachines(9);
   await world.create('b', 'usual');
   await world.create('b', 'chosen', [{ name: 'min.insync.replicas', value: '1' }]);
@@ -69,7 +69,7 @@ test('three machines require two in-sync replicas by default, and report topics 
   ]);
 });
 
-test('machines that join concurrently get distinct IDs, and keep them when restarted without options', async () => {
+test('machines that join concurrently get distinct node IDs, and keep those IDs when restarted without command-line options', async () => {
   const world = new Machines(2);
   await world.up('a', { brokers: 1, host: 'a' });
   const names = ['b', 'c', 'd'];
@@ -84,7 +84,7 @@ test('machines that join concurrently get distinct IDs, and keep them when resta
   expect(await world.nodesOf('c')).toEqual(ids[1]);
 });
 
-test('a lost voter stays in the quorum until another machine can replace it, and becomes a spare if it returns later', async () => {
+test('a failed voter stays in the quorum until another machine can replace it, and becomes a standby controller if it returns later', async () => {
   const world = await threeMachines(3);
   world.machine('a').losePower();
   await world.run(LOST_MS + WHILE_MS);
@@ -198,7 +198,7 @@ test('a machine that cannot join the cluster reports how to fix the problem', as
   expect(await join({})).toEqual([201]);
 });
 
-test('a machine joins with the inter-node credentials, and secured brokers cannot start with unsecured controllers', async () => {
+test('a machine can join by using the inter-node credentials, and brokers with security enabled cannot start if their controllers have none', async () => {
   const world = new Machines(5);
   const secured = (host: string, password: string, controller = `,CONTROLLER://${host}:9093`) => [
     `listeners=CLIENT://${host}:9092${controller}`,

@@ -89,7 +89,7 @@ export class Machines extends World {
     return this.machines.find((machine) => machine.name === name)!;
   }
 
-  /** The sorted names of the machines that host the voters. */
+  /** Returns the names of the machines that host the voters, in sorted order. */
   voters(at: string): Promise<string[]> {
     return this.ask(at, async (cluster) => {
       const { voterHosts } = await cluster.retrying(() => quorumOf(cluster));

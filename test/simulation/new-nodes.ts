@@ -18,9 +18,9 @@ const UPGRADE = 1;
 export class NewNodes extends World {
   readonly brokers = new Map<number, Broker>();
   readonly lines: string[] = [];
-  /** A directory to remove before the next node start. */
+  /** If set, this directory is deleted before the next node starts. */
   lostDirectory: string | undefined;
-  /** The cluster IDs of all nodes that ever knew a leader. */
+  /** The cluster IDs reported by all nodes that have known a quorum leader at some point. */
   readonly clusterIds = new Set<string>();
 
   /** Starts `node<id>` with a copy of `disk`, or with an empty one. */

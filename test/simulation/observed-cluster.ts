@@ -23,7 +23,8 @@ export class ObservedCluster extends BrokerCluster {
   #client: Cluster | undefined;
 
   /**
-   * Starts a cluster in which broker 1 is the only controller. The first broker in `replicas` is the partition leader.
+   * Starts a cluster in which node 1 is the only controller. The first broker in `replicas` becomes the partition
+   * leader.
    */
   static async start(replicas: readonly number[], settings: Readonly<Record<string, string>> = {}) {
     const world = new ObservedCluster(1);
@@ -69,7 +70,7 @@ export class ObservedCluster extends BrokerCluster {
     throwIfFailed((await this.finish(sent)).responses[0]!.partitionResponses[0]!);
   }
 
-  /** The warnings and problems that `samsa cluster`, `GET /cluster` and the console show. */
+  /** Returns the warnings and problems that `samsa cluster`, `GET /cluster` and the console would show. */
   async findings(): Promise<string[]> {
     const client = this.newClient({ 'bootstrap.servers': 'node1:9092' });
     const { findings } = await this.finish(clusterHealth(client, 5000).finally(() => client.close()));

@@ -1,8 +1,8 @@
-/** A deliberately planted bug, used to verify that a simulation detects it. */
+/** A bug that is deliberately injected to verify that a simulation detects it. */
 import { findViolation } from './seeds.ts';
 
 export interface PlantedBug {
-  /** Returns a function that removes the bug. */
+  /** Injects the bug, and returns a function that removes it again. */
   plant(): () => void;
   run(seed: number): Promise<unknown>;
   /** Matches the `Violation` message that the bug must cause. */
@@ -11,7 +11,10 @@ export interface PlantedBug {
 
 export type PlantedBugs = Readonly<Record<string, PlantedBug>>;
 
-/** Resolves with the first seed that catches the bug and the violation message. Rejects if no seed does. */
+/**
+ * Resolves with the first seed for which the simulation detects the bug, together with the violation message. Rejects
+ * if the bug is not detected with any seed.
+ */
 export async function catchBug(
   { plant, run, violation }: PlantedBug,
   seeds: number | readonly number[],

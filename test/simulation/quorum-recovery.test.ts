@@ -1,4 +1,4 @@
-/** `samsa cluster recover` after two of three machines are permanently lost (ADR 0100). */
+/** Tests running `samsa cluster recover` after two of three machines have failed permanently (ADR 0100). */
 import { Readable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
 import { loadBrokerConfig } from '../../src/broker/config/load-broker-config.ts';
@@ -42,7 +42,7 @@ class Disaster extends Machines {
     });
   }
 
-  /** A copy of a stopped machine's disk, on which operations take no time. */
+  /** Returns a copy of a stopped machine's disk. Operations on the copy take no simulated time. */
   diskOf(name: string): MemoryFileSystem {
     const fs = new MemoryFileSystem({ now: () => 0, random: this.random, tracksDurability: true });
     fs.copyFrom(this.machine(name).disk);
@@ -202,7 +202,7 @@ test('a broker on another machine keeps its partitions with --keep and --rejoin'
   expect(await world.produce('d', 'elsewhere')).toBe(0);
 });
 
-test('recovery changes nothing if a peer is reachable, in a dry run, without confirmation, or if the log is damaged', async () => {
+test('recovery changes nothing if a peer node is reachable, if it is a dry run, if it is not confirmed, or if the log is damaged', async () => {
   const world = await threeNodes(VOTERS);
   world.machine('a').kill();
   const before = filesOf(world.diskOf('a'));
@@ -223,7 +223,7 @@ test('recovery changes nothing if a peer is reachable, in a dry run, without con
   expect((await world.recover('a', { yes: true }, fs)).stderr).toContain('is damaged');
 });
 
-test('files that Samsa did not create stay in the metadata log directory, and progress is shown', async () => {
+test('recovery reports its progress, and leaves files that Samsa did not create in the metadata log directory', async () => {
   const world = await threeNodes(VOTERS);
   for (const name of ['a', 'b', 'c']) world.machine(name).kill();
   const fs = world.diskOf('a');
@@ -247,7 +247,7 @@ test('after a power failure at any step of the recovery, the node is either unch
   await world.topic('a', 'elsewhere', [2]);
   await world.run(1000);
   for (const name of ['a', 'b', 'c']) world.machine(name).kill();
-  // The new files contain the current time.
+  // Some of the new files contain the current time, so their contents differ between runs.
   const resultOf = (fs: MemoryFileSystem) =>
     Object.entries(filesOf(fs))
       .map(([path, hex]) => (/(properties|\.checkpoint)$/.test(path) ? `${path} ${hex.length}` : `${path} ${hex}`))

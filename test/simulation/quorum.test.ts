@@ -10,13 +10,14 @@ import { runQuorum } from './quorum.ts';
 import { findViolation, forSeeds, overSeeds } from './seeds.ts';
 
 const SEEDS = 100;
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const MUTATION_SEEDS = 20;
 
 describe('three controllers on simulated machines', { tags: 'long' }, () => {
-  it('uphold their guarantees for every seed', forSeeds(SEEDS), async () => {
+  it('uphold their guarantees with every random seed', forSeeds(SEEDS), async () => {
     const runs = await overSeeds(SEEDS, runQuorum);
-    // Guard against passing vacuously: the runs must include writes and leader changes.
+    // Make sure that the runs included writes and leader changes, because the test would otherwise pass without
+    // checking anything.
     for (const { acknowledged } of runs) expect(acknowledged).toBeGreaterThan(0);
     expect(Math.max(...runs.map(({ leaders }) => leaders))).toBeGreaterThan(1);
   });

@@ -1,4 +1,4 @@
-/** Replication across three complete brokers, in virtual time. */
+/** Tests replication between three real brokers in virtual time. */
 import { expect, it } from 'vitest';
 import { ErrorCode, errorName } from '../../protocol/errors.ts';
 import { batches } from '../../protocol/records/batch.ts';
@@ -13,7 +13,7 @@ const IDS = [1, 2, 3];
 const MIB = 1024 * 1024;
 const LOG = '/data/orders-0/00000000000000000000.log';
 
-/** Three brokers that all replicate the topic `orders`. */
+/** Starts three brokers, each of which has a replica of the topic `orders`. */
 async function replicated(seed: number, settings: Readonly<Record<string, string>> = {}, diskBytes?: number) {
   const world = new BrokerCluster(seed);
   world.diskBytes = diskBytes;
@@ -48,7 +48,7 @@ async function replicated(seed: number, settings: Readonly<Record<string, string
   return { world, client, registration, leader, produce, logs };
 }
 
-it('acks=all completes after one more follower fetch, and all replicas are byte-identical', async () => {
+it('an acks=all write needs only one additional follower fetch to complete, and all replicas end up byte-identical', async () => {
   const { world, produce, logs } = await replicated(1);
   await world.finish(produce('first'));
   for (const value of ['a', 'b', 'c']) {
@@ -84,7 +84,7 @@ it('another replica becomes leader after a crash, and the old leader truncates r
   expect(Buffer.from(first!, 'hex').toString('latin1')).not.toContain('lost');
 });
 
-it('a graceful shutdown loses no acknowledged records and causes no delay', async () => {
+it('a graceful shutdown loses no acknowledged records and does not delay producers', async () => {
   const { world, registration, leader, produce } = await replicated(3);
   await world.finish(produce('a'));
   const { id, broker, machine } = leader();
@@ -138,19 +138,23 @@ it('batches that follow a rejected batch get a retriable error, because librdkaf
   await fill(full!);
   stopped!.machine.kill();
   await world.until('only the leader is in sync', () => registration(index).isr.length === 1, 120_000);
-  // The first batch is a retry of one that is in the log.
+  // The first request retries a batch that is already in the log.
   expect([await send(0), await send(1)]).toEqual(['NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS']);
   world.start(stopped!.machine);
   await world.until('a follower is in sync again', () => registration(index).isr.length === 2, 120_000);
   await world.run(100);
 
   expect([await send(2), await send(3)]).toEqual(['NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS']);
-  // If the producer does not retry the rejected batches, the gap in its sequence numbers is real.
+  // If the producer skips the rejected batches instead of retrying them, its sequence numbers really do have a gap, and
+  // the broker must report it.
   expect(await send(3)).toBe('OUT_OF_ORDER_SEQUENCE_NUMBER');
   expect([await send(0), await send(1), await send(2), await send(3)]).toEqual([0, 1, 2, 3]);
 });
 
-/** Three brokers with small disks. `fill` lets another program use up almost all of a disk. */
+/**
+ * Starts three brokers with small disks. The returned `fill` function simulates another program using up almost all of
+ * a disk.
+ */
 async function withSmallDisks(seed: number) {
   const cluster = await replicated(seed, { 'samsa.log.dir.reserve.bytes': String(MIB) }, 100 * MIB);
   const fill = async ({ machine: { disk } }: Node): Promise<void> => {
@@ -160,7 +164,7 @@ async function withSmallDisks(seed: number) {
   return { ...cluster, fill };
 }
 
-it.each(['follower', 'leader'])('a %s with a full disk stalls acks=all for less than 2 s', async (role) => {
+it.each(['follower', 'leader'])('a %s with a full disk blocks acks=all writes for less than 2 s', async (role) => {
   const { world, registration, leader, produce, fill } = await withSmallDisks(11);
   await world.finish(produce('first'));
   const full = world.nodes.find((node) => (node === leader()) === (role === 'leader'))!;
@@ -177,7 +181,7 @@ it.each(['follower', 'leader'])('a %s with a full disk stalls acks=all for less 
   await world.until('the replica is in sync again', () => registration().isr.length === 3, SOON_MS);
 });
 
-it('a replica rejoins the ISR if disk space is freed before its handover reaches the metadata log', async () => {
+it('a replica with a full disk rejoins the ISR if disk space is freed before its removal from the ISR reaches the metadata log', async () => {
   const { world, registration, leader, produce, fill } = await withSmallDisks(12);
   await world.finish(produce('first'));
   const full = world.nodes.find((node) => node !== leader() && node !== world.controller)!;

@@ -26,7 +26,7 @@ it('nodes form a cluster over SASL, and forward requests on behalf of HTTP users
   await world.finish(Promise.all([node.close(), alice.close()]));
 });
 
-it('controllers that use SCRAM elect a leader before any of them has metadata', async () => {
+it('controllers that authenticate with SCRAM can elect a leader before any of them has loaded cluster metadata', async () => {
   const login = 'org.apache.kafka.common.security.scram.ScramLoginModule required username="node" password="secret";';
   const world = new BrokerCluster(1);
   await world.boot([1, 2, 3], [1, 2, 3], {

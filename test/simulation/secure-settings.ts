@@ -4,7 +4,7 @@ import '../../src/broker/node/requests/sasl-listener.ts';
 const MODULE = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = `${MODULE} username="node" password="node's" user_node="node's" user_alice="alice's";`;
 
-/** Nodes authenticate to each other, and only the user `node` may act as a node. */
+/** Settings under which nodes authenticate to each other, and only the user `node` may send inter-node requests. */
 export const SECURE = {
   'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
   'sasl.enabled.mechanisms': 'PLAIN',

@@ -7,7 +7,7 @@ describe.skipIf(process.env.SEED ?? process.env.SEEDS ?? process.env.FIRST_SEED)
     if (seed === 3) throw new Error('lost write: a');
   };
 
-  it('skips seeds that fail for another reason', async () => {
+  it('skips seeds whose failure is not the expected violation', async () => {
     expect(await findViolation(3, run, /lost write/)).toBe('SEED=3: lost write: a');
   });
 

@@ -5,7 +5,7 @@
 import { TEST_TIMEOUT_MS } from '../support/timeouts.ts';
 
 const { SEED, SEEDS, FIRST_SEED } = process.env;
-/** One seed takes up to two seconds to run, and several times as long on a busy machine. */
+/** The timeout per seed. A run with one seed takes up to two seconds, and several times as long on a busy machine. */
 const SEED_MS = 15_000;
 
 /** The seeds that a test runs unless the environment overrides them. A number N means seeds 1 to N. */
@@ -18,7 +18,7 @@ function chosen(usual: Usual): readonly number[] {
   return Array.from({ length: count }, (_, index) => Number(FIRST_SEED ?? 1) + index);
 }
 
-/** Vitest options for a test that runs these seeds. */
+/** Returns the Vitest options for a test that runs a simulation with the given seeds. */
 export function forSeeds(usual: Usual, seedMs = SEED_MS) {
   return { timeout: TEST_TIMEOUT_MS + chosen(usual).length * seedMs };
 }

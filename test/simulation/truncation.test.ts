@@ -24,18 +24,21 @@ async function afterUncleanElection(settings = {}): Promise<ObservedCluster> {
 it.each([
   ['current', 5000, 3],
   ['stale', 3_600_000, 0],
-])('lost acknowledged records are saved and reported (%s high watermark)', async (_, intervalMs, highWatermark) => {
-  const world = await afterUncleanElection({ 'replica.high.watermark.checkpoint.interval.ms': String(intervalMs) });
-  world.start(world.machines[1]!);
-  await world.untilIsr(2);
-  expect(saved(world, `${SEGMENT}.lost`)).toEqual(['paid 1', 'paid 2']);
-  expect(world.logged(/^warn truncating offsets 1 to 2 of orders-0/)).toEqual([
-    expect.stringContaining(`"highWatermark":${highWatermark}`),
-  ]);
-  expect(await world.findings()).toContain(FINDING);
-  expect(world.node(2).broker.problems()).toEqual([expect.stringContaining('.log.lost')]);
-  expect(await world.metric('samsa_log_partitions_with_lost_records')).toBe(1);
-});
+])(
+  'acknowledged records that are lost through truncation are saved to a file and reported (%s high watermark)',
+  async (_, intervalMs, highWatermark) => {
+    const world = await afterUncleanElection({ 'replica.high.watermark.checkpoint.interval.ms': String(intervalMs) });
+    world.start(world.machines[1]!);
+    await world.untilIsr(2);
+    expect(saved(world, `${SEGMENT}.lost`)).toEqual(['paid 1', 'paid 2']);
+    expect(world.logged(/^warn truncating offsets 1 to 2 of orders-0/)).toEqual([
+      expect.stringContaining(`"highWatermark":${highWatermark}`),
+    ]);
+    expect(await world.findings()).toContain(FINDING);
+    expect(world.node(2).broker.problems()).toEqual([expect.stringContaining('.log.lost')]);
+    expect(await world.metric('samsa_log_partitions_with_lost_records')).toBe(1);
+  },
+);
 
 it('the data loss is still reported after a power failure, until the operator deletes the file of saved records', async () => {
   const world = await afterUncleanElection();
@@ -51,7 +54,7 @@ it('the data loss is still reported after a power failure, until the operator de
   expect(await world.findings()).not.toContain(FINDING);
 });
 
-it('the saved records are kept after their topic is deleted', async () => {
+it('the records saved during truncation are kept even after their topic is deleted', async () => {
   const world = await afterUncleanElection({ 'log.segment.delete.delay.ms': '0' });
   const { disk } = world.machines[1]!;
   world.start(world.machines[1]!);

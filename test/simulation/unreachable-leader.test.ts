@@ -14,7 +14,7 @@ import { BrokerCluster, imageOf, SOON_MS } from './broker-cluster.ts';
 const FAILOVER_MS = 12_000;
 const CLOSED_PORT = 1;
 
-/** A cluster with the topic `orders`, which has a partition for each assignment. */
+/** Starts a cluster with the topic `orders`, which has one partition for each of the given replica assignments. */
 async function cluster(...assignments: number[][]) {
   const world = new BrokerCluster(1);
   await world.boot([1, 2, 3, 4], [4], { 'leader.imbalance.check.interval.seconds': '5' });

@@ -74,7 +74,7 @@ export class World {
     this.#programs.get(machine)!(ports).catch((failure) => this.fail(failure));
   }
 
-  /** Fails the run. */
+  /** Marks the simulation run as failed. Only the first failure is kept. */
   fail(failure: unknown): void {
     this.#failure ??= failure instanceof Error ? failure : new Error(String(failure));
   }
@@ -158,7 +158,10 @@ export class World {
 
   // Fault injection
 
-  /** Injects one more temporary fault. `favourite` is targeted more often than other machines. */
+  /**
+   * Injects a temporary fault, in addition to any that are already active. The `favourite` machine is targeted more
+   * often than the others.
+   */
   trouble(favourite?: SimulatedMachine): void {
     const running = this.machines.filter(({ isRunning }) => isRunning);
     const victim = favourite !== undefined && this.chance(0.5) ? favourite : this.pick(running);

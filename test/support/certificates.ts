@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import forge from 'node-forge';
 
 export interface Issued {
-  /** The certificate and the key are both PEM-encoded. */
+  /** The PEM-encoded certificate. The private key in `key` is also PEM-encoded. */
   readonly cert: string;
   readonly key: string;
 }
@@ -20,7 +20,7 @@ export interface Authority extends Issued {
 export interface Strength {
   readonly digest?: 'md5' | 'sha1' | 'sha256';
   readonly rsaBits?: number;
-  /** Default: from yesterday until tomorrow. */
+  /** The validity period. By default, the certificate is valid from yesterday until tomorrow. */
   readonly validity?: { readonly notBefore: Date; readonly notAfter: Date };
 }
 

@@ -90,13 +90,13 @@ async function committedOffset(client: LocalClient, groupId: string): Promise<nu
   return offsets?.get('orders-0')?.offset;
 }
 
-/** A batch as stored before the corruption. */
+/** A record batch as it was stored before the disk was corrupted. */
 interface StoredBatch {
   readonly partition: string;
   readonly path: string;
   readonly position: number;
   readonly bytes: Buffer;
-  /** Values by offset. */
+  /** The record values in the batch, keyed by offset. */
   readonly values: ReadonlyMap<number, string>;
 }
 
@@ -200,7 +200,10 @@ async function missing(client: LocalClient, wanted: readonly StoredBatch[]): Pro
   return found;
 }
 
-/** Reads valid batches starting at the offset. Returns whether the partition is offline. */
+/**
+ * Reads valid batches from `fetchOffset` onwards and adds their values to `served`. Resolves to true if the partition
+ * is offline.
+ */
 async function readInto(
   served: Map<number, string>,
   client: LocalClient,

@@ -38,7 +38,7 @@ export function diskAt(fs: MemoryFileSystem, mountPoint: string): Disk {
   return files;
 }
 
-/** The values of all topic records on a disk, regardless of directory names. */
+/** Returns the values of all topic records on a disk, regardless of which directory they are stored in. */
 export function recordsOn(disk: Disk): Set<string> {
   const values = new Set<string>();
   for (const [path, bytes] of disk) {
@@ -50,7 +50,10 @@ export function recordsOn(disk: Disk): Set<string> {
   return values;
 }
 
-/** Values by partition name (`orders-0`); `offline` if the partition has no leader. */
+/**
+ * The record values that a broker serves, keyed by partition name (such as `orders-0`). A partition without a leader
+ * maps to `offline`.
+ */
 export type Served = Map<string, ReadonlySet<string> | 'offline'>;
 
 /** @param clusterId the cluster ID for new directories; random by default */
@@ -62,7 +65,9 @@ export async function startOn(fs: MemoryFileSystem, settings: Record<string, str
   return Broker.start({ config, fs, clock, executor: new InlineExecutor({ clock }), logger: silentLogger });
 }
 
-/** The values served for every partition; `offline` if the partition has no leader. */
+/**
+ * Reads the record values that the broker serves for each partition. A partition without a leader maps to `offline`.
+ */
 export async function served(broker: Broker): Promise<Served> {
   const client = broker.localClient();
   const { topics } = await client.metadata(null);

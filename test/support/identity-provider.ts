@@ -18,7 +18,10 @@ export function signingKey(kid: string): SigningKey {
 
 const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
-/** A token for alice that is valid for an hour, unless overridden by `claims`. */
+/**
+ * Returns a signed token. By default, it identifies the user alice and is valid for an hour; `claims` overrides these
+ * defaults.
+ */
 export function signedToken({ kid, privateKey }: SigningKey, claims: object = {}, header: object = {}): string {
   const iat = Math.floor(Date.now() / 1000);
   const payload = { iss: ISSUER, aud: AUDIENCE, sub: 'alice', iat, exp: iat + 3600, ...claims };

@@ -3,7 +3,7 @@
 export interface Scraped {
   readonly type: string;
   readonly help: string;
-  /** Keyed by name and labels exactly as written: `x{a="1"}`. */
+  /** The sample values, keyed by metric name and labels exactly as they appear in the text, for example `x{a="1"}`. */
   readonly samples: ReadonlyMap<string, number>;
 }
 

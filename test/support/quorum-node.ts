@@ -37,7 +37,7 @@ export interface QuorumNodeOptions {
   readonly host: string;
   readonly port: number;
   readonly ports: ProcessPorts;
-  /** Default: a tenth of Kafka's timeouts. */
+  /** The Raft configuration. By default, the timeouts are one tenth of Kafka's defaults. */
   readonly config?: RaftConfig;
   readonly listener: KRaftNodeOptions['listener'];
   readonly onFailure: (failure: Error) => void;
@@ -58,7 +58,7 @@ export class QuorumNode {
     const { id, host, port, ports } = options;
     this.id = id;
     this.#options = options;
-    // Only the parts of the context that quorum requests need.
+    // A partial request context that contains only what the quorum request handlers need.
     const context = {
       authorizer: null,
       scheduler: new Scheduler(ports.clock),

@@ -11,7 +11,7 @@ interface Waiting {
   reject(error: Error): void;
 }
 
-/** A low-level client that sends raw frames, singly or pipelined, and reads the responses in order. */
+/** A low-level client that sends raw frames, either one at a time or pipelined, and reads the responses in order. */
 export class RawClient {
   readonly socket: Socket;
   readonly closed: Promise<void>;

@@ -1,4 +1,7 @@
-/** A share group member that sends ShareFetch and ShareAcknowledge under test control, without heartbeats. */
+/**
+ * A share group member that sends ShareFetch and ShareAcknowledge requests only when a test tells it to. It sends no
+ * heartbeats.
+ */
 import { errorName } from '../../protocol/errors.ts';
 import { allBatches, records } from '../../protocol/records/batch.ts';
 import { shareFetchRequest, shareFetchResponse } from '../../protocol/schema/78-share-fetch.ts';
@@ -34,7 +37,7 @@ export interface Delivered {
   readonly partition: number;
   readonly offset: number;
   readonly deliveryCount: number;
-  /** Undefined for a gap or a marker. */
+  /** The record value, or undefined if the offset is a gap or holds a transaction marker. */
   readonly value: string | undefined;
 }
 
@@ -67,7 +70,7 @@ export class RawShareMember {
     return this.link.send(SHARE_ACKNOWLEDGE, request);
   }
 
-  /** Fetches, and returns the acquired ranges as `first-last#deliveryCount`. */
+  /** Sends a ShareFetch request, and returns the acquired offset ranges formatted as `first-last#deliveryCount`. */
   async take(fields: Encodable<typeof shareFetchRequest> = {}, acks: Acks = {}): Promise<string> {
     const ranges = partitionsOf(await this.fetch(fields, acks)).flatMap(({ acquiredRecords }) => acquiredRecords);
     return ranges.map((each) => `${each.firstOffset}-${each.lastOffset}#${each.deliveryCount}`).join(' ');
@@ -96,7 +99,7 @@ export function partitionsOf({ responses }: Decoded<typeof shareFetchResponse>) 
   return responses.flatMap(({ partitions }) => partitions);
 }
 
-/** Each acquired offset, with its value from the response. */
+/** Returns each offset that a ShareFetch response acquired, together with its record value. */
 export function deliveredBy(response: Decoded<typeof shareFetchResponse>): Delivered[] {
   return partitionsOf(response).flatMap(({ partitionIndex: partition, acquiredRecords, records: bytes }) => {
     const data = allBatches(bytes ?? Buffer.alloc(0)).filter(({ isControl }) => !isControl);

@@ -44,7 +44,10 @@ export class SimulatedStore {
     this.faults = { ...HEALTHY };
   }
 
-  /** Returns one machine's view of the store. When the machine's clock stops, its operations stop too. */
+  /**
+   * Returns a connection to the store for one machine. Its operations run on that machine's clock, so they stop when
+   * the clock stops.
+   */
   connect(clock: Clock): Store {
     const { objects } = this;
     const call = <T>(signal: AbortSignal | undefined, effect: () => T, sentBytes = 0) =>

@@ -16,7 +16,10 @@ export interface TestBroker {
   readonly broker: Broker;
   readonly port: number;
   readonly directory: string;
-  /** Connects to the named listener, or the first by default. The connection is closed when the test ends. */
+  /**
+   * Connects to the named listener, or to the first listener if no name is given. The connection is closed when the
+   * test ends.
+   */
   connect(listener?: string): Promise<RawClient>;
   stop(): Promise<void>;
   /** Restarts the broker on the same directory. */
@@ -25,7 +28,7 @@ export interface TestBroker {
 
 const USUAL = {
   listeners: 'PLAINTEXT://127.0.0.1:0',
-  // Creating the default 50 partitions would take longer than most of the tests that use groups.
+  // Use fewer partitions, because creating the default 50 would take longer than most consumer group tests take to run.
   'offsets.topic.num.partitions': '5',
   // Let a new transaction wait indefinitely for the markers of the previous one. With the default setting, it would
   // fail with CONCURRENT_TRANSACTIONS after 100 ms.

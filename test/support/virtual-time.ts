@@ -2,7 +2,7 @@ import type { Clock, Timer } from '../../src/common/platform/clock.ts';
 import { nextTurn } from '../../src/common/platform/real-time.ts';
 
 interface Event {
-  /** Milliseconds since the start. */
+  /** The time at which the event is due, in milliseconds since the start of the simulation. */
   readonly atMs: number;
   readonly order: number;
   run: (() => void) | null;
@@ -26,7 +26,7 @@ export class VirtualTime implements Clock {
   #order = 0;
   #events = 0;
 
-  /** The number of events so far. */
+  /** The number of events that have run so far. */
   get events(): number {
     return this.#events;
   }
@@ -86,7 +86,10 @@ export class VirtualTime implements Clock {
     return true;
   }
 
-  /** Runs events until `work` settles, and resolves with its result. Rejects after `withinMs`. */
+  /**
+   * Runs events until `work` settles, and resolves with its result. Rejects if `work` has not settled within `withinMs`
+   * of virtual time.
+   */
   async finish<T>(work: Promise<T>, withinMs: number): Promise<T> {
     let isSettled = false;
     const settled = (): void => {

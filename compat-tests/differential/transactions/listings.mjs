@@ -1,4 +1,4 @@
-/** ListTransactions, DescribeTransactions and DescribeProducers. */
+/** Scenarios for the ListTransactions, DescribeTransactions and DescribeProducers APIs. */
 import { described, producers, TOPIC, versions } from './common.mjs';
 
 export async function listings({ ask, start, settled }) {

@@ -16,7 +16,8 @@ export async function markers({ ask, start }) {
       })),
     });
   for (const version of [1, 2]) {
-    // The transaction stays open: its coordinator is unaware of these markers, and could not write its own after them.
+    // The transaction is left open. Its coordinator does not know about the markers written here, and would be unable
+    // to write its own markers afterward.
     const producer = await start(`marked-${version}`, { timeoutMs: 600_000 });
     await producer.send(TOPIC, 3, ['a', 'b']);
     const { producerId, producerEpoch } = producer;

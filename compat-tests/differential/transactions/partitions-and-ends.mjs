@@ -1,4 +1,4 @@
-/** Clients that add partitions to transactions explicitly, and keep the same epoch across transactions. */
+/** Scenarios for clients that add partitions to transactions explicitly and keep the same epoch across transactions. */
 import { described, TOPIC, versions } from './common.mjs';
 
 export async function partitionsAndEnds({ ask, start, settled }) {
@@ -52,7 +52,10 @@ export async function partitionsAndEnds({ ask, start, settled }) {
   }
 }
 
-/** The broker-to-broker versions, which can batch several transactions and verify that partitions were added. */
+/**
+ * Tests the inter-broker versions of AddPartitionsToTxn, which can cover several transactions in one request and can
+ * verify that partitions have been added.
+ */
 async function batchedAdds(ask, start) {
   for (const version of [4, 5]) {
     const [one, other] = [await start(`batched-${version}`), await start(`batched-other-${version}`)];

@@ -1,4 +1,7 @@
-/** KIP-890 clients: the broker adds partitions implicitly, and the epoch is bumped with each transaction. */
+/**
+ * Scenarios for KIP-890 clients, for which the broker adds partitions to a transaction implicitly and bumps the epoch
+ * after each transaction.
+ */
 import { batchOf, TOPIC } from './common.mjs';
 
 export async function ownPartitions({ ask, start, settled }) {

@@ -1,4 +1,4 @@
-/** InitProducerId and coordinator lookup. */
+/** Scenarios for InitProducerId and for finding the transaction coordinator. */
 import { versions } from './common.mjs';
 
 export async function producerIds({ ask, start }) {

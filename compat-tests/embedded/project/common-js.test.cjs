@@ -29,7 +29,7 @@ test('a cluster can be started from a CommonJS module', async () => {
   }
 });
 
-test('samsa/queue can be loaded with require(), and recognizes a Reject imported as an ES module', async () => {
+test('samsa/queue can be loaded with require(), and recognizes a Reject error created through the ES module entry point', async () => {
   const { queue } = require('samsa/queue');
   const { Reject } = await import('samsa/queue');
   const broker = await startBroker();

@@ -65,7 +65,7 @@ test('a lost acknowledgement makes kafkajs write the message twice, unless it is
   }
 });
 
-test('a blackholed request times out in kafkajs, and nothing is written', async () => {
+test('when the broker silently drops a request, kafkajs times out and nothing is written', async () => {
   const { fault, outcome } = await produced(
     { requestTimeout: 2_000, retry: { retries: 0 } },
     { api: 'Produce', blackHole: true },
@@ -99,7 +99,7 @@ test('after a broker reset, an existing producer recreates its topic without wai
   await producer.disconnect();
 });
 
-test('headers have the same form as in kafkajs', async () => {
+test('message headers use the same format as kafkajs', async () => {
   const headers = { once: 'a', twice: ['b', Buffer.from([0xff])], nothing: null, empty: '' };
   await broker.produce('t', { value: 'a', headers });
   const seen = [];
@@ -150,7 +150,7 @@ test('advancing the clock expires the session of an unresponsive group member, a
   const assigned = new Map();
   const consumers = [];
   const join = async (clientId) => {
-    // A consumer that loses its connection while disconnecting would otherwise restart.
+    // Disable restarts, or a consumer that loses its connection during `disconnect()` would start again.
     const retry = { retries: 0, restartOnFailure: async () => false };
     const kafka = client({ clientId, requestTimeout: 2_000, retry });
     const consumer = kafka.consumer({ groupId: 'g', heartbeatInterval: 50, maxWaitTimeInMs: 50 });

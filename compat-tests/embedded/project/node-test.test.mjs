@@ -10,7 +10,7 @@ const broker = await startBroker();
 beforeEach(() => broker.reset());
 after(() => broker.close());
 
-test('produced records can be read', async () => {
+test('records that were produced can be read back', async () => {
   const { offset } = await broker.produce('t', { key: 'k', value: 'v', headers: { h: ['1', '2'] } });
   assert.equal(offset, 0);
   const [record] = await broker.records('t');

@@ -1,7 +1,7 @@
 /**
- * Prints one line of JSON with times in milliseconds: the first start in this process, the median of later starts, and
- * 100 tests separated by resets. The tests run with the broker's own client, with a shared kafkajs producer, and with a
- * new kafkajs group consumer per test.
+ * Prints one line of JSON with these timings in milliseconds: the first broker start in this process, the median of
+ * later starts, and 100 tests with a broker reset between them. The 100 tests run three times: with the broker's own
+ * client, with a shared kafkajs producer, and with a new kafkajs group consumer per test.
  */
 import kafkajs from 'kafkajs';
 import { startBroker } from 'samsa';

@@ -1,4 +1,4 @@
-/** Many clients pipeline many requests, each with a large response. */
+/** A test case in which many clients each pipeline many requests that produce large responses. */
 import { exchange, framed } from '../load.mjs';
 
 const connections = 60;

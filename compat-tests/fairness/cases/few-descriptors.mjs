@@ -1,4 +1,4 @@
-/** A broker with a low file descriptor limit, while clients open as many connections as they can. */
+/** A test case in which clients open as many connections as they can to a broker with a low file descriptor limit. */
 import assert from 'node:assert/strict';
 import { readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -77,7 +77,7 @@ function openLogs(pid) {
     try {
       return readlinkSync(`${folder}/${name}`).endsWith('.log');
     } catch {
-      // The descriptor was closed in the meantime.
+      // The descriptor was closed after the directory was listed.
       return false;
     }
   }).length;

@@ -8,7 +8,7 @@ import { Raw } from '../../support/raw.mjs';
 import { GZIP, rawBatch, varint } from '../../support/raw-batch.mjs';
 import { until } from '../../support/scenarios.mjs';
 
-/** Just below the default of `http.consume.max.record.bytes`. */
+/** A record size just below the default value of `http.consume.max.record.bytes`. */
 const largestBytes = 4_190_000;
 /** The maximum time that the test spends reading from a stream. */
 const streamMs = 1000;
@@ -104,7 +104,7 @@ async function post(url, body, type = 'application/json') {
   if (!response.ok) throw new Error(`${url}: ${await response.text()}`);
 }
 
-/** Reads until the first message or error frame, and then a little longer. */
+/** Reads from a WebSocket until the first message or error frame arrives, and then keeps reading for a short time. */
 async function overWebSocket(url, protocol, permit) {
   const socket = new WebSocket(url.replace('http', 'ws'), protocol, { maxPayload: 2 ** 30 });
   let bytes = 0;

@@ -1,4 +1,6 @@
-/** One request per API with hundreds of thousands of entries, mostly for nonexistent resources. */
+/**
+ * For each API, sends one request with hundreds of thousands of entries, most of which refer to nonexistent resources.
+ */
 import { exchange, framed } from '../load.mjs';
 
 const mostEntries = 500_000;

@@ -8,7 +8,7 @@ const soonMs = 3_000;
 const watchMs = 1_000;
 /** The allowed increase in the broker's CPU usage after the load, as a fraction of a core. */
 const moreShare = 0.1;
-/** Linux clock ticks, the time unit of /proc. */
+/** The number of Linux clock ticks per second. /proc reports CPU time in these ticks. */
 const ticksPerSecond = 100;
 
 export default {

@@ -1,4 +1,7 @@
-/** The Node module creates its SCRAM user by editing a script of the image. Runs with the recipe's dependencies. */
+/**
+ * Tests SASL with the Testcontainers module for Node, which creates its SCRAM user by editing a script inside the
+ * image. This file runs with the recipe's dependencies.
+ */
 import assert from 'node:assert/strict';
 import { execSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';

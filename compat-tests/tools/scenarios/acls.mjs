@@ -1,4 +1,7 @@
-/** kafka-acls, and its effect on clients. Every client is User:ANONYMOUS; resources without ACLs are open to all. */
+/**
+ * Tests kafka-acls and the effect of ACLs on clients. Every client is User:ANONYMOUS, and resources that have no ACLs
+ * are accessible to everyone.
+ */
 import assert from 'node:assert/strict';
 
 /** Output is sorted, because the tool prints entries in hash order. */

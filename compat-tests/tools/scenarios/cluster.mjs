@@ -1,4 +1,7 @@
-/** kafka-broker-api-versions, kafka-metadata-quorum, kafka-features, kafka-cluster, kafka-client-metrics, kafka-delegation-tokens. */
+/**
+ * Tests kafka-broker-api-versions, kafka-metadata-quorum, kafka-features, kafka-cluster, kafka-client-metrics and
+ * kafka-delegation-tokens.
+ */
 import assert from 'node:assert/strict';
 import { featureRelease } from '../../support/tools.mjs';
 
@@ -9,7 +12,8 @@ const moving = [
 ];
 
 export default {
-  // Runs first, because Samsa lists the telemetry APIs once a client metrics subscription exists.
+  // This scenario must run first, because Samsa starts to advertise the telemetry APIs once a later scenario creates a
+  // client metrics subscription.
   async 'kafka-broker-api-versions'({ run }) {
     await run('kafka-broker-api-versions', { hides: [/id: \d+ rack: null/g] });
   },

@@ -117,7 +117,8 @@ export default {
   async 'kafka-configs: SCRAM credentials of users'({ run }) {
     await run('kafka-configs --user bob --alter --add-config SCRAM-SHA-256=[password=bob-secret]');
     await run('kafka-configs --user bob --alter --add-config SCRAM-SHA-512=[iterations=8192,password=bob-secret]');
-    // The tool prints a hash map of enum constants, whose order depends on memory addresses.
+    // Normalize the order of the mechanisms. The tool prints them from a hash map keyed by enum constants, so their
+    // order depends on memory addresses.
     const order = [/(SCRAM-SHA-512=\S+), (SCRAM-SHA-256=\S+)/g, '$2, $1'];
     await run('kafka-configs --user bob --describe', { hides: [order] });
     await run('kafka-configs --entity-type users --describe', { isSorted: true, hides: [order] });

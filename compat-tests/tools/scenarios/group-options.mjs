@@ -6,7 +6,7 @@ const hides = [/raw-[0-9a-f-]{36}|raw-<id>/g, [/ +/g, ' ']];
 
 export default {
   async 'options for groups of all types'({ run: runTool, file, startWith }) {
-    // This module needs the build output, so it is imported dynamically after the build.
+    // This module depends on the build output, so it is imported dynamically once the build has finished.
     const { makeSampleGroups, sampleSettings } = await import('../../groups/sample-groups.mjs');
     const run = (line) => runTool(line, { isSorted: true, hides });
     const broker = await startWith(sampleSettings);

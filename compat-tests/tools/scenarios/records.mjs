@@ -1,4 +1,6 @@
-/** kafka-get-offsets, kafka-delete-records, kafka-reassign-partitions, kafka-leader-election, kafka-log-dirs. */
+/**
+ * Tests kafka-get-offsets, kafka-delete-records, kafka-reassign-partitions, kafka-leader-election and kafka-log-dirs.
+ */
 import assert from 'node:assert/strict';
 import { until } from '../../support/scenarios.mjs';
 
@@ -92,7 +94,7 @@ export default {
     };
     const from = await where();
     const to = broker.logDirs.find((dir) => dir !== from);
-    // Which of the two log directories holds the replica is unspecified.
+    // Mask the directory name, because the broker may place the replica in either of the two log directories.
     const hides = [/<dirs>\/[ab]\b/g];
     const plan = (directory) =>
       file(

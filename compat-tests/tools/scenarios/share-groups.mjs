@@ -1,4 +1,4 @@
-/** kafka-share-groups with each of its options, and a console share consumer as a member. */
+/** Tests every option of kafka-share-groups, using a console share consumer as the group member. */
 import assert from 'node:assert/strict';
 import { until } from '../../support/scenarios.mjs';
 
@@ -32,7 +32,7 @@ export default {
     await crew('--describe --state');
 
     const member = await join(broker.address, 'crew', 'jobs');
-    // The group epoch depends on heartbeat timing.
+    // Mask the epochs, because they depend on the timing of heartbeats.
     const epochs = { hides: [[/ +\d+(?= |$)/g, ' <n>']] };
     await crew('--describe --members');
     await crew('--describe --members --verbose', epochs);
@@ -62,7 +62,7 @@ export default {
  * Adds a member to the group. The member sends heartbeats until it has been assigned its partitions, and then stops.
  */
 async function join(address, groupId, topic) {
-  // This module needs the build output, so it is imported dynamically after the build.
+  // This module depends on the build output, so it is imported dynamically once the build has finished.
   const { Raw } = await import('../../support/raw.mjs');
   const raw = await Raw.connect(address);
   const beat = (memberEpoch) =>

@@ -16,7 +16,7 @@ const asSet = { isSorted: true };
 const eitherDir = { hides: [[/(?<=<dirs>\/info\/)[ab]\b/g, '<a or b>']] };
 const salted = 'name=alice,iterations=8192,salt="N3E=",saltedpassword="YCE="';
 
-/** Format options that both tools accept. */
+/** Options of the `format` command that both tools accept. */
 const choices = {
   standalone: ['--standalone'],
   'initial-controllers': [
@@ -86,7 +86,7 @@ export default {
     const { properties, dirs } = directory('started');
     const options =
       '--standalone --release-version 4.2-IV1 --feature group.version=0 --add-scram SCRAM-SHA-256=[name=alice,password=alice-secret]';
-    // The salt is random.
+    // Mask the SCRAM salt in the output, because it is random.
     await run(`kafka-storage format -t ${clusterId} -c ${properties} ${options}`, {
       isSorted: true,
       hides: [/(?<=Bootstrap metadata: ).*/g],
@@ -177,8 +177,8 @@ function withoutIds(text) {
 function withoutTimes(file, ownId) {
   const bytes = Buffer.from(file);
   for (let at = 0; at < bytes.length; at += 12 + bytes.readInt32BE(at + 8)) {
-    bytes.fill(0, at + 17, at + 21); // CRC
-    bytes.fill(0, at + 27, at + 43); // first and largest timestamp
+    bytes.fill(0, at + 17, at + 21); // The batch CRC.
+    bytes.fill(0, at + 27, at + 43); // The batch's base timestamp and maximum timestamp.
     if (at === 0) bytes.fill(0, at + 73, at + 81); // SnapshotHeaderRecord's lastContainedLogTimestamp
   }
   const hex = bytes.toString('hex');

@@ -1,11 +1,11 @@
-/** kafka-streams-groups with every option, and kafka-groups with streams groups. */
+/** Tests every option of kafka-streams-groups, and how kafka-groups lists streams groups. */
 
 /** Disables Apache Kafka's default delays. */
 const CONFIGS = 'streams.initial.rebalance.delay.ms=0,streams.assignment.interval.ms=0,streams.num.standby.replicas=1';
 
 export default {
   async 'kafka-streams-groups'({ run, file, broker }) {
-    // These modules need the build output, so they are imported dynamically after the build.
+    // These modules depend on the build output, so they are imported dynamically once the build has finished.
     const { Raw } = await import('../../support/raw.mjs');
     const { coordinatorReady, countingTopology, joining, StreamsMember, settle } = await import(
       '../../support/streams-member.mjs'

@@ -14,7 +14,7 @@ const sorted = { hides, isSorted: true };
 
 export default {
   async 'kafka-transactions: list, describe, terminate'({ run, broker }) {
-    // These modules need the build output, so they are imported dynamically after the build.
+    // These modules depend on the build output, so they are imported dynamically once the build has finished.
     const { RawProducer, settled } = await import('../../support/raw-producer.mjs');
     const { Raw } = await import('../../support/raw.mjs');
     const raw = await Raw.connect(broker.address);

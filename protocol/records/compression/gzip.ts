@@ -19,7 +19,10 @@ export function decompressGzip(data: Buffer, maxBytes: number): Buffer {
   }
 }
 
-/** The uncompressed size from the gzip trailer. Using it as the chunk size saves zlib from copying its output. */
+/**
+ * Reads the uncompressed size from the gzip trailer. When this is used as the chunk size, the output fits in one chunk
+ * and zlib does not need to copy it.
+ */
 function claimedBytes(data: Buffer): number {
   return data.length < 4 ? 0 : data.readUInt32LE(data.length - 4);
 }

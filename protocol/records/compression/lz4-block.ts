@@ -1,4 +1,4 @@
-/** Below this size, a copy loop is faster than a native call. */
+/** Copies shorter than this many bytes use a JavaScript loop, which is faster than a native call at these sizes. */
 const LONG_COPY_BYTES = 256;
 /**
  * The number of bytes copied per loop iteration. The loop may write up to seven bytes too many, which the next LZ4
@@ -7,9 +7,9 @@ const LONG_COPY_BYTES = 256;
 const STEP_BYTES = 8;
 
 /**
- * Decompresses the LZ4 block `source[start, end)` into `target` at `written`. Matches may refer back as far as
- * `window`. Returns the end position in `target`, or −1 if the block is malformed or exceeds `limit`. Bytes between the
- * end position and `limit` may be overwritten.
+ * Decompresses the LZ4 block `source[start, end)` into `target`, starting at position `written`. Matches may refer to
+ * earlier output from position `window` onward. Returns the end position in `target`, or −1 if the block is malformed
+ * or its output would extend past position `limit`. Bytes between the end position and `limit` may be overwritten.
  */
 export function decompressLz4Block(
   source: Buffer,

@@ -15,7 +15,10 @@ let library: Lz4 | undefined;
 
 const MAGIC = 0x184d2204;
 const MAGIC_BYTES = 4;
-/** Magic, flags, block descriptor and header checksum. An optional content size comes before the checksum. */
+/**
+ * The size of a frame header: the magic number, flags, block descriptor and header checksum. It excludes the optional
+ * content size field, which precedes the checksum.
+ */
 const HEADER_BYTES = 7;
 
 const VERSION_MASK = 0xc0;
@@ -40,7 +43,7 @@ function headerChecksum(frame: Buffer, start: number, end: number): number {
   return (xxhash32(frame, start, end) >>> 8) & 0xff;
 }
 
-/** Reads one frame. As in Kafka, bytes after its end mark are ignored. */
+/** Decompresses one LZ4 frame. As in Kafka, any bytes after the frame's end mark are ignored. */
 export function decompressLz4(
   data: Buffer,
   maxBytes: number,
@@ -116,7 +119,9 @@ function readHeader(data: Buffer, ignoreChecksum: boolean): Header {
   };
 }
 
-/** An upper bound on the total decompressed size, so that a single buffer suffices. */
+/**
+ * Computes an upper bound on the frame's decompressed size, so that the output buffer needs to be allocated only once.
+ */
 function outputBound(data: Buffer, { size: headerBytes, blockBytes, blockChecksums }: Header): number {
   let bound = 0;
   let at = headerBytes;

@@ -1,7 +1,7 @@
 import { KafkaError } from '../../errors.ts';
 import { packageRequire } from '../package-require.ts';
 
-/** Decompressors for one raw snappy block and one zstd frame. */
+/** Fallback decompressors. Each function decompresses a single raw snappy block or a single zstd frame. */
 export interface Fallbacks {
   readonly snappy?: (block: Buffer) => Buffer;
   readonly zstd?: (frame: Buffer) => Uint8Array;

@@ -66,7 +66,7 @@ function splitBlocks(data: Buffer): Buffer[] {
   let at = HEADER.length;
   while (at < data.length) {
     if (isHeader(data, at)) {
-      at += HEADER.length; // Skip the header of a concatenated stream.
+      at += HEADER.length; // Several snappy streams may be concatenated, so skip the header of the next one.
       continue;
     }
     const left = data.length - at - 4;

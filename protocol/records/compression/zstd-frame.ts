@@ -20,11 +20,17 @@ const COMPRESSED_BLOCK = 2;
 export interface ZstdFrame {
   readonly start: number;
   readonly end: number;
-  /** The maximum decompressed size, computed from the blocks. The declared content size is not trusted. */
+  /**
+   * An upper bound on the frame's decompressed size, computed from its block headers. The content size that the frame
+   * declares is not trusted.
+   */
   readonly bound: number;
 }
 
-/** All frames in `data`, excluding skippable frames. Throws `INVALID_RECORD` for any other content. */
+/**
+ * Returns all zstd frames in `data`, except skippable frames. Throws `INVALID_RECORD` if `data` contains anything other
+ * than zstd frames.
+ */
 export function zstdFrames(data: Buffer): ZstdFrame[] {
   const frames: ZstdFrame[] = [];
   let at = 0;

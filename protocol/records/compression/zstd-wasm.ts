@@ -13,7 +13,10 @@ import { zstdFrames } from './zstd-frame.ts';
 
 export interface Zstd {
   compress(data: Buffer, level: number): Buffer;
-  /** Throws `INVALID_RECORD`, or `MESSAGE_TOO_LARGE` if the output exceeds `maxBytes`. */
+  /**
+   * Decompresses zstd data. Throws `INVALID_RECORD` if the data is malformed, or `MESSAGE_TOO_LARGE` if the output
+   * exceeds `maxBytes`.
+   */
   decompress(data: Buffer, maxBytes: number): Buffer;
 }
 
@@ -36,7 +39,7 @@ interface ZstdModule {
   _ZSTD_decompress(to: number, capacity: number, from: number, size: number): number;
 }
 
-/** The return value `ZSTD_error_dstSize_tooSmall`. */
+/** The value that zstd returns when the output buffer is too small (`ZSTD_error_dstSize_tooSmall`). */
 const TARGET_TOO_SMALL = -70;
 /** WebAssembly memory never shrinks, so a module whose memory exceeds this size is discarded after the call. */
 const KEEP_MEMORY_BYTES = 64 * 1024 * 1024;

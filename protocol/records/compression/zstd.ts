@@ -58,7 +58,7 @@ function hasZstd(zlib: object): zlib is ZlibWithZstd {
   return 'zstdCompressSync' in zlib && 'zstdDecompressSync' in zlib;
 }
 
-/** Undefined if this version of Node has no zstd. */
+/** Returns Node's built-in zstd implementation, or undefined if this version of Node does not have one. */
 export function nodeZstd(): Zstd | undefined {
   const zlib: object = process.getBuiltinModule('node:zlib');
   if (!hasZstd(zlib)) return undefined;

@@ -50,7 +50,10 @@ export interface ArchivedPartition extends ArchivedLog {
 }
 
 export interface ArchivedTopic extends Omit<TopicDefinition, 'partitions'> {
-  /** `history` topics are the coordinators' logs, which a restore reads but does not create. */
+  /**
+   * The topic's role in the backup. `history` marks the internal topics of the group and transaction coordinators,
+   * which a restore reads but does not recreate.
+   */
   readonly role: 'data' | 'schemas' | 'history';
   readonly partitions: readonly ArchivedPartition[];
 }
@@ -61,7 +64,7 @@ export interface ClusterState {
   readonly groupConfigs: readonly { readonly group: string; readonly configs: Readonly<Record<string, string>> }[];
   readonly acls: readonly Acl[];
   readonly quotas: readonly Quota[];
-  /** The names of SCRAM users. Brokers never return their credentials. */
+  /** The names of the SCRAM users. Their credentials cannot be backed up, because brokers never return them. */
   readonly users: readonly string[];
 }
 
@@ -77,12 +80,12 @@ export interface Backup extends ClusterState {
 }
 
 export interface Checkpoint {
-  /** The backup that the unfinished one builds on. */
+  /** The ID of the previous backup, which the unfinished backup extends. */
   readonly previousId: string | null;
   readonly isFull: boolean;
-  /** When the first attempt began. */
+  /** The time at which the first attempt at the unfinished backup began. */
   readonly startedMs: number;
-  /** Keyed by `partitionKey`. */
+  /** The part of each partition that has been archived so far, keyed by `partitionKey`. */
   readonly logs: Readonly<Record<string, ArchivedLog>>;
 }
 
@@ -99,7 +102,7 @@ export interface Contents {
   readonly damagedIndex: DamagedObject | undefined;
 }
 
-/** A backup or restore cannot proceed. The message says why, and what to do. */
+/** Thrown when a backup or restore cannot proceed. The message explains the reason and how to fix it. */
 export class BackupError extends Error {
   override readonly name = 'BackupError';
 }
@@ -254,7 +257,10 @@ export class Archive {
     return stored;
   }
 
-  /** The stored segments by key. Objects with other names are not Samsa's, and are left out. */
+  /**
+   * Lists the stored segments by key. Objects whose names do not follow the segment naming scheme were not written by
+   * Samsa, and are ignored.
+   */
   async listSegments(): Promise<Map<string, { readonly sizeBytes: number; readonly createdMs: number }>> {
     const found = new Map<string, { sizeBytes: number; createdMs: number }>();
     for await (const { key, sizeBytes } of this.store.list(SEGMENTS)) {

@@ -36,7 +36,7 @@ import { copyLog, emptyLog, hasDiverged, type LogRange, mayMissTombstones, start
 import { type TransferOptions, transferEach } from './transfer.ts';
 
 export interface BackupOptions extends TransferOptions {
-  /** Names or globs. Default: all topics. */
+  /** The topics to back up, as names or glob patterns. Defaults to all topics. */
   readonly topics?: readonly string[] | undefined;
   readonly schemasTopic?: string | undefined;
   /** Copies all records again, instead of only the new ones. */
@@ -46,7 +46,7 @@ export interface BackupOptions extends TransferOptions {
 }
 
 export interface BackupResult {
-  /** Null after a dry run. */
+  /** The ID of the new backup, or null for a dry run. */
   readonly id: string | null;
   readonly previousId: string | null;
   /** The backed-up topics. `newOffsets` is the number of offsets that no earlier backup had archived. */
@@ -267,7 +267,10 @@ async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promi
   });
 }
 
-/** Sets each job's log to the records that the previous backup, or an interrupted one, has already archived. */
+/**
+ * Initializes each job's `log` with the part of the partition that was already archived, either by the previous backup
+ * or by an interrupted one.
+ */
 async function findArchivedLogs(
   cluster: Cluster,
   archive: Archive,
@@ -361,7 +364,10 @@ async function currentTopicIds(cluster: Cluster): Promise<Set<string>> {
   return new Set((await cluster.retrying(() => cluster.metadata(null))).topics.map(({ topicId }) => topicId));
 }
 
-/** Writing the backup's object makes it visible, so everything that it refers to must exist first. */
+/**
+ * Completes a backup by writing its metadata object. That write makes the backup visible, so every segment that it
+ * refers to must already exist.
+ */
 async function commit(archive: Archive, backup: Backup): Promise<void> {
   const { id, clusterId } = backup;
   const findLost = async (): Promise<string | undefined> => {

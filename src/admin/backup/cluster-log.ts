@@ -36,7 +36,7 @@ export function fetchBatches(
     const body = { maxWaitMs: FETCH_WAIT_MS, minBytes: 1, maxBytes: FETCH_BYTES, topics };
     const response = await cluster.toLeader(leader, [place], FETCH, body, { maxVersion: FETCH_VERSION });
     throwIfFailed(response, `Fetch for ${name}`);
-    // A throttled response is empty.
+    // If the fetch was throttled, the response contains no partitions.
     const found = response.responses[0]?.partitions[0] ?? { errorCode: ErrorCode.NONE, records: null };
     throwIfFailed(found, `Fetch for ${name}`);
     const batches = [...verifiedBatches(found.records ?? Buffer.alloc(0), name, offset)];
@@ -56,7 +56,7 @@ export function endOfEpoch(cluster: Cluster, place: TopicPartition, leaderEpoch:
   });
 }
 
-/** Retries through leader changes, but not if the topic has been deleted. */
+/** Sends a request to the partition's leader. Retries if the leader changes, but not if the topic has been deleted. */
 function toLeader<T>(cluster: Cluster, place: TopicPartition, send: (leader: number) => Promise<T>): Promise<T> {
   return cluster.retrying(async () => {
     try {

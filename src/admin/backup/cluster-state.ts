@@ -21,7 +21,8 @@ export async function readClusterState(
 ): Promise<ClusterState> {
   const optional = <T>(what: string, read: () => Promise<T>) =>
     unlessRefused(cluster, `${what} are not backed up`, warn, read);
-  // Classic groups have no configs, and clusters that know only classic groups reject the request.
+  // Skip classic groups. They have no configs, and clusters that support only classic groups reject requests for group
+  // configs.
   const groups = (await listGroups(cluster)).filter(({ type }) => type !== 'classic');
   const groupConfigs = [];
   for (const { groupId: group } of groups) {

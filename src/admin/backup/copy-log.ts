@@ -22,7 +22,7 @@ export interface CopyPorts {
   readonly segmentBytes: number;
   readonly signal: AbortSignal;
   readonly advance: Advance;
-  /** Called after each segment, with everything that is archived so far. */
+  /** Called after each segment is uploaded, with the part of the log that has been archived so far. */
   readonly onSegment: (log: ArchivedLog) => void;
 }
 
@@ -48,13 +48,16 @@ export function emptyLog(startOffset: number, isContinuation: boolean): Archived
   return { startOffset, endOffset: startOffset, leaderEpoch: -1, segments: [], isContinuation };
 }
 
-/** Drops the segments that retention has deleted from the cluster. Earlier backups keep them. */
+/**
+ * Removes from an archived log the segments that retention has since deleted from the cluster. Earlier backups still
+ * refer to those segments.
+ */
 export function startingAt(log: ArchivedLog, startOffset: number): ArchivedLog {
   if (startOffset >= log.endOffset || startOffset < log.startOffset) return emptyLog(startOffset, log.isContinuation);
   return { ...log, startOffset, segments: log.segments.filter(({ nextOffset }) => nextOffset > startOffset) };
 }
 
-/** Extends `log` to the end of the range. */
+/** Copies the records from the end of `log` to the end of the range into the archive, and returns the extended log. */
 export async function copyLog(range: LogRange, log: ArchivedLog, ports: CopyPorts): Promise<ArchivedLog> {
   const { cluster, archive, segmentBytes, signal, advance } = ports;
   const { topic, topicId, partition } = range;

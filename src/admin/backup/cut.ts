@@ -30,7 +30,10 @@ interface Limit {
   readonly partition: SourcePartition;
 }
 
-/** Reads and verifies all segments of the partitions. Rejects with `DamagedObject`. */
+/**
+ * Determines where the restore ends in each partition, reading and verifying all of the partitions' segments. Rejects
+ * with `DamagedObject` if a segment is missing or corrupt.
+ */
 export async function findCut(partitions: readonly SourcePartition[], options: CutOptions): Promise<Cut> {
   const { atMs = Number.POSITIVE_INFINITY } = options;
   const warnings: string[] = [];
@@ -137,9 +140,9 @@ async function completeTransactions(scans: readonly PartitionScan[], options: Cu
 }
 
 /**
- * Returns true if `marker` belongs either to the transaction that `last` ends or to an earlier one. With KIP-890, the
- * markers of each transaction have their own epoch, one higher than that of its records. Returns undefined for older
- * clients, whose transactions share an epoch.
+ * Uses producer epochs to decide whether `marker` ends the same transaction as `last`, or an earlier one. With KIP-890,
+ * each transaction's markers have a distinct epoch, one higher than that of its records. Returns undefined for older
+ * clients, which use the same epoch for many transactions.
  */
 function byEpoch(marker: Marker, last: Marker): boolean | undefined {
   if (marker.epoch !== last.epoch) return marker.epoch < last.epoch;

@@ -73,7 +73,10 @@ export function offsetKey({ group, topic, partition }: Pick<GroupOffset, 'group'
   return `${topic}:${partition}:${group}`;
 }
 
-/** The committed offsets at the cut. Offsets that were committed in a transaction are included only with its records. */
+/**
+ * Returns the groups' committed offsets as of the restore's point in time. Offsets that were committed in a transaction
+ * are included only if that transaction's records are restored.
+ */
 export async function offsetHistory(scans: readonly PartitionScan[], options: TransferOptions): Promise<OffsetHistory> {
   const offsets = new Map<string, GroupOffset | null>();
   let isComplete = scans.length > 0;
@@ -145,7 +148,10 @@ function isOfType(key: Buffer | null, { apiKey }: Message): key is Buffer {
   return key !== null && key.length >= 2 && key.readInt16BE(0) === apiKey;
 }
 
-/** Decodes a value that starts with its version. Undefined for a version of a later Kafka release. */
+/**
+ * Decodes a value that is prefixed with its schema version. Returns undefined if that version was introduced in a later
+ * Kafka release.
+ */
 function decode<M extends Message>(message: M, value: Buffer): Decoded<M> | undefined {
   const version = value.readInt16BE(0);
   return inVersions(message.versions, version) ? codec(message, version).decode(new Reader(value, 2)) : undefined;

@@ -133,7 +133,7 @@ async function verifyTier(store: Store, options: TransferOptions): Promise<Verif
 }
 
 export interface PruneOptions extends TransferOptions {
-  /** Keeps this many of the newest backups; at least one. */
+  /** The number of most recent backups to keep. It must be at least 1. */
   readonly keep: number;
   /** Also keeps every backup that is needed to restore to this time or to any later time. */
   readonly keepSinceMs?: number | undefined;
@@ -148,7 +148,10 @@ export interface Pruned {
   readonly warnings: readonly string[];
 }
 
-/** Deletes old backups and the segments that only they need, after verifying the backups that stay. */
+/**
+ * Verifies the backups that will be kept. Then deletes the old backups, along with the segments that no remaining
+ * backup needs.
+ */
 export async function prune(store: Store, options: PruneOptions): Promise<Pruned> {
   const archive = new Archive(store);
   const { ids, clusterId, damagedIndex } = await archive.contents();
@@ -165,7 +168,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     const advice = 'Run samsa backup --full, and keep only the backups from then on';
     throw new BackupError(`nothing was pruned, because ${key} in ${store.name} ${fault}. ${advice}`);
   }
-  // Newer segments may belong to a backup that is running, or that will be resumed.
+  // Keep segments that are newer than the latest backup, because they may belong to a backup that is still running or
+  // will be resumed.
   const latestMs = backupTimeMs(ids.at(-1)!);
   const unneeded = new Map(
     [...(await archive.listSegments())].filter(([key, { createdMs }]) => !segments.has(key) && createdMs < latestMs),
@@ -200,8 +204,8 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
 }
 
 /**
- * Returns a warning for each topic whose last copy is about to be deleted: it is in one of the backups `ids`, but not
- * in `keptTopicIds`.
+ * Returns a warning for each topic whose last copy is about to be deleted. Such a topic is in one of the backups listed
+ * in `ids`, but is not in `keptTopicIds`.
  */
 async function lastCopies(archive: Archive, ids: readonly string[], keptTopicIds: ReadonlySet<string>) {
   const warnings = new Map<string, string>();

@@ -16,18 +16,18 @@ export interface Marker {
 
 interface OpenTransaction {
   readonly epoch: number;
-  /** The largest timestamp of its last batch. */
+  /** The maximum timestamp of the transaction's last batch. */
   readonly timestampMs: number;
-  /** A lower bound on the append time of its last batch. */
+  /** A lower bound on the time at which the transaction's last batch was appended. */
   readonly appendedAfterMs: number;
 }
 
 /** The scan state for one transactional producer in one partition. */
 export class ProducerScan {
   open: OpenTransaction | undefined;
-  /** The last marker before the point in time. */
+  /** The producer's last transaction marker before the restore's point in time. */
   before: Marker | undefined;
-  /** The first few markers after the point in time. */
+  /** The producer's first few transaction markers after the restore's point in time. */
   after: Marker[] = [];
   /** The producer's batches are restored up to and including this offset. */
   keptThrough = -1;
@@ -116,7 +116,10 @@ export class PartitionScan {
     return end;
   }
 
-  /** The part of the batch that is restored, if any. Open and later transactions are left out entirely. */
+  /**
+   * Returns the part of the batch that should be restored, if any. Transactions that are still open at the restore's
+   * point in time, or that begin after it, are left out entirely.
+   */
   select(batch: BatchView): BatchView | undefined {
     if (isEmpty(batch) || batch.nextOffset <= this.source.startOffset) return undefined;
     if (batch.isTransactional) {

@@ -19,7 +19,10 @@ import type { Advance } from './transfer.ts';
 export interface SourceSegment {
   readonly nextOffset: number;
   readonly sizeBytes: number;
-  /** Yields whole, verified batches. Rejects with `DamagedObject`. */
+  /**
+   * Reads the segment, yielding complete, verified batches. Rejects with `DamagedObject` if the segment is missing or
+   * corrupt.
+   */
   read(signal: AbortSignal): AsyncIterable<Buffer>;
 }
 
@@ -28,13 +31,13 @@ export interface SourcePartition
     Pick<ArchivedPartition, 'startOffset' | 'cutOffset' | 'endOffset'> {
   /** Records below this offset were written before the restore's point in time, regardless of their timestamps. */
   readonly earlierOffset: number;
-  /** Sorted by offset. The ranges may overlap. */
+  /** The partition's segments, sorted by offset. Their offset ranges may overlap. */
   readonly segments: readonly SourceSegment[];
 }
 
 export interface SourceTopic extends Omit<ArchivedTopic, 'partitions'> {
   readonly partitions: readonly SourcePartition[];
-  /** Known damage, which prevents a restore of this topic. */
+  /** The objects that are already known to be damaged. Any such object prevents this topic from being restored. */
   readonly damaged: readonly DamagedObject[];
   /** Warnings to show if this topic is restored. */
   readonly warnings: readonly string[];
@@ -44,14 +47,17 @@ export interface RestoreSource {
   /** The ID of the backup being restored, or null when restoring from a tiered storage bucket. */
   readonly backupId: string | null;
   readonly clusterId: string | null;
-  /** If a name was reused, the topic that is restored by default comes last. */
+  /**
+   * The topics available for restoring. If several have the same name because a topic was recreated, the one that is
+   * restored by default is listed last.
+   */
   readonly topics: readonly SourceTopic[];
   /**
    * The cluster state from the last backup before the restore's point in time or, if there is none, from the first
    * backup after it.
    */
   readonly state: ClusterState;
-  /** The group offsets that were read before the point in time, and those read after it. */
+  /** Two snapshots of the group offsets: one taken before the restore's point in time, and one taken after it. */
   readonly earlierOffsets: ClusterState['offsets'];
   readonly laterOffsets: ClusterState['offsets'];
   readonly warnings: readonly string[];

@@ -42,11 +42,11 @@ import { tierSource } from './tier-source.ts';
 import { type TransferOptions, transferEach } from './transfer.ts';
 
 export interface RestoreOptions extends TransferOptions {
-  /** The point in time. Default: the end of the backup. */
+  /** The point in time to restore to. Defaults to the end of the backup. */
   readonly atMs?: number | undefined;
-  /** Default: the backup that covers the point in time. */
+  /** The backup to restore from. Defaults to the backup that covers the requested point in time. */
   readonly backupId?: string | undefined;
-  /** Names, globs or topic IDs. Default: everything in the source. */
+  /** The topics to restore, given as names, globs or topic IDs. Defaults to every topic in the source. */
   readonly topics?: readonly string[] | undefined;
   readonly renames?: ReadonlyMap<string, string>;
   /** Topic configs that override the archived ones. */

@@ -29,7 +29,10 @@ interface Copy extends StoredSegment {
   readonly stem: string;
 }
 
-/** @param partitionCounts by topic name. Default: up to the last partition that has a segment */
+/**
+ * @param partitionCounts the number of partitions, by topic name. By default, a topic's count is inferred from its
+ * highest-numbered partition that has a segment.
+ */
 export async function tierSource(
   store: Store,
   signal: AbortSignal,
@@ -47,7 +50,8 @@ export async function tierSource(
   const byTopic = new Map<string, Found[]>();
   for (const each of found.values()) getOrInsert(byTopic, each.topicId, () => []).push(each);
   for (const [name, count] of partitionCounts) {
-    // A recreated topic may have had a different partition count.
+    // The bucket may hold several topics with this name if the topic was recreated, and their partition counts may
+    // differ.
     const counts = [...byTopic.values()].filter(([first]) => first!.topic === name).map(uploadedPartitions);
     if (counts.length === 0) throw new BackupError(`--partitions names ${name}, which is not in ${store.name}`);
     const least = Math.min(...counts);

@@ -10,7 +10,7 @@ export interface TransferOptions {
 /** Each concurrent transfer holds about two segments in memory. */
 const PARALLEL_TRANSFERS = 4;
 
-/** Adds `work` to the completed work, and `bytes` to the transferred bytes. */
+/** Reports progress: adds `work` to the amount of work completed, and `bytes` to the number of bytes transferred. */
 export type Advance = (work: number, bytes?: number) => void;
 
 /** Runs a few transfers at a time. The first failure aborts the others. Resolves with the bytes transferred. */

@@ -20,7 +20,7 @@ export interface PartitionLayout extends TopicPartition {
   /** The first replica is the preferred leader. */
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** −1 if the partition has no leader. */
+  /** The broker ID of the leader, or −1 if the partition has no leader. */
   readonly leader: number;
   /** The size of one replica of the partition, in bytes. */
   readonly bytes: number;
@@ -69,7 +69,7 @@ export interface Move extends TopicPartition {
 export type Search<T = Plan> = Generator<void, T>;
 
 export interface Plan {
-  /** At most one move per partition. */
+  /** The planned moves. A plan contains at most one move per partition. */
   readonly moves: readonly Move[];
   /** Partitions that cannot be fully moved off leaving brokers. */
   readonly stuck: readonly {

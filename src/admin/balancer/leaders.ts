@@ -35,9 +35,10 @@ export function prefer(placed: Placed, leader: number): void {
 }
 
 /**
- * Finds a chain of leadership transfers that takes one leadership from a broker and gives one to a broker that leads at
- * least two fewer partitions. The two brokers may have no partition in common, so this is a breadth-first search
- * through intermediate brokers. Returns an empty list if no such chain exists.
+ * Finds a chain of leadership transfers whose net effect is that one broker leads one partition fewer and another
+ * broker leads one more. The receiving broker must currently lead at least two fewer partitions than the first. The two
+ * brokers may have no partition in common, so this is a breadth-first search through intermediate brokers. Returns an
+ * empty list if no such chain exists.
  */
 function nextChain(leads: ReadonlyMap<number, number>, led: ReadonlyMap<number, ReadonlySet<Placed>>): Handover[] {
   const fewest = Math.min(...leads.values());

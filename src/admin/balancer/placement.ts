@@ -28,7 +28,7 @@ export interface Load {
 
 export class Placement {
   readonly partitions: readonly Placed[];
-  /** Keyed by broker ID. */
+  /** The load of each broker, keyed by broker ID. */
   readonly loads = new Map<number, Load>();
   readonly #brokers: ReadonlyMap<number, BrokerLayout>;
 

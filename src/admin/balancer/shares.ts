@@ -1,4 +1,4 @@
-/** Per-broker load before and after a set of moves. */
+/** Computes each broker's load before and after a set of replica moves. */
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Layout, Move, PartitionLayout } from './layout.ts';
 

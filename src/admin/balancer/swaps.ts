@@ -51,7 +51,10 @@ export function evenBytesOnce(placement: Placement): boolean {
   return false;
 }
 
-/** Swaps a busy replica for a quiet one, unless that worsens the byte balance. Returns false if no swap helps. */
+/**
+ * Swaps a high-traffic replica for a low-traffic one, unless that makes disk usage more uneven. Returns false if no
+ * swap helps.
+ */
 export function evenTrafficOnce(placement: Placement): boolean {
   const tolerance = toleranceOf(placement, 'traffic');
   const bytesTolerance = toleranceOf(placement, 'bytes');
@@ -79,7 +82,10 @@ export function evenTrafficOnce(placement: Placement): boolean {
   return false;
 }
 
-/** Swaps the leaders of a busy and a quiet partition, which copies no data. Returns false if no swap helps. */
+/**
+ * Swaps the leaders of a high-traffic partition and a low-traffic partition, which requires no data to be copied.
+ * Returns false if no swap helps.
+ */
 export function evenLeaderTrafficOnce(placement: Placement): boolean {
   const led = ({ id, partitions }: Load): Placed[] => [...partitions].filter(({ replicas }) => replicas[0] === id);
   const sums = new Map<Load, number>();

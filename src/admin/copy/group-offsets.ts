@@ -9,7 +9,7 @@ import { inParallel } from '../../common/async/in-parallel.ts';
 
 export interface GroupOffset extends TopicPartition {
   readonly group: string;
-  /** For a share group, the offset below which all messages are completed. */
+  /** For a share group, this is the offset below which all messages have finished processing. */
   readonly offset: number;
   readonly metadata: string;
   readonly isShareGroup: boolean;
@@ -22,7 +22,7 @@ export interface SkippedGroup {
 
 const PARALLEL_GROUPS = 8;
 
-/** The errors for a group that has members, or is of another type. */
+/** The errors that indicate that a group has active members or is of a different type. */
 const IN_USE: ReadonlySet<string> = new Set([
   'UNKNOWN_MEMBER_ID',
   'ILLEGAL_GENERATION',

@@ -7,7 +7,10 @@ import { existing, listOffsets } from '../../client/offsets.ts';
 import { appendAt, createSchemasTopic, readFrom, type SchemaRecord } from '../../client/schemas-topic.ts';
 import { SCHEMAS_TOPIC } from '../../common/config/system-topics.ts';
 
-/** Keeps a batch below the default `max.message.bytes`, even if every character needs three bytes. */
+/**
+ * The character limit for one batch. It keeps the batch below the default `max.message.bytes`, even if every character
+ * takes three bytes to encode.
+ */
 const BATCH_CHARS = 256 * 1024;
 
 /** The registry's records, oldest first. Empty if the topic does not exist or the user may not describe it. */
@@ -108,7 +111,10 @@ interface Schema {
   readonly content: string;
 }
 
-/** Undefined for tombstones, other record types, and malformed records, which registries skip too. */
+/**
+ * Parses the schema in a registry record. Returns undefined for tombstones, other record types and malformed records,
+ * which schema registries also skip.
+ */
 function schemaIn({ key, value }: SchemaRecord): Schema | undefined {
   try {
     const { keytype, subject, version } = JSON.parse(key);

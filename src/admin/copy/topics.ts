@@ -33,7 +33,10 @@ const INHERITED_KEYS: ReadonlySet<string> = new Set([
 
 const TOPICS_PER_REQUEST = 200;
 
-/** Matches any of the names or globs. Without patterns, matches every name. */
+/**
+ * Returns a predicate that tests whether a topic name matches any of the given names or globs. If there are no
+ * patterns, every name matches.
+ */
 export function topicMatcher(patterns: readonly string[]): (name: string) => boolean {
   const matchers = patterns.map(globMatcher);
   return (name) => matchers.length === 0 || matchers.some((matches) => matches(name));
@@ -82,7 +85,8 @@ export function readTopics(
 }
 
 /**
- * Adds Kafka's default for each of the `INHERITED_KEYS` that `configs` omits, if the destination has another default.
+ * For each of the `INHERITED_KEYS` that `configs` omits, adds Kafka's default value if the destination cluster uses a
+ * different default.
  * @param effective the configs that the topic would have in the destination
  */
 export function withSourceDefaults(

@@ -51,9 +51,9 @@ export interface ClusterHealth {
   readonly clusterId: string;
   /** The active controller; null if it is not known. */
   readonly controllerId: number | null;
-  /** Sorted by node ID. */
+  /** The nodes of the cluster, sorted by node ID. */
   readonly nodes: readonly NodeHealth[];
-  /** Grouped by root cause. */
+  /** The findings of the health check, grouped by root cause. */
   readonly findings: readonly Finding[];
 }
 
@@ -98,9 +98,11 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   const staticVoters = new Set(
     isKnown ? quorum.voters.flatMap(({ nodeId, directoryId }) => (directoryId === ZERO_UUID ? [nodeId] : [])) : [],
   );
-  // A warning means that the user may not describe the quorum.
+  // If the quorum finding is only a warning, the user is not authorized to describe the quorum, so its state is
+  // unknown.
   const control = isKnown || quorum.status === 'problem' ? { isActive: isKnown, staticVoters } : undefined;
-  // The advice on machines cannot be followed during an outage.
+  // Advice about spreading nodes across machines is given only when there is no outage, because it cannot be followed
+  // during one.
   const isComplete = live.size === registered.size && control?.isActive !== false;
   const machines = { brokers: hosts, voters: isKnown ? quorum.voterHosts : new Map() };
   const findings = byRootCause([

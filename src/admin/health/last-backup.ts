@@ -1,4 +1,4 @@
-/** The time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
+/** Records and checks the time of a cluster's last backup, which `samsa backup` stores in a cluster-wide config. */
 import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -17,7 +17,10 @@ export async function recordBackup(cluster: Cluster, timeMs: number): Promise<vo
   ]);
 }
 
-/** Empty if the cluster was never backed up, or if the user may not describe broker configs. */
+/**
+ * Returns the findings about the age of the last backup. Returns none if the cluster was never backed up, or if the
+ * user is not authorized to describe broker configs.
+ */
 export async function backupFindings(
   cluster: Cluster,
   brokerIds: readonly number[],

@@ -13,7 +13,7 @@ interface LogDirSpace {
   readonly broker: number;
   readonly path: string;
   readonly isOffline: boolean;
-  /** Negative if unknown. */
+  /** The usable space in bytes, or a negative number if it is unknown. */
   readonly usableBytes: number;
   readonly totalBytes: number;
 }

@@ -30,9 +30,12 @@ export interface Brokers {
   readonly registered: ReadonlySet<number>;
 }
 
-/** The state of the quorum, which determines the commands that the cluster would accept. */
+/**
+ * The state of the controller quorum. It determines which commands the cluster would accept, and therefore which ones
+ * can be recommended.
+ */
 export interface Controllers {
-  /** Without an active controller, nothing can be changed. */
+  /** Whether there is an active controller. Without one, the cluster metadata cannot be changed. */
   readonly isActive: boolean;
   /** Voters that cannot leave the quorum. */
   readonly staticVoters: ReadonlySet<number>;
@@ -89,7 +92,7 @@ export function partitionsOf(
   });
 }
 
-/** Splits partitions by the cause of their trouble, and builds the findings for each cause. */
+/** Groups partitions by the root cause of their problem, and builds the findings for each cause. */
 function asConsequences(
   partitions: readonly Partition[],
   live: ReadonlySet<number>,
@@ -109,7 +112,10 @@ function causeOf(partition: Partition, live: ReadonlySet<number>): string | unde
   return leaderId < 0 || missing[0] === undefined ? undefined : CAUSES.lagging(missing[0]);
 }
 
-/** The replicas that a leaderless partition waits for. With eligible leader replicas (KIP-966), its ISR is empty. */
+/**
+ * Returns the replicas that could become the leader of a leaderless partition. With eligible leader replicas (KIP-966),
+ * such a partition has an empty ISR.
+ */
 function candidatesOf({ isrNodes, replicaNodes }: Partition): readonly number[] {
   return isrNodes.length > 0 ? isrNodes : replicaNodes;
 }
@@ -163,7 +169,7 @@ function belowMinIsr(refusing: readonly Partition[]): Finding[] {
   ];
 }
 
-/** One finding for all brokers that are down. */
+/** Builds a single finding that covers all brokers that are down. */
 function downBrokers(
   all: readonly Partition[],
   down: readonly number[],
@@ -178,7 +184,8 @@ function downBrokers(
   const hosted = `, and ${isOne ? 'has' : 'have'} ${count(replicas.length, 'replica')}: ${names([...new Set(replicas)])}`;
   const advice = [isOne ? 'Start it.' : 'Start them.'];
   if (controllers?.isActive === true) {
-    // These are the conditions of `planReplacement` and `planNodeRemoval`.
+    // Apply the same preconditions as `planReplacement` and `planNodeRemoval`, so that the advice suggests only
+    // commands that would succeed.
     const isSafeToEmpty = ({ leaderId, replicaNodes }: Partition): boolean =>
       leaderId >= 0 || replicaNodes.length === 1;
     const canMove = ({ leaderId, replicaNodes }: Partition): boolean =>
@@ -196,7 +203,7 @@ function downBrokers(
 /** Reports a live broker whose replicas are offline or out of sync. */
 function missingReplicas(all: readonly Partition[], broker: number): Finding[] {
   const isOffline = ({ offlineReplicas }: Partition): boolean => offlineReplicas.includes(broker);
-  // Without a leader, there is nothing to catch up with.
+  // A replica of a leaderless partition does not count as lagging, because it has no leader to catch up with.
   const isBehind = ({ leaderId, replicaNodes, isrNodes }: Partition): boolean =>
     leaderId >= 0 && replicaNodes.includes(broker) && !isrNodes.includes(broker);
   const missing = all.filter((partition) => isOffline(partition) || isBehind(partition));

@@ -1,4 +1,4 @@
-/** Findings that brokers report about themselves. */
+/** Collects the health findings that brokers report about themselves. */
 import { decodeReport, REPORT_KEYS } from '../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { describeBroker, fromBrokers } from '../../client/reports.ts';

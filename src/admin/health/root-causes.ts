@@ -10,8 +10,9 @@ export const CAUSES = {
 } as const;
 
 /**
- * Lists each root cause directly before its consequences, with the status of the worst one. Brokers that are down come
- * first, then problems, then the rest in the given order. If several findings name the same cause, the first is the root.
+ * Sorts findings so that each root cause directly precedes its consequences, and gives the root cause the most severe
+ * status in its group. Findings about brokers that are down come first, then other problems, then the rest in their
+ * original order. If several findings name the same cause, the first one is treated as the root cause.
  */
 export function byRootCause(findings: readonly Finding[]): Finding[] {
   const groups = [...groupBy(findings, (finding) => finding.cause ?? finding).values()].map(rootFirst);
@@ -20,7 +21,7 @@ export function byRootCause(findings: readonly Finding[]): Finding[] {
   return groups.sort((a, b) => rank(a) - rank(b)).flat();
 }
 
-/** `Map.groupBy`, which Node.js 20 lacks. */
+/** A substitute for `Map.groupBy`, which is not available in Node.js 20. */
 export function groupBy<Item, Key>(items: readonly Item[], keyOf: (item: Item) => Key): Map<Key, Item[]> {
   const groups = new Map<Key, Item[]>();
   for (const item of items) {

@@ -21,7 +21,7 @@ export class AclSync {
   readonly #scope: MirrorDefinition['acls'];
   /** The source's ACLs as of the last `read`. Null if there are none to sync. */
   #sourceAcls: readonly Acl[] | null = null;
-  /** The copied ACLs that still existed in the source at the last `copy`, by resource type. */
+  /** The copied ACLs that still existed in the source cluster when `copy` was last called, keyed by resource type. */
   readonly #copies = new Map<number, readonly Acl[]>();
 
   constructor(source: Cluster, destination: Cluster, scope: MirrorDefinition['acls']) {
@@ -30,7 +30,7 @@ export class AclSync {
     this.#scope = scope;
   }
 
-  /** Reads the source's ACLs, and adds a note if some or all of them will be left out. */
+  /** Reads the source cluster's ACLs. Adds a message to `notes` if some or all of them will not be copied. */
   async read(notes: string[]): Promise<void> {
     this.#sourceAcls = null;
     if (this.#scope === 'none') return;
@@ -79,7 +79,7 @@ function isPattern({ patternType, resourceName }: Acl): boolean {
   return patternType === PatternType.PREFIXED || resourceName === WILDCARD;
 }
 
-/** One literal ACL for each of the names that `acl` matches. */
+/** Returns one literal ACL for each of the names that `acl` matches. */
 function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
   if (!isPattern(acl)) return names.has(acl.resourceName) ? [acl] : [];
   const prefix = acl.patternType === PatternType.PREFIXED ? acl.resourceName : '';

@@ -1,4 +1,7 @@
-/** What a mirror copies, and from where. Stored in the cluster-wide broker configs (ADR 0094). */
+/**
+ * A mirror's definition specifies what the mirror copies and from which cluster. It is stored in the cluster-wide
+ * broker configs (ADR 0094).
+ */
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import type { Cluster } from '../../client/cluster.ts';
@@ -9,7 +12,7 @@ import { topicMatcher } from '../copy/topics.ts';
 export interface MirrorDefinition {
   /** The client properties for the source, including `bootstrap.servers` and any credentials. */
   readonly properties: Readonly<Record<string, string>>;
-  /** Names or patterns. Empty selects all topics. */
+  /** The topics to mirror, given as names or patterns. An empty list selects all topics. */
   readonly topics: readonly string[];
   readonly excludedTopics: readonly string[];
   /**
@@ -27,7 +30,10 @@ const MSK_HOST = /^[\w.-]+\.kafka(?:-serverless)?\.[a-z0-9-]+\.amazonaws\.com(?:
 
 export const CLUSTER_DEFAULTS = { type: ConfigResourceType.BROKER, name: '' };
 
-/** Throws `ClientConfigError`, whose message never quotes the text, since that contains credentials. */
+/**
+ * Parses a stored mirror definition. Throws `ClientConfigError` if it is malformed. The error message never quotes the
+ * definition, because it contains credentials.
+ */
 export function parseDefinition(text: string): MirrorDefinition {
   try {
     const { properties, topics, excludedTopics, acls, schemasTopic, bytesPerSecond } = JSON.parse(text);
@@ -87,7 +93,7 @@ export function checkUnprivileged({ sasl }: ClientConfig): void {
   );
 }
 
-/** Sets fields of a mirror; null removes a field. */
+/** Updates fields of a mirror's stored configuration. A null value removes the field. */
 export function setMirrorFields(
   cluster: Cluster,
   mirror: string,

@@ -16,7 +16,7 @@ export async function delayedMessageCount(source: Cluster, topics: readonly stri
   return version < FIRST_STRICT_LIST_OFFSETS_VERSION ? 0 : scheduledCount(source, topics);
 }
 
-/** A warning if delayed messages for these topics are waiting in the source, or might be. */
+/** Returns a warning if the source cluster has, or might have, undelivered delayed messages for these topics. */
 export async function delayedMessageWarnings(source: Cluster, topics: readonly string[]): Promise<string[]> {
   try {
     const waiting = await delayedMessageCount(source, topics);

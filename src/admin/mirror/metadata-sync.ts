@@ -24,7 +24,7 @@ import { createMirrorTopic, isPortableConfig } from './mirror-topics.ts';
  */
 export const DOUBT_MS = 30_000;
 
-/** A topic of the destination, with its config overrides. */
+/** A topic in the destination cluster, with its config overrides. */
 export interface LocalTopic {
   readonly partitions: number;
   readonly configs: ReadonlyMap<string, string>;
@@ -43,7 +43,7 @@ export interface MetadataSyncOptions {
 export interface SyncResult {
   /** Failures to copy metadata. A promotion waits until there are none. */
   readonly problems: string[];
-  /** Notes on what is skipped, by design or for lack of permission. */
+  /** Messages that explain what is not being copied, either by design or because a permission is missing. */
   readonly notes: string[];
 }
 
@@ -62,7 +62,10 @@ export class MetadataSync {
     this.#acls = new AclSync(options.source, options.destination, options.definition.acls);
   }
 
-  /** Rejects if the source's topics cannot be read. Other failures do not hold up the remaining steps. */
+  /**
+   * Runs one metadata sync. Rejects if the source's topics cannot be read. If any other step fails, the remaining steps
+   * still run.
+   */
   async run(): Promise<SyncResult> {
     const { source, definition, localTopic } = this.#options;
     const result: SyncResult = { problems: [], notes: [] };
@@ -213,7 +216,7 @@ function offsetKey(offset: GroupOffset): string {
 export function reasonOf(failure: unknown): string {
   if (!(failure instanceof Error)) return String(failure);
   const { message, cause } = failure;
-  // Omit the cause, because it would reveal the response of a non-Kafka server.
+  // Omit the cause, because it could disclose what a non-Kafka server sent in response to the connection.
   if (failure instanceof ConnectionError && failure.received !== undefined) return message;
   return cause instanceof Error && !message.includes(cause.message) ? `${message}: ${cause.message}` : message;
 }

@@ -34,9 +34,9 @@ export interface MirrorStatus {
   readonly topics: readonly MirrorTopicStatus[];
   /** The problems that prevent topics, configs, group offsets, ACLs or schemas from being copied. */
   readonly problems: readonly string[];
-  /** Notes on what is skipped, by design or for lack of permission. */
+  /** Messages that explain what is not being copied, either by design or because a permission is missing. */
   readonly notes: readonly string[];
-  /** What a promotion is waiting for. */
+  /** Describes the condition that a pending promotion is waiting for, if any. */
   readonly waitingFor: string | null;
 }
 
@@ -46,7 +46,10 @@ export async function readMirrorFields(cluster: Cluster): Promise<Map<string, Re
   return mirrorFields(configs.map(({ name, value }) => [name, value]));
 }
 
-/** Sorted by name. Needs DESCRIBE_CONFIGS on the cluster and on the topics. */
+/**
+ * Returns the status of every mirror, sorted by name. Requires DESCRIBE_CONFIGS permission on the cluster and on the
+ * topics.
+ */
 export async function describeMirrors(
   cluster: Cluster,
   timeoutMs: number,
@@ -104,7 +107,7 @@ function statusOf(
   };
 }
 
-/** Null if any value is unknown. */
+/** Returns the sum of the values, or null if any of them is unknown. */
 function sum(values: readonly (number | null)[]): number | null {
   return values.reduce((total, value) => (total === null || value === null ? null : total + value), 0);
 }

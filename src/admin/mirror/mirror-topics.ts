@@ -24,7 +24,7 @@ const CLUSTER_SPECIFIC =
 export interface NewMirrorTopic {
   readonly name: string;
   readonly partitions: number;
-  /** The source's configs. Non-portable configs are omitted. */
+  /** The configs of the source topic. Configs that are specific to the source cluster are omitted. */
   readonly configs: ReadonlyMap<string, string>;
   readonly mirror: string;
   /** Identifies what is being copied, such as the source's topic ID. */
@@ -38,7 +38,7 @@ export interface MirrorTopic extends MirrorTopicState {
   readonly partitions: number;
 }
 
-/** Whether a topic config means the same in another cluster. */
+/** Whether a topic config has the same meaning in another cluster, and can therefore be copied there. */
 export function isPortableConfig(name: string): boolean {
   return findTopicKey(name) !== undefined && !isMirrorKey(name) && !CLUSTER_SPECIFIC.test(name);
 }
@@ -59,7 +59,10 @@ export async function checkMirrorSupport(cluster: Cluster): Promise<void> {
   });
 }
 
-/** Resolves with the topic's effective configs. Rejects with TOPIC_ALREADY_EXISTS if the name is taken. */
+/**
+ * Creates a mirror topic, and resolves with its effective configs. Rejects with TOPIC_ALREADY_EXISTS if the name is
+ * taken.
+ */
 export async function createMirrorTopic(
   cluster: Cluster,
   { name, partitions, configs, mirror, source, replicationFactor = -1 }: NewMirrorTopic,

@@ -107,7 +107,7 @@ async function checkSource(cluster: Cluster, name: string, definition: MirrorDef
   );
 }
 
-/** Rejects if there is no such mirror. */
+/** Returns the status of one mirror. Rejects if the mirror does not exist. */
 export async function describeMirror(cluster: Cluster, name: string): Promise<MirrorStatus> {
   const all = await describeMirrors(cluster, REPORT_TIMEOUT_MS);
   const found = all.find((mirror) => mirror.name === name);
@@ -133,7 +133,10 @@ export interface PromoteOptions {
   readonly onProgress?: (status: MirrorStatus) => void;
 }
 
-/** Waits until the mirror has caught up, makes its topics writable, and removes it. Returns the topics. */
+/**
+ * Waits until the mirror has caught up, makes its topics writable, and removes the mirror. Returns the names of the
+ * promoted topics.
+ */
 export async function promoteMirror(cluster: Cluster, name: string, options: PromoteOptions = {}): Promise<string[]> {
   const { force = false, dryRun = false } = options;
   const status = await describeMirror(cluster, name);

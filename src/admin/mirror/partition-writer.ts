@@ -36,7 +36,10 @@ export class MirrorPartitionWriter {
     return this.#endOffset;
   }
 
-  /** Resolves once the batches are committed. Skips those below `endOffset`, and preserves gaps between them. */
+  /**
+   * Appends the batches, and resolves once they are committed. Batches below `endOffset` are skipped, and offset gaps
+   * between batches are preserved.
+   */
   append(batches: Buffer): Promise<void> {
     return this.#write(allBatches(batches), 0);
   }

@@ -19,7 +19,8 @@ const BY_HAND = 'To manage them manually, restart all controllers with samsa.aut
 const ANY_HOST = ['', '0.0.0.0', '::'];
 
 /**
- * Sorted voter IDs before and after a change. They are equal if the change was a no-op or only replaced a directory ID.
+ * The sorted voter IDs before and after a change. The two lists are equal if the change had no effect or only replaced
+ * a directory ID.
  */
 export interface VoterChange {
   readonly node: number;
@@ -132,7 +133,10 @@ export async function removeController(cluster: Cluster, id: number, dryRun: boo
   return { node: id, from, to: from.filter((voter) => voter !== id), isNeeded: true };
 }
 
-/** The controller listeners that a live broker advertises; empty if it is broker-only. Undefined for any other node. */
+/**
+ * Returns the controller listeners that a live broker advertises, or an empty list if it has no controller role.
+ * Returns undefined if the node is not a live broker.
+ */
 async function controllerListeners(cluster: Cluster, id: number): Promise<Endpoint[] | undefined> {
   const broker = (await cluster.metadata([])).brokers.find(({ nodeId }) => nodeId === id);
   if (broker === undefined) return undefined;

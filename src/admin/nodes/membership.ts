@@ -20,7 +20,7 @@ const AUTO_VOTERS = 'samsa.auto.voters';
 export interface Membership {
   readonly isBroker: boolean;
   readonly isRunning: boolean;
-  /** Null if the node is not a voter. */
+  /** The node's entry in the voter set, or null if the node is not a voter. */
   readonly vote: { readonly directoryId: string; readonly isStatic: boolean } | null;
   readonly otherVoters: number;
   readonly otherRunningVoters: number;
@@ -56,8 +56,8 @@ export function joinsByItself(cluster: Cluster, id: number): Promise<boolean> {
 }
 
 /**
- * Whether the active controller manages the voter set (ADR 0061). False if it is not a live broker, since only brokers
- * expose their configs.
+ * Whether the active controller manages the voter set (ADR 0061). Returns false if the active controller is not also a
+ * live broker, because only brokers expose their configs.
  */
 export async function choosesVoters(cluster: Cluster, leaderId: number): Promise<boolean> {
   const { brokers } = await cluster.retrying(() => cluster.metadata([]));

@@ -60,7 +60,7 @@ export async function removeNode(
   await empty(cluster, id, options);
   if (!keepsVoteWhileRunning) await leaveQuorum(cluster, id, options);
   if (await isRunning()) {
-    // Check again: draining may have taken hours, and new topics may have been created since.
+    // Repeat the check, because draining may have taken hours and new topics may have been created in the meantime.
     if (node.isBroker) await checkAllVisible(cluster, id);
     succeed(`node ${id} has no replicas and can be shut down now`);
     if (!wait) return 'empty';
@@ -103,7 +103,10 @@ async function checkedNode(cluster: Cluster, id: number) {
   return { node, keepsVoteWhileRunning };
 }
 
-/** Rejects if the broker hosts topics that the user may not describe, since they would not be moved off it. */
+/**
+ * Rejects if the broker hosts topics that the user is not authorized to describe, because their replicas would be left
+ * behind on the broker.
+ */
 function checkAllVisible(cluster: Cluster, id: number): Promise<void> {
   return cluster.retrying(async () => {
     const dirs = await describeLogDirs(await cluster.broker(id));

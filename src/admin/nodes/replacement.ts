@@ -33,7 +33,7 @@ export interface Replacement {
   /** The number and total size of the replicas that the node must copy from other brokers. */
   readonly replicas: number;
   readonly bytes: number;
-  /** Lists the partitions whose records were lost with the disk. */
+  /** Findings that list the partitions whose records were lost when the disk failed. */
   readonly findings: readonly Finding[];
 }
 
@@ -106,7 +106,8 @@ async function replaceVoter(
   const { isBroker, vote } = await membershipOf(cluster, id);
   if (vote?.isStatic !== false) return;
   const { nodes } = await cluster.retrying(() => quorumOf(cluster));
-  // Reuse the old address only for a controller-only node; a broker advertises its own.
+  // Reuse the old listener address only for a controller-only node. A node that is also a broker advertises its current
+  // address.
   const earlier = isBroker ? undefined : nodes.find(({ nodeId }) => nodeId === id)?.listeners[0];
   for (; await hasDeadVote(cluster, id); await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const { isNeeded } = await addController(cluster, id, {

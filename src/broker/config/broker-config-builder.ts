@@ -1,4 +1,4 @@
-/** Builds the `BrokerConfig` from parsed settings and runs the checks that span several keys. */
+/** Builds the `BrokerConfig` from parsed settings, and validates the constraints that involve more than one key. */
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { ACTED_ON } from '../../common/config/acted-on.ts';
@@ -58,7 +58,8 @@ export function buildBrokerConfig(settings: Settings, clusterId: string | null, 
 
 function plainFields(settings: Settings): PlainFields {
   const fields = PLAIN_FIELDS.map(([field, key]) => [field, settings.value(key)]);
-  // The cast is safe: names and values come from the same catalogue.
+  // The cast is safe because the field names, their values and the `PlainFields` type are all derived from the config
+  // catalogue.
   return Object.fromEntries(fields) as PlainFields;
 }
 

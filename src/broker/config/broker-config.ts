@@ -10,7 +10,7 @@ import type { ListenerConfig } from './listener-config.ts';
 import type { QuorumConfig } from './quorum-config.ts';
 import type { HttpAuthentication } from './security/http-authentication.ts';
 
-/** For example, `log.segment.bytes` becomes `logSegmentBytes`. */
+/** Converts a dotted config key to camel case. For example, `log.segment.bytes` becomes `logSegmentBytes`. */
 type CamelCase<Key extends string> = Key extends `${infer Head}.${infer Tail}`
   ? `${Head}${Capitalize<CamelCase<Tail>>}`
   : Key;
@@ -46,15 +46,15 @@ export const STRUCTURED = [
 
 type PlainKey = Exclude<ActedOnKey, (typeof STRUCTURED)[number]>;
 
-/** One camel-case field per implemented key. */
+/** Has one camel-case field for each config key that Samsa implements. */
 export type PlainFields = { readonly [Key in PlainKey as CamelCase<Key>]: FieldOf<Catalogue[Key]> };
 
 export interface StructuredFields extends QuorumConfig {
   /** All listeners, including controller listeners. */
   readonly listeners: readonly ListenerConfig[];
   /**
-   * The endpoints advertised to clients, excluding controller listeners. Empty on a controller-only node. Port 0 stands
-   * for the bound port.
+   * The endpoints advertised to clients, excluding controller listeners. The list is empty on a controller-only node.
+   * Port 0 means that the port the listener actually binds to is advertised.
    */
   readonly advertisedListeners: readonly Endpoint[];
   readonly securityProtocols: ReadonlyMap<string, SecurityProtocol>;
@@ -65,7 +65,7 @@ export interface StructuredFields extends QuorumConfig {
    * controller listener. Port 0 stands for the bound port.
    */
   readonly controllerEndpoints: readonly Endpoint[];
-  /** The addresses that serve HTTP. */
+  /** The addresses on which the node listens for HTTP requests. */
   readonly httpListeners: readonly HttpEndpoint[];
   /**
    * Addresses that serve only the schema registry. Empty if the registry is disabled or the node is controller-only.
@@ -77,7 +77,7 @@ export interface StructuredFields extends QuorumConfig {
   readonly logDirs: readonly string[];
   /** Log directories that accept no new replicas (KIP-1066). */
   readonly cordonedLogDirs: readonly string[];
-  /** An absolute path. Default: the first of `logDirs`. */
+  /** The absolute path of the metadata log directory. Defaults to the first entry in `logDirs`. */
   readonly metadataLogDir: string;
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
   /** The cluster ID for a new data directory; null to generate a random one. */
@@ -86,7 +86,7 @@ export interface StructuredFields extends QuorumConfig {
 
 /** A validated broker configuration. Sizes and durations are numbers; longs are limited to ±(2^53 − 1). */
 export interface BrokerConfig extends PlainFields, StructuredFields {
-  /** The value of any key in the catalogue; undefined for other names. */
+  /** Returns the value of a key in the config catalogue, or undefined if the key is unknown. */
   get(key: string): ConfigValue | undefined;
   /** The raw value supplied by the user; undefined if unset. */
   original(key: string): string | undefined;

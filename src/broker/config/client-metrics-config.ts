@@ -1,4 +1,7 @@
-/** Client metrics subscriptions (KIP-714): which clients push which metrics, and how often. */
+/**
+ * Client metrics subscriptions (KIP-714), which specify the clients that push metrics, the metrics that they push, and
+ * the push interval.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { clientMetricsKeys } from '../../common/config/catalogue/client-metrics.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
@@ -24,7 +27,7 @@ export type ClientSelector = (typeof CLIENT_SELECTORS)[number];
 
 export interface ClientMetricsSubscription {
   readonly intervalMs: number;
-  /** Prefixes of metric names. `*` becomes '', which matches all names. */
+  /** The subscribed metric name prefixes. A configured `*` is stored as an empty string, which matches every name. */
   readonly metrics: readonly string[];
   /** Java regular expressions, keyed by client attribute. Each must match the attribute's entire value. */
   readonly match: ReadonlyMap<ClientSelector, string>;
@@ -48,7 +51,10 @@ export function clientMetricsSubscription(configs: ReadonlyMap<string, string>):
   };
 }
 
-/** Throws `KafkaError` INVALID_REQUEST or INVALID_CONFIG with Kafka's message. See also `validateMatchPatterns`. */
+/**
+ * Validates the configs of a client metrics subscription. Throws a `KafkaError` (INVALID_REQUEST or INVALID_CONFIG)
+ * with the same message as Kafka. See also `validateMatchPatterns`.
+ */
 export function validateClientMetricsConfigs(configs: ReadonlyMap<string, string>): void {
   for (const [name, text] of configs) {
     const key = catalogue.get(name);

@@ -10,7 +10,8 @@ const MIN_DEDUPE_BYTES = 1024 ** 2;
 const RACK_AWARE_SELECTOR = 'org.apache.kafka.common.replica.RackAwareReplicaSelector';
 
 /**
- * Runs the checks that span several keys and rejects settings that Samsa does not support yet. Throws `ConfigError`.
+ * Validates the constraints that involve more than one key, and rejects settings that Samsa does not support yet.
+ * Throws `ConfigError`.
  */
 export function checkLimits(config: PlainFields, settings: Settings): void {
   checkNodeId(config.nodeId, settings);
@@ -97,7 +98,10 @@ function checkNodeId(nodeId: number, settings: Settings): void {
   }
 }
 
-/** Refuses to start if the configured security is unsupported, because the broker would be left unprotected. */
+/**
+ * Prevents startup if the security settings require an unsupported feature, because the broker would otherwise run
+ * unprotected.
+ */
 function checkSecurity(settings: Settings): void {
   authorizerConfig(settings);
   const providers = settings.text('config.providers');
@@ -117,7 +121,7 @@ function checkTimes(settings: Settings): void {
       throw new ConfigError(`${key}=${settings.text(key)} is not allowed. It must be at least 1${unlimited}.`);
     }
   }
-  // These keys provide topic config defaults, so the topic config limits apply.
+  // These keys provide the defaults for topic configs, so they are subject to the same limits as those configs.
   for (const key of ['log.roll.jitter.ms', 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms']) {
     const value = settings.value(key);
     if (typeof value === 'number' && value < 0) {

@@ -31,16 +31,19 @@ export interface ConfigEntry {
   readonly readOnly: boolean;
   readonly isDefault: boolean;
   readonly configType: number;
-  /** Generated from the catalogue; null for unknown keys, '' for loggers. */
+  /**
+   * The description of the key, generated from the config catalogue. It is null for unknown keys and an empty string
+   * for loggers.
+   */
   readonly documentation: string | null;
   /** Every config source that sets a value for this key, starting with the one in effect. */
   readonly synonyms: readonly ConfigSynonym[];
 }
 
 export interface DynamicConfigs {
-  /** Values for this broker only. */
+  /** The dynamic configs that apply only to this broker. */
   readonly broker: ReadonlyMap<string, string>;
-  /** Cluster-wide defaults. */
+  /** The dynamic configs that serve as cluster-wide defaults. */
   readonly clusterDefault: ReadonlyMap<string, string>;
 }
 

@@ -5,7 +5,10 @@ import { InvalidValueError } from '../../common/config/config-error.ts';
 import { findBrokerKey, findThrottleKey, type Settings } from '../../common/config/settings.ts';
 import { parseValue, splitList } from '../../common/config/value.ts';
 
-/** An update may at most double or halve these thread counts. */
+/**
+ * A dynamic update cannot raise these thread counts to more than double, or lower them to less than half, of their
+ * current value.
+ */
 const THREADS: ReadonlySet<string> = new Set([
   'background.threads',
   'log.cleaner.threads',

@@ -1,4 +1,7 @@
-/** Group configs (KIP-1240): allowed keys, the broker's limits, and defaults. */
+/**
+ * Defines the group configs (KIP-1240): the allowed keys, their defaults, and the limits that the broker imposes on
+ * them.
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { groupResourceKeys, laterGroupKeys } from '../../common/config/catalogue/group.ts';
 import type { ConfigKey } from '../../common/config/catalogue/key.ts';
@@ -13,7 +16,10 @@ const RACK_TAGS = 'streams.rack.aware.assignment.tags';
 const ASSIGNOR = 'streams.assignor.name';
 const DEAD_LETTERS = 'errors.deadletterqueue.topic.name';
 
-/** Numeric configs with broker-defined bounds, in Kafka's validation order. */
+/**
+ * The numeric group configs whose minimum or maximum is set by a broker config, listed in the order in which Kafka
+ * validates them.
+ */
 const LIMITED = [
   'consumer.heartbeat.interval.ms',
   'consumer.session.timeout.ms',

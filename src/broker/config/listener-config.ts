@@ -20,7 +20,7 @@ interface Listeners {
   readonly controllerEndpoints: readonly Endpoint[];
 }
 
-/** The controller listener names. Clients do not use these listeners. */
+/** Returns the names of the controller listeners, which clients do not use. */
 export function controllerListenerNames(settings: Settings): string[] {
   return splitList(settings.text('controller.listener.names') ?? '').map((name) => name.toUpperCase());
 }

@@ -44,7 +44,10 @@ interface LoadedConfig {
   readonly warnings: readonly string[];
 }
 
-/** Throws `ConfigError` with a message for the user. */
+/**
+ * Loads and validates the broker configuration. If it is invalid, throws a `ConfigError` whose message is suitable for
+ * showing to the user.
+ */
 export function loadBrokerConfig(sources: ConfigSources): LoadedConfig {
   return load(sources, true);
 }
@@ -112,7 +115,7 @@ function fromImages(
   if (readsSecrets) readImageSecrets(variables);
   const advertised = variables.get('advertised.listeners');
   if (advertised !== undefined && !variables.has('listeners') && !given.has('listeners')) {
-    // Listen on all interfaces, on the advertised ports.
+    // Listen on all network interfaces, using the same ports as the advertised listeners.
     const endpoints = parseEndpoints('advertised.listeners', splitList(advertised));
     variables.set('listeners', endpoints.map(({ name, port }) => `${name}://0.0.0.0:${port}`).join(','));
   }
@@ -140,7 +143,10 @@ function readFile(file: string): Buffer {
 
 const EARLIER_LOG_DIR = './data';
 
-/** `./data` if it holds Samsa data and the default directory does not exist; otherwise undefined. */
+/**
+ * Returns `./data` if that directory contains Samsa data and the current default log directory does not exist.
+ * Otherwise, returns undefined.
+ */
 function earlierLogDir(): string | undefined {
   if (existsSync(defaultText('log.dir')!)) return undefined;
   return [EARLIER_LOG_DIR, ...nodeDirectories()].some(isSamsaDirectory) ? EARLIER_LOG_DIR : undefined;

@@ -37,7 +37,8 @@ export function standaloneBootstrapError(
   // The caller has already established that there are no other controllers. If any controller is configured, it must
   // therefore be this node, which is allowed to bootstrap the cluster.
   if (quorumBootstrapServers.length + quorumVoters.length > 0) return undefined;
-  // A value of 1 suggests a single-broker setup: such Compose files have to override the Kafka images' default of 3.
+  // An offsets topic replication factor of 1 suggests a single-broker setup, because Compose files for a single broker
+  // have to override the Kafka images' default of 3.
   const isSingle = original('offsets.topic.replication.factor') === '1';
   const factor = isSingle ? undefined : REPLICATION_FACTORS.find((key) => Number(original(key)) > 1);
   if (factor !== undefined && controllerEndpoints.length === 0) {
@@ -63,7 +64,10 @@ export function standaloneBootstrapError(
   return undefined;
 }
 
-/** The warning to log if the node bootstraps a standalone cluster but may have been meant to join others. */
+/**
+ * Returns the warning to log when a node bootstraps a standalone cluster although it may have been meant to join other
+ * nodes.
+ */
 export function standaloneBootstrapWarning({ original }: Pick<BrokerConfig, 'original'>): string | undefined {
   if (!original('zookeeper.connect')) return undefined;
   return `this broker is bootstrapping its own cluster, because ZooKeeper is no longer supported. ${MULTI_NODE_HINT}`;

@@ -17,13 +17,13 @@ export interface ShareGroupSettings {
   readonly isReadCommitted: boolean;
   readonly mayRenew: boolean;
   /**
-   * Where to start consuming a partition that has no stored offset. A number represents `by_duration`: how far back in
-   * time to start, in milliseconds.
+   * Where to start consuming a partition that has no stored offset. A number stands for the `by_duration` strategy, and
+   * specifies how many milliseconds in the past to start.
    */
   readonly offsetReset: 'earliest' | 'latest' | number;
   /** The redelivery backoff (KIP-1395). Undefined if disabled. */
   readonly backoff: { readonly firstMs: number; readonly maxMs: number; readonly grows: boolean } | undefined;
-  /** Undefined if the group has no dead-letter topic (KIP-1191). */
+  /** The group's dead-letter settings, or undefined if the group has no dead-letter topic (KIP-1191). */
   readonly deadLetters: { readonly topic: string; readonly copiesRecords: boolean } | undefined;
 }
 

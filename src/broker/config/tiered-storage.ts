@@ -36,8 +36,8 @@ export function staysLocal(topic: string): boolean {
 }
 
 /**
- * Whether this node has remote storage. `remote.log.storage.system.enable` need not be set, but `false` disables remote
- * storage.
+ * Whether this node has remote storage. Setting `remote.log.storage.system.enable` is optional, but setting it to
+ * `false` disables remote storage.
  */
 export function hasRemoteStorage(config: BrokerConfig): boolean {
   const isOff = config.original(SYSTEM_ENABLE) !== undefined && !config.remoteLogStorageSystemEnable;
@@ -77,8 +77,9 @@ function isCompacted(text: TopicText): boolean {
 }
 
 /**
- * Throws INVALID_CONFIG with Kafka's message (`LogConfig.validateTopicLogConfigValues`).
- * @param wasTiered whether the topic has `remote.storage.enable` before the change
+ * Validates a topic's tiered storage configs. Throws INVALID_CONFIG with the same message as Kafka's
+ * `LogConfig.validateTopicLogConfigValues`.
+ * @param wasTiered whether `remote.storage.enable` was enabled for the topic before the change
  */
 export function validateTiering(
   broker: BrokerConfig,

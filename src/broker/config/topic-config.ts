@@ -33,7 +33,10 @@ export function topicValue(settings: Settings, overrides: ReadonlyMap<string, st
   return text === null ? { value: null, text: '' } : parseValue(name, key, text);
 }
 
-/** The default for `name` as a string: the first broker synonym that is set, converted to ms. */
+/**
+ * Returns the default for the topic config `name` as a string. This is the value of the first equivalent broker config
+ * that is set, with durations converted to milliseconds.
+ */
 export function brokerDefault(settings: Settings, name: TopicKey): string | null {
   for (const synonym of synonyms.get(name) ?? []) {
     const text = settings.text(synonym);

@@ -159,7 +159,8 @@ function isListenerKey(key: string): boolean {
   const mechanism = mechanismPrefixes.find((prefix) => ownName.startsWith(prefix)) ?? '';
   const allowed = mechanism === '' ? PER_LISTENER_KEYS : PER_MECHANISM_KEYS;
   const name = ownName.slice(mechanism.length);
-  // Listener validation already rejects handlers that are not built in.
+  // These keys count as supported, because listener validation has already rejected any callback handler that is not
+  // built in.
   if (mechanism === 'oauthbearer.' && /^sasl\.(?:server|login)\.callback\.handler\.class$/.test(name)) return true;
   return acted.has(name) && allowed.test(name);
 }

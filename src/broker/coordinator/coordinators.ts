@@ -16,7 +16,10 @@ export interface CoordinatorTopic {
   readonly configs: readonly { readonly name: string; readonly value: string }[];
   /** The prefix of the broker configs for this topic, such as "offsets.topic". */
   readonly configPrefix: string;
-  /** The feature that needs the topic, such as "consumer groups". Logged if the topic cannot be created. */
+  /**
+   * The feature that needs the topic, such as "consumer groups". It appears in the log message if the topic cannot be
+   * created.
+   */
   readonly users: string;
 }
 

@@ -45,9 +45,9 @@ const ZSTD = 4;
 /** The position of the low byte of the batch attributes, after the base offset, length, leader epoch, magic and CRC. */
 const ATTRIBUTES_LOW_BYTE = 22;
 
-/** The only client that may write to internal topics, as in Kafka. */
+/** The only client ID that is allowed to write to internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client';
-/** The client ID of `BrokerClient`. */
+/** Matches the client ID that `BrokerClient` uses, and captures the broker ID. */
 const BROKER_CLIENT_ID = /^broker-(\d+)$/;
 /** Errors whose Produce response omits the log start offset, as in Kafka. All other append errors include it. */
 const WITHOUT_LOG_START: ReadonlySet<ErrorName> = new Set<ErrorName>([
@@ -124,7 +124,10 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
   readonly #appends: PartitionProduce[] = [];
   #pending = 0;
   #hasFailures = false;
-  /** Set if the connection must be closed instead of responding. */
+  /**
+   * The error with which to close the connection. It is set if the broker must disconnect instead of sending a
+   * response.
+   */
   #closing: CloseConnection | undefined;
   /** Removes the request from the purgatory. Set once any append waits for followers. */
   #stopWaiting: (() => void) | undefined;
@@ -234,7 +237,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
    * The batch's sequence numbers. Set only for batches from an idempotent producer that are not part of a transaction.
    */
   #sequences: SequenceRange | undefined;
-  /** The leader that reports when the append is committed (acks=all). */
+  /** The partition leader, which notifies this object when the append is committed (acks=all). */
   #leader: Leader | undefined;
   #appended: AppendInfo | undefined;
   /** The records scheduled for later delivery, which were removed from the batch before it was appended to the log. */
@@ -399,7 +402,7 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
     this.#produce.failed();
   }
 
-  /** The position of the records in the log, even if they are not committed. */
+  /** Returns the position of the appended records in the log, even if they have not been committed yet. */
   #place(): Partial<Omit<AppendInfo, 'lastOffset' | 'isDuplicate'>> {
     if (this.#appended === undefined) return {};
     const { baseOffset, logAppendTimeMs, logStartOffset } = this.#appended;

@@ -6,7 +6,7 @@ import { METADATA_TOPIC_ID } from '../raft/raft-log.ts';
 import { handler } from './handler.ts';
 import { metadataPartition, nodeEndpoints } from './shared/quorum-messages.ts';
 
-/** The first version in which a replica sends its high watermark (KIP-1166). */
+/** The first Fetch version in which a replica sends its high watermark (KIP-1166). */
 const HIGH_WATERMARK_VERSION = 18;
 const NODE_ENDPOINTS_VERSION = 16;
 const DIVERGING_EPOCH_VERSION = 12;
@@ -57,7 +57,8 @@ export const fetchMetadata = handler({
     };
   },
 
-  // As in Kafka, versions that use topic names report an authorization error on every partition.
+  // As in Kafka, if the request version identifies topics by name, the authorization error is reported for every
+  // partition.
   failed: ({ topics }, { error, errorCode }) => ({
     errorCode,
     responses: topics

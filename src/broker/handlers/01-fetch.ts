@@ -39,8 +39,8 @@ export const fetch = handler({
     {
       entries: ['topics', 'partitions'],
       responses: ['responses', 'partitions'],
-      // The threshold is far above the number of partitions on any real broker. A fetch this large is answered
-      // immediately, without a fetch session.
+      // This threshold is far above the number of partitions on any real broker. A fetch request that reaches it
+      // receives an immediate response and does not use a fetch session.
       fromElements: 20_000,
       prepare: (request, share) => ({
         ...request,
@@ -156,7 +156,7 @@ function partitionOf(
   broker: BrokerContext,
 ): Partition {
   const isBrokerListener = broker.listenerType === 'broker';
-  // Only brokers may fetch as replicas, and they need no topic permissions to do so.
+  // Only brokers may fetch as replicas. Such fetches do not require any topic permissions.
   if (isBrokerListener && replicaId >= 0 && !mayActAsNode(broker, context))
     throw topicForbidden(wanted.topic ?? wanted.topicId);
   if (wanted.topic === undefined) {

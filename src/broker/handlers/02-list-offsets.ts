@@ -122,7 +122,7 @@ export const listOffsets = handler({
   },
 });
 
-/** As in Kafka, a duplicated partition gets a single error response. */
+/** As in Kafka, a partition that is listed more than once in the request gets a single error response. */
 function onePerPartition<P extends { readonly partitionIndex: number }>(partitions: readonly P[]): P[] {
   return [...new Map(partitions.map((partition) => [partition.partitionIndex, partition])).values()];
 }

@@ -97,7 +97,8 @@ async function topicsWanted(
       mayCreateAll || mayDoToTopic(broker, context, AclOperation.CREATE, name);
     const names = missing.map(({ name }) => name ?? '');
     for (const name of names) if (!mayCreate(name)) refused.set(name, topicForbidden(name));
-    // Topics that exceed the client's quota are reported as unknown, and the client retries.
+    // If creating a topic would exceed the client's quota, the topic is reported as unknown, and the client retries
+    // later.
     const admitted = names.filter(
       (name) => mayCreate(name) && context.quota?.mayMutate(broker.config.numPartitions) !== false,
     );
@@ -118,7 +119,7 @@ function response(
   if (topicId !== ZERO_UUID) {
     const topic = image.topicsById.get(topicId);
     if (topic === undefined) return failure(null, topicId, ErrorCode.UNKNOWN_TOPIC_ID);
-    // As in Kafka, hide the topic name but not the fact that the ID exists.
+    // As in Kafka, an unauthorized client can learn that the topic ID exists, but not the topic's name.
     return mayDescribe(topic.name)
       ? describe(topic, broker)
       : failure(null, topicId, ErrorCode.TOPIC_AUTHORIZATION_FAILED);

@@ -15,7 +15,10 @@ import type { RequestContext } from './request-context.ts';
 
 const FIRST_BATCHED_VERSION = 8;
 const FIRST_VERSION_WITH_TOPIC_IDS = 10;
-/** Earlier versions have no top-level error code, so a group error is repeated for each partition. */
+/**
+ * The first version with a top-level error code. In earlier versions, a group-level error is repeated for each
+ * partition.
+ */
 const FIRST_VERSION_WITH_ERROR = 2;
 
 interface WantedTopic {
@@ -64,7 +67,7 @@ function failedTopics({ topics }: Decoded<typeof offsetFetchRequest>, errorCode:
 
 interface WantedGroup extends GroupReader {
   readonly groupId: string;
-  /** Null selects all topics for which the group has offsets. */
+  /** The topics to fetch offsets for. Null selects all topics for which the group has offsets. */
   readonly topics: readonly WantedTopic[] | null;
 }
 

@@ -69,7 +69,7 @@ async function find(keyType: number, key: string, context: RequestContext, broke
   }
 }
 
-/** The canonical form of the key, which is hashed to select the partition. */
+/** Returns the canonical form of a share coordinator key, which is hashed to select the state partition. */
 function shareKey(text: string, { apiVersion }: RequestContext): string {
   if (apiVersion < FIRST_SHARE_VERSION) {
     throw new KafkaError(

@@ -6,10 +6,12 @@ import { keptCopy } from '../../common/collections/kept-copy.ts';
 import { handler } from './handler.ts';
 import { poolClientOf } from './request-context.ts';
 
-/** In earlier versions, the session timeout is also the rebalance timeout. */
+/**
+ * The first version with a rebalance timeout field. Earlier versions use the session timeout as the rebalance timeout.
+ */
 const FIRST_VERSION_WITH_REBALANCE_TIMEOUT = 1;
 const FIRST_VERSION_WITH_REQUIRED_ID = 4;
-/** Earlier versions send an empty string instead of a null protocol name. */
+/** The first version that allows a null protocol name. Earlier versions use an empty string instead. */
 const FIRST_VERSION_WITH_NULL_PROTOCOL = 7;
 const FIRST_VERSION_WITH_SKIPPED_ASSIGNMENT = 9;
 

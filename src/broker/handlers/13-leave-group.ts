@@ -3,7 +3,7 @@ import { ErrorCode } from '../../../protocol/errors.ts';
 import { LEAVE_GROUP } from '../../../protocol/schema/13-leave-group.ts';
 import { handler } from './handler.ts';
 
-/** Earlier versions carry a single member and a single error code. */
+/** The first version with a list of members. Earlier versions carry a single member and a single error code. */
 const FIRST_VERSION_WITH_MEMBERS = 3;
 
 export const leaveGroup = handler({

@@ -9,7 +9,10 @@ import { groupOperations } from './access/authorized-operations.ts';
 import type { BrokerContext } from './context.ts';
 import { handler } from './handler.ts';
 
-/** For an unknown group, earlier versions return the Dead state instead of an error. */
+/**
+ * The first version that returns GROUP_ID_NOT_FOUND for an unknown group. Earlier versions report the group's state as
+ * Dead instead.
+ */
 const FIRST_VERSION_WITH_GROUP_ID_NOT_FOUND = 6;
 const DEAD = 'Dead';
 

@@ -11,7 +11,7 @@ import { handler } from './handler.ts';
 import type { RequestContext } from './request-context.ts';
 
 const FIRST_FLEXIBLE_VERSION = 3;
-/** Valid names and versions of client software (KIP-511). */
+/** Matches a valid client software name or version (KIP-511). */
 const SOFTWARE = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/;
 const NO_NODE = -1;
 

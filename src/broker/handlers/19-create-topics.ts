@@ -1,4 +1,7 @@
-/** CreateTopics (KIP-464 defaults, KIP-525 configs in the response). Topics are usable once the response is sent. */
+/**
+ * CreateTopics (KIP-464 defaults, KIP-525 configs in the response). The new topics are ready for use by the time the
+ * response is sent.
+ */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';

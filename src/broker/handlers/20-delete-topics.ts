@@ -49,7 +49,10 @@ function rejection(
   return new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'Topic authorization failed.');
 }
 
-/** A client that specifies a topic by ID gets its name back only if it may describe the topic. */
+/**
+ * If a client specifies a topic by ID, the response includes the topic's name only if the client is authorized to
+ * describe the topic.
+ */
 function withVisibleName(reference: Reference, context: RequestContext, broker: BrokerContext): Reference {
   const name = reference.name === null ? nameOf(reference, broker) : undefined;
   return name !== undefined && mayDoToTopic(broker, context, AclOperation.DESCRIBE, name)
@@ -96,7 +99,7 @@ export const deleteTopics = handler({
   },
 
   failed(request, error, { apiVersion }) {
-    // As in Kafka, a duplicated topic appears once in the response.
+    // As in Kafka, a topic that is listed more than once in the request appears only once in the response.
     const distinct = new Map(
       references(request, apiVersion).map((topic) => [textKey(topic.name ?? topic.topicId), topic]),
     );

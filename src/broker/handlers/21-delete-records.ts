@@ -58,7 +58,10 @@ interface Deletion {
   readonly partitionIndex: number;
   errorCode: number;
   lowWatermark: number;
-  /** The partition being waited on. Cleared once every replica's log start offset has reached `offset`. */
+  /**
+   * The partition whose replicas the request is waiting for. It is cleared once every replica's log start offset has
+   * reached `offset`.
+   */
   partition: Partition | undefined;
   readonly offset: number;
 }

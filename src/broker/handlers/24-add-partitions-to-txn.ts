@@ -95,7 +95,8 @@ async function response(
 
 async function added(request: PartitionsRequest, apiVersion: number, broker: BrokerContext): Promise<ErrorName> {
   try {
-    // Only clients using transaction.version 2 rely on brokers to add partitions.
+    // Brokers add partitions only on behalf of clients that use transaction.version 2, so a request from a broker
+    // implies that version.
     const transactionVersion = apiVersion < FIRST_BROKER_VERSION ? 0 : 2;
     await broker.transactions.addPartitions({ ...request, transactionVersion });
     return 'NONE';

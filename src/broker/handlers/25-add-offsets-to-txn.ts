@@ -1,4 +1,7 @@
-/** AddOffsetsToTxn (KIP-98): adds a group's offsets to a transaction. Not needed with transaction.version 2. */
+/**
+ * AddOffsetsToTxn (KIP-98): adds a group's offsets to a transaction. Clients that use transaction.version 2 do not need
+ * to send this request.
+ */
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

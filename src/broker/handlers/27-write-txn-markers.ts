@@ -80,7 +80,7 @@ async function response(
   };
 }
 
-/** Resolves when the marker is committed. */
+/** Writes a marker to one partition, and resolves when the marker is committed. */
 async function write(marker: Marker, { topic, partition }: TopicPartition, broker: BrokerContext): Promise<void> {
   const found = broker.replicas.find(topic, partition);
   if (found === undefined || found.log.isOffline) {
@@ -106,7 +106,7 @@ async function write(marker: Marker, { topic, partition }: TopicPartition, broke
   await appendCommitted(found, batch, { transactionVersion }, broker);
 }
 
-/** Kafka's default `request.timeout.ms`, which is not configurable in Samsa. */
+/** This is the default value of Kafka's `request.timeout.ms`. In Samsa, this timeout is not configurable. */
 const TIMEOUT_MS = 30_000;
 
 /**

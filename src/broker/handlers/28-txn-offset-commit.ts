@@ -14,9 +14,12 @@ import { failedCommits, respondToCommits } from './shared/commit-responses.ts';
 
 const FIRST_VERSION_WITH_TOPIC_IDS = 6;
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 5;
-/** Older clients do not support TRANSACTION_ABORTABLE. */
+/** The first version whose clients understand the TRANSACTION_ABORTABLE error. */
 const FIRST_VERSION_WITH_ABORTABLE = 4;
-/** Older producers treat COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296). */
+/**
+ * The first version whose clients retry on COORDINATOR_LOAD_IN_PROGRESS. Older producers treat that error as fatal
+ * (KAFKA-7296).
+ */
 const FIRST_VERSION_WITH_LOADING = 2;
 /** Group errors that are mapped to ILLEGAL_GENERATION before version 6. */
 const NEW_ERRORS: ReadonlySet<ErrorName> = new Set(['GROUP_ID_NOT_FOUND', 'STALE_MEMBER_EPOCH']);

@@ -27,7 +27,8 @@ export const describeConfigs = handler({
       const reports = isThisBroker ? broker.describeReports(keys) : [];
       return reports.length === 0 ? configs : [...configs, ...reports];
     };
-    // Build one response at a time: a 40 KB request can produce 200 MB, and clients can pipeline requests.
+    // Build only one response at a time per connection, because a 40 KB request can produce a 200 MB response and
+    // clients can pipeline their requests.
     if (!(await context.responseTurn())) return null;
     const results = await describeResources(request, describe, broker.scheduler.slices().begin());
     return { results };

@@ -44,7 +44,8 @@ async function move(broker: BrokerContext, topic: string, partition: number, pat
     return ErrorCode.NONE;
   } catch (thrown) {
     const error = toKafkaError(thrown);
-    // Match Kafka: `kafka-reassign-partitions` retries only on REPLICA_NOT_AVAILABLE while it waits for the replica.
+    // Return the same error as Kafka, because `kafka-reassign-partitions` retries only on REPLICA_NOT_AVAILABLE while
+    // it waits for the replica to be created.
     if (error.error === 'NOT_LEADER_OR_FOLLOWER') return ErrorCode.REPLICA_NOT_AVAILABLE;
     if (error.error === 'UNKNOWN_SERVER_ERROR')
       broker.logger.error(

@@ -1,4 +1,7 @@
-/** DescribeLogDirs (KIP-113, KIP-827 disk space): the log directories and the sizes of the requested logs in bytes. */
+/**
+ * DescribeLogDirs (KIP-113, KIP-827 disk space): returns the broker's log directories and the size in bytes of each
+ * requested log.
+ */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DESCRIBE_LOG_DIRS } from '../../../protocol/schema/35-describe-log-dirs.ts';
 import { groupByTopic } from '../../../protocol/topic-partition.ts';

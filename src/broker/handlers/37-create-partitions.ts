@@ -1,4 +1,4 @@
-/** CreatePartitions (KIP-195). The new partitions are usable once the response is sent. */
+/** CreatePartitions (KIP-195). The new partitions are ready for use by the time the response is sent. */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';

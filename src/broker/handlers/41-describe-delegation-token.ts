@@ -1,4 +1,7 @@
-/** DescribeDelegationToken (KIP-48, KIP-373): the client's own tokens and any other tokens it may describe. */
+/**
+ * DescribeDelegationToken (KIP-48, KIP-373): returns the client's own tokens and any other tokens that it is authorized
+ * to describe.
+ */
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';

@@ -1,4 +1,7 @@
-/** DescribeQuorum (KIP-595, KIP-836, KIP-853): the leader and the progress of all replicas of the metadata log. */
+/**
+ * DescribeQuorum (KIP-595, KIP-836, KIP-853): returns the quorum leader and the replication progress of each replica of
+ * the metadata log.
+ */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DESCRIBE_QUORUM } from '../../../protocol/schema/55-describe-quorum.ts';
 import { METADATA_TOPIC } from '../../../protocol/topic-partition.ts';

@@ -1,4 +1,7 @@
-/** UpdateFeatures (KIP-584, KIP-778): applies all updates or none. */
+/**
+ * UpdateFeatures (KIP-584, KIP-778): changes feature levels atomically, so that either all updates are applied or none
+ * are.
+ */
 import { UpgradeType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { UPDATE_FEATURES } from '../../../protocol/schema/57-update-features.ts';

@@ -58,7 +58,7 @@ function principalOf(bytes: Buffer | null): Principal {
   throw new KafkaError('PRINCIPAL_DESERIALIZATION_FAILURE', 'the envelope has no principal');
 }
 
-/** Formats an address as Java does. */
+/** Formats a binary IP address as text, in the same format as Java. */
 function addressOf(bytes: Buffer): string {
   if (bytes.length === IPV4_BYTES) return bytes.join('.');
   if (bytes.length !== IPV6_BYTES) {

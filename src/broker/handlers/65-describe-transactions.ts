@@ -23,7 +23,7 @@ export const describeTransactions = handler({
   }),
 });
 
-/** Omits topics that the client may not describe. */
+/** Describes one transaction, omitting any topics that the client is not authorized to describe. */
 async function describe(transactionalId: string, context: RequestContext, broker: BrokerContext) {
   try {
     checkTransactionalIdAccess(broker, context, AclOperation.DESCRIBE, transactionalId);

@@ -1,4 +1,4 @@
-/** ConsumerGroupDescribe: consumer groups with their members and assignments (KIP-848). */
+/** ConsumerGroupDescribe (KIP-848): describes consumer groups, including their members and assignments. */
 import { CONSUMER_GROUP_DESCRIBE } from '../../../protocol/schema/69-consumer-group-describe.ts';
 import { checkConsumerProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';

@@ -1,4 +1,4 @@
-/** AssignReplicasToDirs (KIP-858): a broker reports the directories of its replicas. */
+/** AssignReplicasToDirs (KIP-858): a broker tells the controller which log directory holds each of its replicas. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { ASSIGN_REPLICAS_TO_DIRS } from '../../../protocol/schema/73-assign-replicas-to-dirs.ts';
 import { assignReplicasToDirs as decide } from '../metadata/control/directory-control.ts';
@@ -23,7 +23,7 @@ export const assignReplicasToDirs = handler({
         id,
         topics: topics.map(({ topicId, partitions }) => ({
           topicId,
-          // Results are in request order.
+          // The controller returns its results in the same order as the partitions in the request.
           partitions: partitions.map(({ partitionIndex }) => ({
             partitionIndex,
             errorCode: assigned.next().value?.error?.errorCode ?? ErrorCode.NONE,

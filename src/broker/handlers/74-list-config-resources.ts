@@ -1,4 +1,4 @@
-/** ListConfigResources (KIP-714, KIP-1142): the resources that have or can have configs. */
+/** ListConfigResources (KIP-714, KIP-1142): lists the resources that have configs or can be configured. */
 import { ConfigResourceType } from '../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { LIST_CONFIG_RESOURCES } from '../../../protocol/schema/74-list-config-resources.ts';

@@ -1,4 +1,4 @@
-/** DescribeTopicPartitions (KIP-966): topics sorted by name, paged with a cursor. */
+/** DescribeTopicPartitions (KIP-966): returns topics sorted by name, and uses a cursor for pagination. */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

@@ -1,4 +1,4 @@
-/** ShareGroupDescribe: share groups with their members and assignments (KIP-932). */
+/** ShareGroupDescribe (KIP-932): describes share groups, including their members and assignments. */
 import { SHARE_GROUP_DESCRIBE } from '../../../protocol/schema/77-share-group-describe.ts';
 import { checkShareProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';

@@ -36,7 +36,7 @@ const EMPTY = Buffer.alloc(0);
 type Request = Decoded<typeof shareFetchRequest>;
 type HandlerResponse = Encodable<typeof shareFetchResponse>;
 type PartitionResponse = NonNullable<NonNullable<HandlerResponse['responses']>[number]['partitions']>[number];
-/** The partitions of a session that have records or an error. */
+/** The fetch result for each session partition that returned records or an error. */
 type Fetched = Map<SessionPartition, Acquisition | KafkaError>;
 
 export const shareFetch = handler({
@@ -185,7 +185,8 @@ async function fetchAll(
     if (found instanceof KafkaError) traffic.failedShareFetches++;
     else {
       const bytes = found.records.reduce((sum, { length }) => sum + length, 0);
-      // Send acquired records even if they exceed the quota; withholding them would leave them locked.
+      // Send the acquired records even if they exceed the client's quota, because records that were withheld would stay
+      // locked.
       context.quota?.fetched(bytes);
       traffic.bytesOut += bytes;
       broker.replicas.totalTraffic.bytesOut += bytes;

@@ -16,7 +16,7 @@ import { handler } from './handler.ts';
 import { poolClientOf, type RequestContext } from './request-context.ts';
 
 const FIRST_VERSION_WITH_MISSING_TAGS = 1;
-/** The maximum number of failed topics listed in a status. */
+/** The maximum number of topics that a status message lists when topic creation fails. */
 const MAX_NAMED = 3;
 
 export const streamsGroupHeartbeat = handler({

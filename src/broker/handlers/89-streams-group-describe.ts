@@ -1,4 +1,4 @@
-/** StreamsGroupDescribe: streams groups with their topology, members and tasks (KIP-1071). */
+/** StreamsGroupDescribe (KIP-1071): describes streams groups, including their topology, members and tasks. */
 import { STREAMS_GROUP_DESCRIBE } from '../../../protocol/schema/89-streams-group-describe.ts';
 import { topicsOf } from '../coordinator/group/streams/topology.ts';
 import { checkStreamsProtocol } from './access/group-protocol.ts';

@@ -68,7 +68,7 @@ export interface InstanceSubscription {
   readonly clientInstanceId: string;
   readonly subscriptionId: number;
   readonly pushIntervalMs: number;
-  /** Metric name prefixes; `*` matches all. */
+  /** The prefixes of the metric names that the client should push. `*` matches all metrics. */
   readonly metrics: readonly string[];
 }
 
@@ -87,7 +87,10 @@ export interface AutoCreation {
 
 export interface TopicCreation {
   isValidName(name: string): boolean;
-  /** Creates missing topics. Internal topics use their dedicated settings. */
+  /**
+   * Creates those of the topics that do not exist yet. Internal topics are created with their own settings instead of
+   * the defaults.
+   */
   createMissing(names: readonly string[]): Promise<readonly AutoCreation[]>;
   /** Resolves when the internal topic exists and its coordinators are loaded. */
   ensureInternal(name: string): Promise<void>;
@@ -121,10 +124,10 @@ export interface ClientTopicCreation {
   create(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): FailedCreation[];
 }
 
-/** Changes to a broker's own configs; a null value deletes the config. */
+/** Changes to the configs of this particular broker. A null value deletes the config. */
 export interface ListenerConfigChanges {
   readonly changes: ReadonlyMap<string, string | null>;
-  /** Whether configs that are not listed are removed. */
+  /** Whether existing configs that do not appear in `changes` are removed. */
   readonly replacesAll: boolean;
 }
 
@@ -134,7 +137,7 @@ export interface ListenerConfigChanges {
  */
 export interface ControllerContext {
   readonly listenerType: ListenerType;
-  /** Null if `authorizer.class.name` is unset, which means that everything is allowed. */
+  /** The authorizer. It is null if `authorizer.class.name` is not set, in which case every operation is allowed. */
   readonly authorizer: Authorizer | null;
   /** The client quotas, or null when the node is handling a request from itself. */
   readonly quotas: Pick<Quotas, 'begin'> | null;
@@ -152,7 +155,7 @@ export interface ControllerContext {
   readonly clock: Clock;
   /** Schedules work that may take longer than half a millisecond. */
   readonly scheduler: Scheduler;
-  /** Runs client-supplied regular expressions. */
+  /** The sandbox in which client-supplied regular expressions are evaluated. */
   readonly sandbox: Sandbox;
   readonly logger: Logger;
   readonly warnings: RepeatedWarnings;
@@ -170,7 +173,10 @@ export interface ControllerContext {
   liveBrokers(listenerName: string): LiveBroker[];
   /** Whether a host name or address can be resolved. */
   isKnownHost(host: string): Promise<boolean>;
-  /** Rejects with `KafkaError` if a listener cannot use TLS with the changed configs. */
+  /**
+   * Validates changes to listener configs. Rejects with a `KafkaError` if the changes would leave a listener unable to
+   * use TLS.
+   */
   checkListenerConfigs(changes: ListenerConfigChanges): Promise<void>;
   /** The rules this node uses to validate config changes. */
   readonly configRules: ControllerConfig;

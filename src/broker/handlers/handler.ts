@@ -27,7 +27,7 @@ export interface Handler<
 > {
   readonly request: Req;
   readonly response: Res;
-  /** Defaults to the listeners in Kafka's message definition. */
+  /** The listener types that serve this API. Defaults to those listed in Kafka's message definition. */
   readonly listeners?: readonly ListenerType[];
   readonly access: Access;
   /**
@@ -37,7 +37,7 @@ export interface Handler<
   readonly forwarding?: Forwarding;
   /** Whether the request changes topics, groups, configs or permissions. Such requests are audit-logged. */
   readonly isAdministrative?: true;
-  /** Whether ApiVersions lists the API. Default: always. */
+  /** Decides whether the ApiVersions response lists this API. By default, the API is always listed. */
   readonly isAdvertised?: ServedApi['isAdvertised'];
   /**
    * Allows the request's buffer to be reused once the request completes. Code that keeps any of its bytes must retain
@@ -49,7 +49,10 @@ export interface Handler<
    * never split and are subject to a size limit.
    */
   readonly pieces?: readonly Pieces<Req>[];
-  /** Throws to reject the request. Brokers also call this before forwarding. */
+  /**
+   * An optional precondition check, which rejects the request by throwing. Brokers also call it before they forward a
+   * request.
+   */
   check?(context: RequestContext): void;
   handle(
     request: Decoded<Req>,
@@ -62,13 +65,13 @@ export interface Handler<
 
 /** How to split a large request into smaller pieces that are handled sequentially (ADR 0031). */
 export interface Pieces<Req extends Message = Message> {
-  /** The path of nested arrays to the request's entries: `['topics', 'partitions']`. */
+  /** The field names of the nested arrays that lead to the request's entries, such as `['topics', 'partitions']`. */
   readonly entries: readonly string[];
-  /** The path of nested arrays to the response's entries. */
+  /** The field names of the nested arrays that lead to the response's entries. */
   readonly responses: readonly string[];
   /**
-   * The minimum number of array elements for splitting. A request with fewer elements is not split, regardless of its
-   * size in bytes.
+   * The minimum number of array elements that a request must have to be split. A request with fewer elements is never
+   * split, regardless of its size in bytes.
    */
   readonly fromElements?: number;
   /**

@@ -11,7 +11,7 @@ export interface ClientSession {
   /** The client software name from ApiVersions (KIP-511); `unknown` until that request arrives. */
   softwareName: string;
   softwareVersion: string;
-  /** Null unless the listener uses SASL. */
+  /** The connection's SASL session, or null if the listener does not use SASL. */
   readonly sasl: SaslSession | null;
 }
 
@@ -19,7 +19,7 @@ export interface ClientSession {
 export interface RequestContext {
   readonly apiVersion: number;
   readonly correlationId: number;
-  /** Empty if the client sent none. */
+  /** The client ID from the request header, or an empty string if the client sent none. */
   readonly clientId: string;
   /** The client's address in Kafka's format: "/127.0.0.1". */
   readonly clientHost: string;
@@ -28,7 +28,10 @@ export interface RequestContext {
   readonly securityProtocol: SecurityProtocol;
   readonly principal: Principal;
   readonly session: ClientSession;
-  /** Whether another broker forwarded the request for the client described here. */
+  /**
+   * Whether another broker forwarded this request on the client's behalf. The other fields still describe the original
+   * client.
+   */
   readonly isForwarded: boolean;
   /** Charges the request to its client's quotas; null if no quotas are configured. */
   readonly quota: RequestQuota | null;
@@ -41,7 +44,7 @@ export interface RequestContext {
   readonly startedMs: number;
   /** The time at which a fetch stopped waiting for records. For requests that did not wait, this equals `startedMs`. */
   readonly workedSinceMs: number;
-  /** Used by fetches; see `FetchOutcome.waitEnded`. */
+  /** A fetch calls this when it stops waiting for records; see `FetchOutcome.waitEnded`. */
   waitEnded(): void;
   /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
@@ -58,7 +61,7 @@ export interface RequestContext {
   hasRecords: boolean;
 }
 
-/** The key under which shared pools track this client's usage. */
+/** Returns the key that identifies this client in the shared resource pools, which track usage per client. */
 export function poolClientOf({ principal, clientHost }: Pick<RequestContext, 'principal' | 'clientHost'>): string {
   return poolClient(principalName(principal), networkOf(clientHost.slice(1)));
 }

@@ -23,7 +23,7 @@ interface WithRecords {
 export interface Decompression<Input extends WithRecords, Output> {
   /** Throws a `DecompressedTooLargeError` if a batch decompresses to more than `maxBytes`. */
   readonly run: (input: Input, maxBytes?: number) => Output;
-  /** `run` as an executor job. Its output is null if a batch was too large. */
+  /** Wraps `run` as an executor job. The job's output is null if a batch decompresses to more than `maxBytes`. */
   readonly job: Job<{ readonly input: Input; readonly maxBytes: number }, Output | null>;
 }
 

@@ -9,9 +9,9 @@ import type { LogState } from './log-state.ts';
 import { keepBytes } from './recovery/damage.ts';
 import type { Segment } from './segments/segment.ts';
 
-/** Why a follower truncates its log. */
+/** Describes why a follower is truncating its log. */
 export interface Discard {
-  /** Completes the sentence "truncating the log because". */
+  /** The reason for the truncation, phrased so that it can follow "truncating the log because" in a log message. */
   readonly reason: string;
   /**
    * Whether the records may have been committed even though the leader does not have them. Such records are never
@@ -81,7 +81,7 @@ export class DiscardedRecords {
     }
   }
 
-  /** Forgets the files that the operator has deleted, and deletes expired `.truncated` files. */
+  /** Stops tracking the files that the operator has deleted, and deletes expired `.truncated` files. */
   async expire(): Promise<void> {
     const { storage, config } = this.#log;
     const hasRetention = config.cleanupPolicy.has('delete') && config.retentionMs >= 0;
@@ -114,13 +114,16 @@ export class DiscardedRecords {
     return tails;
   }
 
-  /** Writes one file per segment, and returns the paths. Undefined if they do not fit on the disk. */
+  /**
+   * Copies the records to one file per segment and returns the file paths, or undefined if there is not enough disk
+   * space.
+   */
   async #copy(tails: readonly Tail[], bytes: number, isLoss: boolean): Promise<string[] | undefined> {
     if (tails.length === 0) return [];
     const { storage } = this.#log;
     const { diskSpace } = this.#options;
-    // Unless the records may have been committed, the copy is only a precaution. Make it only if twice its size is
-    // free, to leave space for replication.
+    // Unless the records may have been committed, the copy is only a precaution. In that case, require free space of
+    // twice the copy's size, so that enough remains for replication.
     if (diskSpace?.hasSpaceFor(isLoss ? bytes : 2 * bytes) === false) return undefined;
     diskSpace?.spend(bytes);
     const suffix = isLoss ? '.lost' : '.truncated';

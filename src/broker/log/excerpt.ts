@@ -33,7 +33,7 @@ export interface ExcerptLimits {
 }
 
 export interface ExcerptInput extends ExcerptLimits {
-  /** One batch of magic 2. */
+  /** A single record batch in message format v2. */
   readonly records: Uint8Array;
 }
 
@@ -90,7 +90,7 @@ function excessOf(cursor: RecordCursor, maxRecordBytes = Number.POSITIVE_INFINIT
   return keyBytes > MAX_HASHED_LENGTH ? `a header key of ${keyBytes} bytes, more than ${MAX_HASHED_LENGTH}` : undefined;
 }
 
-/** Creates the excerpt function for in-process clients. */
+/** Returns the function that in-process clients use to extract the requested records from a batch. */
 export function excerptsBy(executor: Executor) {
   return async (records: Buffer, limits: ExcerptLimits): Promise<Buffer> => {
     const input = { records, ...limits };

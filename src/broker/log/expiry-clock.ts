@@ -15,7 +15,7 @@ export interface ExpiryClockOptions {
   readonly suspendedMs: () => number;
   readonly fs: FileSystem;
   readonly logger: Logger;
-  /** Where the time is checkpointed, to detect a jump across a restart. */
+  /** The directory in which the current time is saved, so that a clock jump can be detected across a restart. */
   readonly directory: string;
   /** The current `samsa.clock.jump.grace.ms`. */
   readonly graceMs: () => number;
@@ -24,11 +24,14 @@ export interface ExpiryClockOptions {
 export interface ClockJump {
   /** How far the wall clock is ahead of the expected time. */
   readonly aheadMs: number;
-  /** The rest of the grace period. */
+  /** The time remaining in the grace period. */
   readonly remainingMs: number;
 }
 
-/** Contains this clock's time and the elapsed part of the grace period, in ms. */
+/**
+ * The name of the file that stores this clock's time and how much of the grace period has elapsed, both in
+ * milliseconds.
+ */
 const CLOCK_CHECKPOINT = '.samsa-clock';
 
 const MINUTE_MS = 60_000;
@@ -52,7 +55,9 @@ export class ExpiryClock {
   /** This clock's time minus the monotonic time. */
   #originMs: number;
   #suspendedMs: number;
-  /** The jump whose grace period is running. `sinceMs` is monotonic. */
+  /**
+   * The clock jump that is currently being ignored. `sinceMs` is the monotonic time at which its grace period began.
+   */
   #held: { readonly aheadMs: number; readonly sinceMs: number } | undefined;
   #nextCheckpointMs: number;
 
@@ -108,7 +113,7 @@ export class ExpiryClock {
     return `${this.#options.directory}/${CLOCK_CHECKPOINT}`;
   }
 
-  /** The elapsed part of the grace period; −1 if there is none. */
+  /** How much of the grace period has elapsed, or −1 if no grace period is running. */
   get #heldMs(): number {
     return this.#held === undefined ? -1 : Math.round(this.#options.clock.monotonic() - this.#held.sinceMs);
   }
@@ -167,7 +172,7 @@ export class ExpiryClock {
   }
 }
 
-/** The size of a jump, such as "192.0 hours". */
+/** Formats the size of a clock jump, for example as "192.0 hours". */
 export function hoursOf({ aheadMs }: ClockJump): string {
   return `${(aheadMs / (60 * MINUTE_MS)).toFixed(1)} hours`;
 }

@@ -4,7 +4,10 @@ import type { FileRegion } from '../../../protocol/wire/message-part.ts';
 export type Isolation = 'logEnd' | 'highWatermark' | 'lastStable';
 
 export interface FetchData {
-  /** Complete batches as stored. If the log has a `BufferPool`, the caller owns their memory and may release it. */
+  /**
+   * Complete batches, exactly as they are stored in the log. If the log has a `BufferPool`, the caller owns the buffers
+   * and may release them to the pool.
+   */
   readonly records: Buffer[];
   /** Used instead of `records` for large reads if `mayStayInFile` is set. Also contains only complete batches. */
   readonly region?: FileRegion;
@@ -24,6 +27,6 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
-  /** The client whose share of resources is used if the records must be read from remote storage. */
+  /** The client whose share of resources the read counts against if the records must be read from remote storage. */
   readonly client?: string;
 }

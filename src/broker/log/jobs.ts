@@ -1,4 +1,4 @@
-/** The log's worker thread jobs, and the serialization of their errors. */
+/** Defines the jobs that the log runs on worker threads, and how their errors are serialized. */
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
 import type { ErrorCodec } from '../../common/platform/workers/worker-messages.ts';
 import { InvalidRecordError, type RecordError } from './appends/invalid-record-error.ts';

@@ -12,7 +12,7 @@ export class LeaderEpochCheckpoint {
   /** The last `LeaderEpochs.version` that was fully persisted. */
   #writtenVersion = -1;
 
-  /** @param isDirty whether the epochs differ from the file */
+  /** @param isDirty whether the epochs in memory differ from those in the checkpoint file */
   constructor(epochs: LeaderEpochs, storage: LogStorage, isDirty: boolean) {
     this.#epochs = epochs;
     this.#storage = storage;

@@ -29,7 +29,10 @@ export interface LogConfig {
   readonly minCompactionLagMs: number;
   /** `max.compaction.lag.ms`: the age at which a record is compacted regardless of the dirty ratio. Default: never. */
   readonly maxCompactionLagMs: number;
-  /** `delete.retention.ms`: how long compaction keeps tombstones, and markers of transactions without data. */
+  /**
+   * `delete.retention.ms`: how long compaction keeps tombstones, as well as transaction markers whose transactions have
+   * no records left.
+   */
   readonly deleteRetentionMs: number;
   /** `compression.type` */
   readonly compressionType: CompressionType | 'producer' | 'uncompressed';
@@ -57,9 +60,9 @@ export interface LogConfig {
   readonly minInsyncReplicas: number;
   /** `leader.replication.throttled.replicas` and its follower counterpart: `*`, or `partition:broker` pairs. */
   readonly throttledReplicas: Readonly<Record<'leader' | 'follower', readonly string[]>>;
-  /** The tiered storage settings, or null if `remote.storage.enable` is not set. */
+  /** The tiered storage settings, or null if `remote.storage.enable` is false. */
   readonly tiering: TieringConfig | null;
-  /** Null unless the topic is a mirror topic, which producers cannot write to. */
+  /** The state of a mirror topic, or null for any other topic. Producers cannot write to a mirror topic. */
   readonly mirror: MirrorTopicState | null;
 }
 
@@ -75,8 +78,8 @@ export interface TieringConfig {
   /** `local.retention.bytes` */
   readonly localRetentionBytes: number;
   /**
-   * `remote.copy.lag.ms`: a segment is copied once its newest record is this old, unless `copyLagBytes` is reached
-   * first.
+   * `remote.copy.lag.ms`: a segment is copied to remote storage once its newest record is this old, unless
+   * `copyLagBytes` is reached first.
    */
   readonly copyLagMs: number;
   /**

@@ -36,7 +36,7 @@ export interface LoadedLog {
   readonly producers: ProducerState;
   /** Offsets of the producer snapshots. */
   readonly snapshots: Set<number>;
-  /** Whether the leader epochs differ from the file. */
+  /** Whether the leader epochs in memory differ from those in the checkpoint file. */
   readonly areEpochsDirty: boolean;
   /**
    * The first offset that was lost to corruption and has not been restored from another replica, or undefined if no
@@ -202,7 +202,10 @@ class LogLoader {
     await this.#removeOrphans(names);
   }
 
-  /** Treats a segment with an unreadable `.txnindex` as unindexed, so that its indexes are rebuilt from its batches. */
+  /**
+   * Marks each segment whose `.txnindex` file is unreadable as having no indexes, so that they are rebuilt from the
+   * segment's batches.
+   */
   #distrustTornTransactionIndexes(offsets: Iterable<number>): void {
     for (const baseOffset of offsets) {
       const path = this.#segments.get(baseOffset)?.path('.txnindex');
@@ -213,7 +216,7 @@ class LogLoader {
     }
   }
 
-  /** Removes orphaned indexes, which a later segment with the same name would otherwise pick up. */
+  /** Removes index files that have no segment. Otherwise, a new segment with the same name would use them. */
   async #removeOrphans(names: readonly string[]): Promise<void> {
     for (const name of names) {
       const at = INDEX_SUFFIXES.map((suffix) => offsetOfFile(name, suffix)).find((offset) => offset !== undefined);
@@ -316,7 +319,8 @@ class LogLoader {
           const where = `a file is missing before ${segment.path('.log')}`;
           throw damaged(nextOffset, where, `records up to ${committedOffset} were committed`);
         }
-        // The power failed after the next segment had reached the disk but before the end of this segment had.
+        // A power failure occurred when the next segment had already reached the disk but the end of this segment had
+        // not.
         this.#logger.warn(
           { nextOffset, next: segment.baseOffset },
           'the end of a segment is missing; truncating the log there',
@@ -412,7 +416,7 @@ class LogLoader {
       snapshots: this.#snapshots,
       logStartOffset: this.#start,
       offset,
-      // As in Kafka, assume that a log closed cleanly without a snapshot never had idempotent producers.
+      // As in Kafka, if a cleanly closed log has no producer snapshot, assume that it never had idempotent producers.
       mayHaveNone: wasCleanlyClosed,
       nowMs: expiryNow(this.#options),
       producerIdExpirationMs,

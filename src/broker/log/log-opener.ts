@@ -31,7 +31,7 @@ export interface LogLocation {
   readonly topicPartition: TopicPartition;
   readonly topicId: string;
   readonly home: LogDirectory;
-  /** Default: the standard `<topic>-<partition>` directory. */
+  /** The log's directory. Defaults to the standard `<topic>-<partition>` directory. */
   readonly directory?: string;
 }
 
@@ -94,7 +94,7 @@ export class LogOpener {
     );
   }
 
-  /** Creates the directory of a new log. Rejects with file system errors. */
+  /** Creates the directory for a new log. File system errors are propagated to the caller. */
   async make({ topicPartition, topicId, home, directory = pathOf(topicPartition, home) }: LogLocation): Promise<void> {
     const { fs } = this.#options;
     await fs.makeDirectory(directory);

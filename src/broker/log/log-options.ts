@@ -37,7 +37,10 @@ export interface LogOptions {
    */
   readonly committedOffset?: number;
   readonly wasCleanlyClosed?: boolean;
-  /** Whether all earlier writes to the log are known to have survived (no power or disk failure occurred). */
+  /**
+   * Whether everything previously written to the log is known to be intact, because no power failure or disk failure
+   * has occurred.
+   */
   readonly keptWrites?: boolean;
   /**
    * If true, loading fails when a corrupt batch is followed by valid ones. If false, the log loads and the valid
@@ -65,7 +68,7 @@ export interface LogOptions {
    * segment.
    */
   readonly journal?: Journal;
-  /** Rejects appends when the disk is nearly full. Default: the log may fill the disk. */
+  /** Used to reject appends when the disk is nearly full. If omitted, the log can fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
   /** See `Log.reportCorruption`. */
   readonly onCorruption?: (from: number, to: number) => void;

@@ -70,7 +70,7 @@ export class LogReader {
     return isOutdated ? this.read(from, limits) : data;
   }
 
-  /** Like `read`, but synchronous. `undefined` if the read needs file I/O or would be rejected. */
+  /** A synchronous version of `read`. Returns `undefined` if the read would need file I/O or would be rejected. */
   readNow(from: number, { maxBytes, minOneMessage, isolation }: ReadLimits): FetchData | undefined {
     const { isReadable, localStartOffset, logEndOffset } = this.#log;
     if (!isReadable || from < localStartOffset || from > logEndOffset) return undefined;
@@ -123,8 +123,8 @@ export class LogReader {
   }
 
   /**
-   * Locates the batches as a file region. Covers only records below the high watermark, since those are never truncated
-   * and rewritten.
+   * Returns the location of the batches as a file region instead of reading them. Only records below the high watermark
+   * are included, because those are never truncated and rewritten.
    */
   async #locate(segment: Segment, from: number, bound: number, limits: ReadLimits): Promise<FetchData | undefined> {
     if (!segment.isSendable) return undefined;
@@ -225,7 +225,7 @@ export class LogReader {
     }
   }
 
-  /** The remote segments, then the local ones. */
+  /** Yields the remote segments, followed by the local ones. */
   *#eachSegment(): Generator<SearchedSegment> {
     const log = this.#log;
     const remote = log.logStartOffset < log.localStartOffset ? this.#requireRemote().segments() : [];
@@ -235,7 +235,10 @@ export class LogReader {
     }
   }
 
-  /** Called before each segment, so that the files of a log that was closed in the meantime are not reopened. */
+  /**
+   * Throws if the log is no longer readable. This is checked before each segment is read, so that the files of a log
+   * that was closed in the meantime are not reopened.
+   */
   #checkReadable(): void {
     if (!this.#log.isReadable) throw this.#log.refusal();
   }

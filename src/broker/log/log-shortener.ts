@@ -1,6 +1,6 @@
 /**
- * Removes records from both ends of a log: truncation, retention, and advancing the log start offset. Runs exclusively
- * in the log's queue.
+ * Removes records from either end of a log, for truncation, for retention, or when the log start offset advances. These
+ * operations run in the log's queue, with exclusive access to the log.
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { ProducerState } from './appends/producer-state.ts';
@@ -158,14 +158,17 @@ export class LogShortener {
 
   // Log start offset and retention
 
-  /** See `Log.logStartCheckpoint`. During a truncation, this is already the post-truncation value. */
+  /**
+   * See `Log.logStartCheckpoint`. While a truncation is in progress, this returns the value that will apply once it
+   * completes.
+   */
   get logStartCheckpoint(): number | undefined {
     const { config, logStartOffset, segments } = this.#log;
     const start = Math.min(logStartOffset, this.#nextStart);
     return config.tiering !== null || start > segments.first()![0] ? start : undefined;
   }
 
-  /** The offset must not exceed the high watermark. */
+  /** Advances the log start offset to `offset`, which must not exceed the high watermark. */
   incrementLogStartOffset(offset: number): void {
     const log = this.#log;
     if (offset > log.highWatermark) {

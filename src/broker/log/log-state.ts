@@ -62,7 +62,8 @@ export class LogState {
   /** Whether everything needed for a clean shutdown has been written. */
   #isComplete = false;
   /**
-   * Whether the directory entries need flushing. Initially true, since a previous process may not have flushed them.
+   * Whether the log's directory needs to be flushed. This is initially true, because the previous process may not have
+   * flushed it.
    */
   #isDirectoryDirty = true;
   #isNameSynced = false;
@@ -146,12 +147,18 @@ export class LogState {
     return this.#logStartOffset;
   }
 
-  /** The offset after the last record that is written, and also flushed if `flush.messages` requires it. */
+  /**
+   * The offset after the last record that has been written. If `flush.messages` requires a flush, a record counts only
+   * once it has been flushed.
+   */
   get logEndOffset(): number {
     return this.#logEndOffset;
   }
 
-  /** The log end offset including in-flight writes, which `epochs` and `producers` also reflect. */
+  /**
+   * The offset that the next record will get. Unlike the log end offset, it accounts for writes in progress, as
+   * `epochs` and `producers` do.
+   */
   get nextOffset(): number {
     return this.#nextOffset;
   }
@@ -164,7 +171,7 @@ export class LogState {
     return this.#recoveryPoint;
   }
 
-  /** The first offset on this broker's disk. Above `logStartOffset` only in a tiered log. */
+  /** The first offset stored on this broker's disk. It can be higher than `logStartOffset` only in a tiered log. */
   get localStartOffset(): number {
     return this.#config.tiering === null
       ? this.#logStartOffset
@@ -195,7 +202,7 @@ export class LogState {
     this.producers.onHighWatermark(this.#highWatermark);
   }
 
-  /** Retention raises the log start offset; a truncation may lower it. */
+  /** Sets the log start offset. Retention raises this offset, and a truncation may lower it. */
   moveStartTo(offset: number): void {
     this.#logStartOffset = offset;
   }
@@ -221,7 +228,8 @@ export class LogState {
   /** Replaces all segments with an empty one at `offset`. Takes effect immediately; the files are renamed later. */
   async removeAllRecords(offset: number): Promise<void> {
     const removed = this.removeSegments([...this.#segments.values()]);
-    // A log always has a segment. The new segment's file is created after the old files are renamed.
+    // A log must always have at least one segment. The new segment's file is created after the old files have been
+    // renamed.
     this.#active = new Segment({ storage: this.storage, baseOffset: offset, createdMs: this.#options.clock.now() });
     this.#segments.set(offset, this.#active);
     this.tail.clear();
@@ -312,8 +320,9 @@ export class LogState {
   }
 
   /**
-   * Replaces `old` with `cleaned`, which is complete, flushed, and has the same base offset. Readers switch
-   * immediately. A crash at any step leaves either the old or the new segments (`completeSwap`).
+   * Replaces the `old` segments with `cleaned`, which must be complete and flushed, and must start at the same base
+   * offset. Readers switch to it immediately. After a crash at any step, the log has either the old segments or the new
+   * one (see `completeSwap`).
    */
   async replaceSegments(cleaned: Segment, old: readonly Segment[]): Promise<void> {
     await cleaned.changeSuffix('.swap');
@@ -339,7 +348,8 @@ export class LogState {
   }
 
   /**
-   * Forgets corruption at or above `offset` after a truncation, since those records will be refetched from the leader.
+   * After a truncation, clears any record of corruption at or above `offset`, because those offsets will be fetched
+   * from the leader again.
    */
   async forgetDamage(offset: number): Promise<void> {
     if (this.#damagedFrom === undefined) return;
@@ -403,7 +413,7 @@ export class LogState {
     await active.trim(sync);
   }
 
-  /** Whether a clean shutdown has anything to write. */
+  /** Whether anything must be written to disk before the log can be closed cleanly. */
   get needsCleanStop(): boolean {
     const isFlushed = this.#logEndOffset <= this.#recoveryPoint && this.metadataFile.isSynced;
     return (
@@ -502,7 +512,10 @@ export class LogState {
     await journaled.release();
   }
 
-  /** Runs a truncation while no flush is in progress. Otherwise the flush would report removed records as durable. */
+  /**
+   * Runs a truncation while no flush is in progress. A concurrent flush would wrongly report the removed records as
+   * durable.
+   */
   betweenFlushes(cut: () => Promise<void>): Promise<void> {
     return this.#flushes.run(cut);
   }
@@ -557,7 +570,7 @@ export class LogState {
     this.#closeController?.abort();
   }
 
-  /** A deleted log stays readable until it is closed. */
+  /** Whether the log can be read. A deleted log remains readable until it is closed. */
   get isReadable(): boolean {
     return this.#life === 'open' || this.#life === 'deleted';
   }

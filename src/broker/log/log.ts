@@ -156,8 +156,8 @@ export class Log {
   }
 
   /**
-   * The first offset whose records were lost to disk corruption and replaced by an empty batch. Undefined if there is
-   * none, or once the log is truncated below it.
+   * The first offset whose records were lost to disk corruption and replaced by an empty batch. Undefined if no records
+   * were lost, or if the log has since been truncated to below that offset.
    */
   get damagedFrom(): number | undefined {
     return this.#state.damagedFrom;
@@ -171,7 +171,7 @@ export class Log {
     return this.#state.hasLostRecords;
   }
 
-  /** Whether compaction may have removed offsets. */
+  /** Whether compaction may have left gaps in the log's offsets. */
   get mayHaveGaps(): boolean {
     return this.#state.mayHaveGaps;
   }
@@ -211,7 +211,9 @@ export class Log {
 
   // Appending
 
-  /** Calls `listener` after each write, before its appends are acknowledged. */
+  /**
+   * Registers a listener that is called after each write to the log, before the appends in that write are acknowledged.
+   */
   watchAppends(listener: (bytes: number, messages: number) => void): void {
     this.#appender.watch(listener);
   }
@@ -301,12 +303,12 @@ export class Log {
     return this.#reader.read(startOffset, options);
   }
 
-  /** Like `read`, but synchronous. `undefined` if the read needs file I/O or would be rejected. */
+  /** A synchronous version of `read`. Returns `undefined` if the read would need file I/O or would be rejected. */
   readNow(startOffset: number, options: ReadLimits): FetchData | undefined {
     return this.#reader.readNow(startOffset, options);
   }
 
-  /** The first record at or after `timestamp`; `null` if there is none. */
+  /** Finds the first record whose timestamp is at or after `timestamp`. Returns `null` if there is none. */
   offsetForTimestamp(timestamp: number | bigint): Promise<OffsetAtTimestamp | null> {
     return this.#reader.offsetForTimestamp(timestamp);
   }
@@ -417,7 +419,7 @@ export class Log {
     this.#options.onCorruption?.(from, to);
   }
 
-  /** Whether the log is open and still has this sealed segment. */
+  /** Whether the log is open and still contains the given sealed segment. */
   hasSealed({ segment, nextOffset }: SealedSegment): boolean {
     const { segments, life } = this.#state;
     const { baseOffset } = segment;
@@ -452,7 +454,7 @@ export class Log {
     return this.#state.flushTo(this.#state.logEndOffset);
   }
 
-  /** Whether `close` has something to write. */
+  /** Whether `close` would have to write anything to disk. */
   get needsCleanStop(): boolean {
     return this.#state.needsCleanStop;
   }
@@ -517,7 +519,10 @@ export class Log {
     if (failure !== undefined) throw failure.error;
   }
 
-  /** Copies the source log's `.damaged` files, so that its lost offsets are still known after a restart. */
+  /**
+   * Copies the `.damaged` files of `log` to this log, so that the offsets lost to corruption are still known after a
+   * restart.
+   */
   inheritDamage(log: Log): Promise<void> {
     return this.#state.inheritDamage(log.#state);
   }

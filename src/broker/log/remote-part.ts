@@ -13,7 +13,7 @@ export type SearchedSegment = Pick<Segment, 'largestTimestamp' | 'withIndexes' |
 
 /** A remote read that has not completed yet. The partition's watchers are notified when it does. */
 export interface PendingRead {
-  /** False once the read has completed, or if it could not start for lack of memory. */
+  /** False if the read has completed, or if there was not enough memory to start it. */
   readonly isRunning: boolean;
   /** Whether the read has started. */
   readonly hasBegun: boolean;
@@ -55,14 +55,14 @@ export interface LocalStart {
 export interface RemotePart {
   /** The highest offset in remote storage; −1 if there is none, or if it is not known yet. */
   readonly highestOffset: number;
-  /** The first offset at or after `from` that is not in remote storage. */
+  /** Returns the first offset at or after `from` that has not been copied to remote storage. */
   copiedUntil(from: number): number;
   /** The segments with records between the log start offset and the local log start offset, oldest first. */
   segments(): readonly SearchedSegment[];
-  /** Like `Log.read`. */
+  /** Reads from remote storage, with the same semantics as `Log.read`. */
   read(from: number, limits: ReadLimits): Promise<FetchData>;
   /** Returns the records if an earlier call has fetched them; otherwise starts fetching them. */
   poll(from: number, limits: ReadLimits): FetchData | PendingRead;
-  /** Finds the earliest point at which a follower of this leader can start. */
+  /** Finds the earliest offset at which a follower of this leader can start its local log. */
   startFor(leader: TieredLeader): Promise<LocalStart>;
 }

@@ -12,7 +12,10 @@ import { cutBatches } from './segments/batch-walk.ts';
  * records themselves.
  */
 const OVERHEAD_BYTES_PER_APPEND = 256;
-/** A read that spans more buffers than this is copied into one, which is faster than a vectored write. */
+/**
+ * If a read spans more buffers than this, they are merged into a single buffer, because copying is then faster than a
+ * vectored write.
+ */
 const MAX_BUFFERS = 16;
 /** The maximum size of the slab that small appends are copied into. Slabs start small and grow with the cache. */
 const MAX_SLAB_BYTES = 4096;
@@ -42,7 +45,7 @@ export class TailBudget {
     return this.#usedBytes;
   }
 
-  /** @internal Records that `cache` grew by `bytes`, or shrank if negative. */
+  /** @internal Records that the size of `cache` has changed by `bytes`, which is negative if the cache shrank. */
   book(cache: TailCache, bytes: number): void {
     this.#usedBytes += bytes;
     this.#caches.delete(cache);
@@ -84,7 +87,7 @@ export class TailCache {
     this.#budget = budget;
   }
 
-  /** The size including object overhead. */
+  /** The size of the cached batches, including the overhead of their JavaScript objects. */
   get sizeInBytes(): number {
     return this.#sizeInBytes;
   }
@@ -107,7 +110,8 @@ export class TailCache {
       this.clear();
       return;
     }
-    // Copy a small slice of a large request, which would otherwise pin the whole request buffer.
+    // If the records are a small slice of a large request, copy them. Otherwise they would keep the whole request
+    // buffer in memory.
     const isMostOfItsMemory = 2 * records.length >= records.buffer.byteLength;
     if (isMostOfItsMemory) buffers.retain(records);
     this.#pieces.push({ baseOffset, nextOffset, records: isMostOfItsMemory ? records : this.#copyOf(records) });
@@ -201,7 +205,7 @@ export class TailCache {
     return { records, sizeInBytes, nextOffset };
   }
 
-  /** The index of the first append that ends above `offset`. */
+  /** Returns the index of the first cached append that ends after `offset`. */
   #find(offset: number): number {
     let low = 0;
     let high = this.#pieces.length;

@@ -14,7 +14,9 @@ export class Throttle {
     this.#spentUntilMs = clock.monotonic();
   }
 
-  /** Accounts for `bytes`, and returns how many ms to wait before continuing. */
+  /**
+   * Counts `bytes` against the rate limit, and returns how many milliseconds the caller must wait before continuing.
+   */
   spend(bytes: number, maxBytesPerSecond: number): number {
     const nowMs = this.#clock.monotonic();
     const fromMs = Math.max(this.#spentUntilMs, nowMs - PERIOD_MS);

@@ -1,4 +1,6 @@
-/** A log's tiered storage operations. Its oldest records may exist only in remote storage (ADR 0058). */
+/**
+ * Implements the tiered storage operations of a log, whose oldest records may exist only in remote storage (ADR 0058).
+ */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Mutex } from '../../common/async/mutex.ts';
 import { decodeProducerSnapshot, encodeProducerSnapshot } from './appends/producer-snapshot.ts';
@@ -39,7 +41,10 @@ export class TieredLog {
     this.#alone = alone;
   }
 
-  /** Undefined if the topic is not tiered, or the broker has no remote storage. */
+  /**
+   * The part of the log that is in remote storage. Undefined if the topic is not tiered or the broker has no remote
+   * storage.
+   */
   get remote(): RemotePart | undefined {
     return this.#remote;
   }
@@ -153,7 +158,7 @@ export class TieredLog {
     });
   }
 
-  /** Seals the active segment if it has records below `offset`, so that they can be copied. */
+  /** Seals the active segment if it has records below `offset`, so that they can be copied to remote storage. */
   async sealBelow(offset: number): Promise<void> {
     const state = this.#state;
     const isActive = (): boolean => state.active.baseOffset < Math.min(offset, state.logEndOffset);

@@ -21,7 +21,7 @@ export interface TimeLookupInput {
   readonly maxRecordBytes: number;
 }
 
-/** The first record at or after `timestamp`. */
+/** Finds the first record in the batch whose timestamp is at or after `timestamp`. */
 export const timeLookup = decompression(
   'time-lookup',
   (input: TimeLookupInput, maxBytes = DEFAULT_MAX_DECOMPRESSED_BYTES): { readonly found: FoundRecord | undefined } => {

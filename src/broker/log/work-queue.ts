@@ -6,14 +6,14 @@ import { Ring } from '../../common/collections/ring.ts';
 
 interface Task {
   readonly kind: 'task';
-  /** Returns `undefined` if it completed synchronously. */
+  /** Runs the task. Returns a promise, or `undefined` if the task completed synchronously. */
   readonly run: () => Promise<void> | undefined;
 }
 
 interface Append<A> {
   readonly kind: 'append';
   readonly append: A;
-  /** `undefined` if no preparation is needed. */
+  /** The pending preparation of the append, or `undefined` if it needs none. */
   preparation: Promise<void> | undefined;
 }
 

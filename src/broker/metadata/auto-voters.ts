@@ -38,9 +38,12 @@ export class AutoVoters {
   readonly #options: AutoVotersOptions;
   readonly #tasks: BackgroundTasks;
   readonly #warnings: RepeatedWarnings;
-  /** The epoch and time at which this node became leader. Voter downtime is counted from then. */
+  /**
+   * The epoch in which this node became the leader, and the time at which it did. A voter's downtime is measured from
+   * that time.
+   */
   #term = { epoch: -1, sinceMs: 0 };
-  /** When each voter was last ready in this epoch, by directory ID. */
+  /** The last time in this epoch that each voter was considered ready (see `fetchTimeoutMs`), keyed by directory ID. */
   readonly #readyMs = new Map<string, number>();
   #isClosed = false;
 
@@ -95,7 +98,7 @@ export class AutoVoters {
     return [...voters.flatMap((each) => seatOf(each, true)), ...observers.flatMap((each) => seatOf(each, false))];
   }
 
-  /** Resolves with true when the change is committed. */
+  /** Applies a voter change, and resolves to true once it is committed. */
   async #make({ kind, seat, reason }: VoterChange<Seat>): Promise<boolean> {
     const { metadata, logger, fetchTimeoutMs } = this.#options;
     const { id, directoryId, endpoints, machine } = seat;

@@ -32,7 +32,7 @@ export interface BrokerLifecycleOptions {
   readonly heartbeatIntervalMs: number;
   /** `initial.broker.registration.timeout.ms`. */
   readonly registrationTimeoutMs: number;
-  /** Whether a log directory is closed to new replicas. */
+  /** Whether a log directory is cordoned, meaning that no new replicas may be placed in it. */
   readonly isCordoned: (logDir: string) => boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -166,7 +166,8 @@ export class BrokerLifecycle {
    */
   async shutDown(): Promise<void> {
     const { metadata } = this.#options;
-    // A broker that was unregistered while running has no leadership to hand over.
+    // A broker that was unregistered while running does not lead any partitions, so it can skip the controlled
+    // shutdown.
     const isRegistered = this.#epoch >= 0 && metadata.image().brokers.get(metadata.nodeId)?.epoch === this.#epoch;
     try {
       if (isRegistered && !this.#isOver) await this.#controlledShutdown();

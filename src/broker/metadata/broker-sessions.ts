@@ -11,7 +11,7 @@ import type { MetadataImage } from './image/image.ts';
 
 /** The connection on which a broker sends heartbeats. */
 export interface BrokerConnection {
-  /** An object that identifies the connection. All requests on the same connection share it. */
+  /** An object that identifies the connection. The same object is used for all requests on that connection. */
   readonly session: object;
   /** Calls `callback` once when the connection closes. Returns an unsubscribe function. */
   onDisconnect(callback: () => void): () => void;
@@ -22,7 +22,7 @@ export interface BrokerSessionsOptions {
   readonly timeoutMs: number;
   /** Called when a broker's connection closes, unless the broker has since sent a heartbeat on a newer connection. */
   readonly onDisconnect: (brokerId: number) => void;
-  /** The broker in this process. It needs no periodic heartbeats. */
+  /** The ID of the broker that runs in this process. That broker does not need to send periodic heartbeats. */
   readonly localBrokerId: number;
 }
 
@@ -34,7 +34,10 @@ interface Session {
   /** The brokers that the last heartbeat reported as unreachable. */
   unreachableBrokers?: readonly number[];
   registrationOffset?: number;
-  /** Set during a controlled shutdown: the offset of the records that moved leadership off the broker. */
+  /**
+   * During a controlled shutdown, the offset of the metadata records that transferred the broker's partitions to other
+   * leaders.
+   */
   shutdownOffset?: number;
   /** The connection on which the broker sends heartbeats, or undefined once it has closed. */
   connection?: { readonly session: object; readonly forget: () => void } | undefined;

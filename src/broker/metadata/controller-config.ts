@@ -10,7 +10,7 @@ export interface TokenConfig {
   readonly expiryCheckIntervalMs: number;
 }
 
-/** A topic that gains replicas as brokers join. */
+/** A topic whose replication factor is increased as brokers join the cluster. */
 export interface GrowingTopic {
   readonly name: string;
   readonly replicationFactor: number;
@@ -30,14 +30,14 @@ export interface ControllerConfig {
   readonly numPartitions: number;
   /** `default.replication.factor`. Null if unset, in which case it depends on the number of brokers. */
   readonly defaultReplicationFactor: number | null;
-  /** The static `min.insync.replicas`. */
+  /** The value of `min.insync.replicas` in the node's static configuration. */
   readonly minInsyncReplicas: number;
   /**
    * A safer `min.insync.replicas` for new topics. It is stored in a new topic's configs if the topic's replication
    * factor is higher than this value and its minimum ISR would otherwise be lower. If undefined, nothing is stored.
    */
   readonly safeMinInsyncReplicas?: number | undefined;
-  /** The static `unclean.leader.election.enable`. */
+  /** The value of `unclean.leader.election.enable` in the node's static configuration. */
   readonly uncleanLeaderElectionEnable: boolean;
   /** The interval between automatic preferred leader elections; null disables them. */
   readonly leaderImbalanceCheckIntervalMs: number | null;
@@ -58,7 +58,10 @@ export interface ControllerConfig {
   ): void;
   /** The configs to store for a new topic, given the requested ones. Defaults to `wanted`. */
   newTopicConfigs?(name: string, wanted: ReadonlyMap<string, string>): ReadonlyMap<string, string>;
-  /** The value to store when a change removes `key` from a topic. Defaults to null, which stores nothing. */
+  /**
+   * Returns the value to store when a config change removes `key` from a topic. By default this is null, which means
+   * that nothing is stored.
+   */
   storedTopicDefault?(
     name: string,
     key: string,

@@ -6,9 +6,9 @@ import type { LogEnd } from './log-ends.ts';
 
 export interface CreatableTopic {
   readonly name: string;
-  /** −1 to use the default. Must be −1 if `assignments` are given. */
+  /** The replication factor, or −1 to use the default. Must be −1 if `assignments` is given. */
   readonly numPartitions: number;
-  /** −1 to use the default. Must be −1 if `assignments` are given. */
+  /** The replication factor, or −1 to use the default. Must be −1 if `assignments` is given. */
   readonly replicationFactor: number;
   readonly assignments: readonly { readonly partitionIndex: number; readonly brokerIds: readonly number[] }[];
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
@@ -16,7 +16,7 @@ export interface CreatableTopic {
 
 export interface CreatedTopic {
   readonly name: string;
-  /** The zero UUID on error and for validate-only requests. */
+  /** The ID of the new topic. This is the zero UUID if creation failed or the request was validate-only. */
   readonly topicId: string;
   readonly error: KafkaError | null;
   readonly numPartitions: number;

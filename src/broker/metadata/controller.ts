@@ -14,7 +14,10 @@ import type { MetadataImage } from './image/image.ts';
 export interface Controller {
   /** Runs `decide` on the latest state, including uncommitted changes, and writes the resulting records. */
   write<T>(decide: (state: MetadataImage, ports: DecisionPorts) => Decision<T>): Promise<T>;
-  /** Rejects with INVALID_UPDATE_VERSION and changes nothing if any update is invalid. */
+  /**
+   * Updates feature levels. If any update is invalid, nothing is changed and the promise rejects with
+   * INVALID_UPDATE_VERSION.
+   */
   updateFeatures(updates: FeatureUpdates): Promise<null>;
   unregisterBroker(brokerId: number): Promise<null>;
   registerBroker(request: BrokerRegistrationRequest): Promise<{ readonly brokerEpoch: number }>;

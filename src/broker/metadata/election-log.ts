@@ -20,7 +20,7 @@ export class ElectionLog {
   readonly #clock: Clock;
   readonly #logger: Logger;
   readonly #activeSinceMs: number;
-  /** When each partition lost its leader, if that happened in this term. */
+  /** The time at which each partition lost its leader, if that happened while this controller was active. */
   readonly #leaderlessSinceMs = new Map<string, number>();
 
   constructor(clock: Clock, logger: Logger) {
@@ -29,7 +29,7 @@ export class ElectionLog {
     this.#activeSinceMs = clock.monotonic();
   }
 
-  /** @param delta the changes of one committed decision */
+  /** @param delta the metadata changes made by one committed controller operation */
   committed({ from, topics }: MetadataDelta): void {
     const changes: Changed[] = [];
     for (const { before: old, after: topic, partitions } of topics.values()) {
@@ -80,7 +80,9 @@ export class ElectionLog {
     );
   }
 
-  /** Marks a partition as having a leader again, and returns how long this controller saw it without one. */
+  /**
+   * Marks a partition as having a leader again, and returns how long it was leaderless, as observed by this controller.
+   */
   #endOutage(name: string): string {
     const sinceMs = this.#leaderlessSinceMs.get(name);
     this.#leaderlessSinceMs.delete(name);

@@ -51,14 +51,17 @@ export const MetadataVersion = {
 } as const;
 
 /**
- * Levels with new records, fields or values: 3.4-IV0, 3.5-IV2, 3.6-IV1, 3.6-IV2, 3.7-IV0, 3.7-IV2, 4.0-IV1, 4.3-IV0,
- * 4.4-IV1, 4.4-IV2.
+ * The metadata.version levels that introduced new record types, fields or values: 3.4-IV0, 3.5-IV2, 3.6-IV1, 3.6-IV2,
+ * 3.7-IV0, 3.7-IV2, 4.0-IV1, 4.3-IV0, 4.4-IV1 and 4.4-IV2.
  */
 const METADATA_CHANGES: readonly number[] = [8, 11, 13, 14, 15, 17, 23, 30, 32, 33];
 
 const DIRECTORY_THEN_ELR = [MetadataVersion.DIRECTORY_ASSIGNMENT, MetadataVersion.ELR];
 
-/** For record types with several versions: the metadata.version that introduced record versions 1, 2 … */
+/**
+ * For each record type that has several versions, lists the metadata.version levels that introduced version 1, version
+ * 2, and so on.
+ */
 const versionsFrom: Partial<Record<RecordType, readonly number[]>> = {
   PartitionRecord: DIRECTORY_THEN_ELR,
   PartitionChangeRecord: DIRECTORY_THEN_ELR,

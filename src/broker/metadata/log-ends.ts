@@ -66,7 +66,10 @@ export function encodeLogEnds(ends: readonly LogEnd[]): UnknownTaggedField {
   return { tag: TAG, data: Buffer.concat(entries) };
 }
 
-/** Undefined if the field is absent, as in a heartbeat from Apache Kafka. */
+/**
+ * Decodes the log end offsets from a heartbeat's tagged fields. Returns undefined if the field is absent, as it is in a
+ * heartbeat from an Apache Kafka broker.
+ */
 export function decodeLogEnds(fields: readonly UnknownTaggedField[] = []): LogEnd[] | undefined {
   let data = fields.find(({ tag }) => tag === TAG)?.data;
   if (data === undefined) return undefined;

@@ -46,7 +46,7 @@ export class MetadataLoader {
   #epoch = 0;
   #controllerId = -1;
   readonly #listeners: ImageListener[] = [];
-  /** Keyed by `<topic ID>:<partition>`. */
+  /** The leader epoch of each partition's last unclean election, keyed by `<topic ID>:<partition>`. */
   readonly #uncleanEpochs = new Map<string, number>();
   readonly #joining: { readonly listener: ImageListener; readonly resolve: () => void }[] = [];
   #waiters: Waiter[] = [];
@@ -77,7 +77,7 @@ export class MetadataLoader {
     return this.#base;
   }
 
-  /** Whether a transaction is open. The next leader must abort it. */
+  /** Whether a metadata transaction is open. If so, the next quorum leader must abort it. */
   get isInTransaction(): boolean {
     return this.#transaction !== undefined;
   }

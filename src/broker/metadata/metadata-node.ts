@@ -41,7 +41,9 @@ export interface MetadataNodeOptions {
   readonly metadataLogDir: string;
   readonly clusterId?: string;
   readonly firstStart?: DataDirectoriesOptions['firstStart'];
-  /** The endpoints at which other nodes reach this controller. Defaults to those in the voter set. */
+  /**
+   * The endpoints at which other nodes can reach this controller. Defaults to the endpoints recorded in the voter set.
+   */
   readonly controllerEndpoints?: readonly Endpoint[];
   readonly config: ControllerConfig;
   readonly fs: FileSystem;
@@ -64,7 +66,10 @@ export interface MetadataNodeOptions {
     /** Whether this node requests to become a voter (`controller.quorum.auto.join.enable`). */
     readonly joinsQuorum: boolean;
   };
-  /** Whether the broker process at these endpoints has definitely exited. Defaults to always false. */
+  /**
+   * Checks whether the broker process at these endpoints has definitely exited. The default implementation always
+   * returns false.
+   */
   readonly hasEnded?: (broker: readonly Endpoint[]) => Promise<boolean>;
   /** Opens the log in `__cluster_metadata-0`. Defaults to the implementation in `src/broker/log`. */
   readonly openLog?: (options: RaftLogOptions) => Promise<RaftLog>;
@@ -228,7 +233,7 @@ export class MetadataNode {
     return node;
   }
 
-  /** Logs why there is no leader if the wait exceeds the normal election time. */
+  /** If there is still no quorum leader after the time that an election normally takes, logs the reason. */
   #explainWait({ clock, logger, quorum }: MetadataNodeOptions): void {
     const warningTimer = clock.after(TIMEOUT_MS, () => {
       const reason = this.quorum.leaderId >= 0 ? undefined : whyNoLeader(this.quorum, quorum?.bootstrap ?? []);
@@ -238,7 +243,10 @@ export class MetadataNode {
     this.#listener.loaded.then(cancel, cancel);
   }
 
-  /** Resolves when this node has an image of everything committed before it started, which requires a quorum leader. */
+  /**
+   * Resolves once this node's metadata image includes everything that was committed before the node started. This
+   * cannot happen until the quorum has a leader.
+   */
   async ready(): Promise<void> {
     await this.#listener.loaded;
     checkFeatures(this.image(), METADATA_DIRECTORY);
@@ -281,8 +289,8 @@ export class MetadataNode {
   }
 
   /**
-   * Calls `listener` first with the whole image as a delta from an empty one, then with every change. Listeners are
-   * called and awaited in the order in which they were added.
+   * Registers a metadata listener. Its first call receives the current image, with a delta computed from an empty
+   * image; it is then called for every change. Listeners are called and awaited in the order in which they were added.
    */
   addListener(listener: ImageListener): Promise<void> {
     return this.#loader.addListener(listener);
@@ -305,7 +313,7 @@ export class MetadataNode {
     return this.applied(({ offset }) => offset >= endOffset - 1);
   }
 
-  /** Hands over leadership if there is another voter, then flushes and closes the metadata log. */
+  /** Hands quorum leadership to another voter, if there is one, and then flushes and closes the metadata log. */
   async close(): Promise<void> {
     this.#listener.close();
     this.controller.close();

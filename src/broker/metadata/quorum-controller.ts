@@ -77,7 +77,7 @@ export class QuorumController implements Controller {
   readonly #ports: DecisionPorts;
   readonly #tasks: BackgroundTasks;
   readonly #incarnationId: string;
-  /** Whether no records were appended since the NoOpRecord task last ran. */
+  /** Whether the log has been idle, with no records appended, since the task that writes a NoOpRecord last ran. */
   #isIdle = true;
   /** True from `activate` until leadership is lost. */
   #isActive = false;
@@ -284,8 +284,8 @@ export class QuorumController implements Controller {
       const hasSession = this.#sessions.isValid(brokerId) && (this.#sessions.isConnected(brokerId) || !hasPassed);
       const isNewIncarnation = existing?.incarnationId !== incarnationId;
       if (existing !== undefined && isNewIncarnation && !existing.fenced) {
-        // If the broker has no session here, its previous process is known to have exited, so fence the old
-        // registration now. Kafka would wait for the session to expire.
+        // If this controller has no session for the broker, the broker's previous process is known to have exited, so
+        // fence the old registration now. Kafka would wait for the session to expire.
         checkRegistration(state, request, hasSession);
         this.#append(fenceBroker(state, config, brokerId), NON_ATOMIC);
         state = this.#state;
@@ -356,7 +356,8 @@ export class QuorumController implements Controller {
   }
 
   /**
-   * Replaces the state with the published image if both are at the same offset, so that only one copy stays in memory.
+   * Replaces the controller's state with the published image if both are at the same offset, so that only one copy of
+   * the metadata stays in memory.
    */
   published(image: MetadataImage): void {
     if (this.#state.offset === image.offset) this.#state = image;
@@ -370,7 +371,8 @@ export class QuorumController implements Controller {
       throw new KafkaError('POLICY_VIOLATION', 'Unable to perform excessively large batch operation.');
     }
     this.#append(records, writing);
-    // Wait even if there are no records, since the response may depend on uncommitted state.
+    // Wait for the commit even if this operation wrote no records, because the response may depend on changes that are
+    // not committed yet.
     await this.#raft.committed();
     return response;
   }
@@ -417,7 +419,8 @@ export class QuorumController implements Controller {
     const writer = new RecordWriter(image);
     const records: MetadataRecord[] = [...features];
     if (isElrEnabled(image)) {
-      // With eligible leader replicas, the cluster-level `min.insync.replicas` must be in the metadata.
+      // While eligible leader replicas are enabled, the cluster-level `min.insync.replicas` must be stored in the
+      // metadata.
       records.push(
         writer.write('ConfigRecord', {
           resourceType: ConfigResourceType.BROKER,

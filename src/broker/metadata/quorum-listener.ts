@@ -157,7 +157,7 @@ class ImageAt {
   #isPassed = false;
   #image: MetadataImage | undefined;
 
-  /** @param offset −1 to capture nothing */
+  /** @param offset the offset at which to capture the image, or −1 to capture nothing */
   constructor(offset: number) {
     this.#offset = offset;
   }
@@ -172,7 +172,10 @@ class ImageAt {
     return image;
   }
 
-  /** Call before replaying the records up to `lastOffset`. `current` returns the image before those records. */
+  /**
+   * Call this before replaying the records up to `lastOffset`. `current` must return the image as it is before those
+   * records are replayed.
+   */
   pass(lastOffset: number, current: () => MetadataImage): void {
     if (this.#offset < 0 || this.#isPassed || lastOffset <= this.#offset) return;
     this.#isPassed = true;

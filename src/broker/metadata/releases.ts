@@ -2,7 +2,7 @@
 import { KafkaError } from '../../../protocol/errors.ts';
 import { KRAFT_VERSION, METADATA_VERSION, supportedFeatures } from './features.ts';
 
-/** Names of metadata.version. The first one is level 7. */
+/** The names of the metadata.version levels, in order, starting at level 7. */
 const VERSIONS = [
   ...['3.3-IV3', '3.4-IV0', '3.5-IV0', '3.5-IV1', '3.5-IV2', '3.6-IV0', '3.6-IV1', '3.6-IV2'],
   ...['3.7-IV0', '3.7-IV1', '3.7-IV2', '3.7-IV3', '3.7-IV4', '3.8-IV0', '3.9-IV0'],
@@ -32,7 +32,10 @@ export function metadataVersionName(level: number): string {
   return VERSIONS[level - FIRST_LEVEL] ?? String(level);
 }
 
-/** The level of a version such as "4.0-IV3", or the latest level of a release such as "4.0"; undefined if unknown. */
+/**
+ * Returns the metadata.version level for a version name such as "4.0-IV3", or the latest level of a release such as
+ * "4.0". Returns undefined if the name is unknown.
+ */
 export function metadataVersionLevel(release: string): number | undefined {
   const exact = VERSIONS.indexOf(release);
   const index = exact >= 0 ? exact : VERSIONS.findLastIndex((name) => name.startsWith(`${release}-`));

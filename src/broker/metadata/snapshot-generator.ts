@@ -21,7 +21,7 @@ import { imageRecords } from './image/image-records.ts';
 export interface SnapshotConfig {
   /** `metadata.log.max.record.bytes.between.snapshots` */
   readonly maxBytes: number;
-  /** `metadata.log.max.snapshot.interval.ms`; 0 means never. */
+  /** `metadata.log.max.snapshot.interval.ms`. A value of 0 disables time-based snapshots. */
   readonly maxIntervalMs: number;
   /** `metadata.max.retention.bytes` for the log and its snapshots; −1 means no limit. */
   readonly retentionBytes: number;
@@ -76,7 +76,7 @@ export class SnapshotGenerator {
     this.#timestamp = timestamp;
   }
 
-  /** Receives an image that includes all replayed batches, and writes it if a snapshot is due. */
+  /** Receives an image that includes all replayed batches, and writes a snapshot of it if one is due. */
   published(image: MetadataImage): void {
     if (this.#isClosed || this.#bytes === 0) return;
     this.#image = image;

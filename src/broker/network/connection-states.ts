@@ -7,7 +7,7 @@ export type ConnectionState =
   | 'draining'
   /** The client has closed its side. Its requests are completed, then the connection closes. */
   | 'half-closed'
-  /** No new requests start. The final responses are being sent. */
+  /** No new requests are started, and the remaining responses are being sent. */
   | 'closing'
   | 'closed';
 
@@ -20,13 +20,16 @@ export const connectionTransitions: Readonly<Record<ConnectionState, readonly Co
 };
 
 export type ReadingState =
-  /** All received requests have started, and the socket is being read. */
+  /** All received requests have been dispatched, and the connection is reading from its socket. */
   | 'reading'
-  /** No request may start until an in-flight one completes, the client reads its responses, or throttling ends. */
+  /**
+   * No new request can be dispatched until an in-flight request completes, the client reads its pending responses, or
+   * throttling ends.
+   */
   | 'blocked'
   /** Requests are waiting for the connection's next time slice on the event loop. */
   | 'yielding'
-  /** All received requests have started, but request memory is exhausted. */
+  /** All received requests have been dispatched, but reading is paused because request memory is exhausted. */
   | 'out-of-memory'
   /** The connection is closing. Incoming data is discarded. */
   | 'stopped';

@@ -2,7 +2,7 @@ import type { FrameResponse, ResponseTurn } from '../../common/net/connection.ts
 
 /** The operations that an in-flight request can call on its connection. */
 export interface InFlightRequests {
-  /** Throttles the connection for `ms` milliseconds on behalf of `request`. */
+  /** Whether the connection can send file regions with zero-copy transfer. */
   readonly acceptsFileRegions: boolean;
   /**
    * Whether it is this request's turn to respond: all earlier requests have completed, and the client has read enough
@@ -11,11 +11,11 @@ export interface InFlightRequests {
   hasTurn(request: InFlightRequest): boolean;
   /** Called when a request starts waiting for its turn to respond. `InFlightRequest.notifyTurn` ends the wait. */
   awaited(): void;
-  /** Throttles the connection for `ms` milliseconds on behalf of `request`. */
+  /** Whether the connection can send file regions with zero-copy transfer. */
   pause(request: InFlightRequest, ms: number): void;
-  /** The handler produced a response. */
+  /** Called when the handler has produced a response. */
   responded(request: InFlightRequest, response: FrameResponse): void;
-  /** The request failed. The connection will be closed. */
+  /** Called when the request has failed. The connection will then be closed. */
   failed(request: InFlightRequest, error: unknown): void;
 }
 

@@ -3,7 +3,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 
 /** A connection that is not being read because request memory is exhausted. */
 export interface MemoryWaiter {
-  /** See `poolClient`. */
+  /** Identifies the client that the memory is charged to (see `poolClient`). */
   readonly client: string;
   /**
    * The number of bytes still needed to complete the connection's partially received request, or 0 if there is no such
@@ -11,8 +11,8 @@ export interface MemoryWaiter {
    */
   readonly missingBytes: number;
   /**
-   * Tells the connection to resume reading. If `overdraftBytes` is positive, the memory exceeds the limit, and the
-   * connection may use it only to finish receiving its partial request.
+   * Tells the connection to resume reading. A positive `overdraftBytes` is memory granted beyond the limit, which the
+   * connection may use only to finish receiving its partial request.
    */
   memoryGranted(overdraftBytes: number): void;
 }

@@ -13,7 +13,10 @@ import { type MemoryWaiter, READ_BYTES, type RequestMemory } from './request-mem
 
 /** How long a client may take to authenticate: twice the connection setup timeout of Kafka clients. */
 const AUTHENTICATION_TIMEOUT_MS = 60_000;
-/** While memory is exhausted, a connection with a partial request is closed after this long without data. */
+/**
+ * While request memory is exhausted, a connection with a partially received request is closed if it sends no data for
+ * this long.
+ */
 const STALL_MS = 5_000;
 /**
  * The time limit for receiving a request that was allowed to exceed the memory limit. It matches the default
@@ -46,7 +49,7 @@ export class RequestReader implements Receiver, MemoryWaiter {
   /** The memory pool used after authentication. */
   readonly #admittedMemory: RequestMemory;
   #client: string;
-  /** Bytes of received requests that have not completed. */
+  /** The total size of the requests that have been received but not yet completed. */
   #heldBytes = 0;
   /** Memory beyond the limit that was granted for the incomplete request. */
   #overdraftBytes = 0;
@@ -138,7 +141,10 @@ export class RequestReader implements Receiver, MemoryWaiter {
     return this.#splitter.next();
   }
 
-  /** Returns the overdraft granted for the request that `next` returned. Release it together with that request. */
+  /**
+   * Returns the overdraft (memory beyond the limit) that was granted for the request that `next` last returned. The
+   * caller must release it together with that request.
+   */
   takeOverdraft(): number {
     const bytes = this.#overdraftBytes;
     this.#overdraftBytes = 0;
@@ -192,7 +198,8 @@ export class RequestReader implements Receiver, MemoryWaiter {
     assertReadingTransition(previous, state);
     this.#state = state;
     if (previous === 'out-of-memory') this.#memory.forget(this);
-    // Keep reading after a stop: closing a socket with unread data resets it, which could lose the final responses.
+    // Keep reading even in the `stopped` state. Closing a socket that has unread data resets the connection, so the
+    // client could miss the final responses.
     if (state === 'reading' || state === 'stopped') this.socket.resume();
     else if (previous === 'reading') this.socket.pause();
   }

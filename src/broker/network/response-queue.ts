@@ -21,7 +21,7 @@ export class ResponseQueue {
   readonly #requests = new Ring<InFlightRequest>();
   /** Responses that are ready to send. */
   #ready: (readonly MessagePart[])[] = [];
-  /** Requests with a ready response and an `onSent` callback. */
+  /** The requests whose responses are ready to send and that have an `onSent` callback. */
   #watched: InFlightRequest[] = [];
   #readyBytes = 0;
   #waitingBytes = 0;
@@ -56,7 +56,7 @@ export class ResponseQueue {
     return this.#error;
   }
 
-  /** Adds the next request. Call `settle` or `fail` later. */
+  /** Adds a request to the end of the queue. The caller must later call `settle` or `fail` for it. */
   add(request: InFlightRequest): void {
     this.#requests.push(request);
   }

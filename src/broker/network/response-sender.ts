@@ -31,8 +31,8 @@ export class ResponseSender implements InFlightRequests, WriterListener {
   readonly #limits: ConnectionPorts['limits'];
   readonly #listener: ResponseSenderListener;
   /**
-   * The limit on unsent bytes. It must be at least the socket's high-water mark, or the socket would never emit
-   * `drain`.
+   * The maximum number of unsent bytes. It must not be lower than the socket's high-water mark; otherwise the socket
+   * would never emit `drain`.
    */
   readonly #highWaterBytes: number;
   #requestCount = 0;
@@ -112,7 +112,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     this.#queue.abandon();
   }
 
-  /** Ends the socket after sending its pending data and `last`, then calls `onEnded`. */
+  /** Sends any pending data followed by the parts in `last`, ends the socket, and then calls `onEnded`. */
   end(last: readonly MessagePart[], onEnded: () => void): void {
     if (last.length > 0) this.#writer.write(last);
     this.#writer.end(onEnded);
@@ -146,7 +146,7 @@ export class ResponseSender implements InFlightRequests, WriterListener {
     if (this.#state === 'closed') return;
     this.#queue.settle(request, response);
     if (this.#state === 'corked') return;
-    // No other response can be batched with this one, so send it now rather than in the next turn.
+    // No other response can be batched with this one, so send it now instead of waiting for the next event loop turn.
     if (this.#requestCount === 0) this.flush();
     this.#listener.responded();
   }
@@ -197,7 +197,7 @@ class QuotaPause {
     return this.#timers !== null && (this.#unsent > 0 || this.#timers.size > 0);
   }
 
-  /** Pauses from now until `ms` after the request's response has been sent. */
+  /** Pauses the connection from now until `ms` milliseconds after the request's response has been sent. */
   begin(request: InFlightRequest, ms: number): void {
     if (request.outcome !== null) {
       this.#start(ms);
@@ -220,7 +220,7 @@ class QuotaPause {
     timers.add(timer);
   }
 
-  /** Cancels all pauses without calling `onEnd`, and ignores later ones. */
+  /** Cancels all pauses without calling `onEnd`. Any later request to pause is ignored. */
   cancel(): void {
     for (const timer of this.#timers ?? []) timer.cancel();
     this.#timers = null;

@@ -30,7 +30,10 @@ const NEXT_BYTES = 64 * 1024;
 export interface WriterListener {
   /** Called when all data has been passed to the socket, but never synchronously from `write`. */
   drained(): void;
-  /** A file read failed. Part of the response has already been sent, so the connection must be closed. */
+  /**
+   * Called when reading from a file fails. Part of the response has already been sent, so the connection must be
+   * closed.
+   */
   broke(error: unknown): void;
 }
 
@@ -49,7 +52,7 @@ export class ResponseWriter {
   /** The queued parts, starting with the first one that has not been fully sent. */
   readonly #waiting = new Ring<Waiting>();
   #waitingBytes = 0;
-  /** Bytes already sent from the first region. */
+  /** The number of bytes of the first queued part that have already been sent. */
   #sentBytes = 0;
   /** Whether `#send` is running or scheduled. Concurrent runs would send a chunk twice. */
   #isSending = false;
@@ -104,7 +107,9 @@ export class ResponseWriter {
     this.#scheduler.wait('files', this.#send);
   }
 
-  /** Sends data until it must wait for the client, the disk or the next turn. */
+  /**
+   * Sends data until the socket is full, a disk read is needed, or the byte limit for this event loop turn is reached.
+   */
   readonly #send = (): void => {
     // Stop if the socket has been destroyed. Node would never send the data, and a close event is about to follow.
     if (this.#isClosed || this.#socket.destroyed) return;
@@ -138,7 +143,10 @@ export class ResponseWriter {
     else this.#socket.end(this.#whenEnded);
   };
 
-  /** Writes the small in-memory parts up to the next region or large part, and returns that region or part. */
+  /**
+   * Writes the small in-memory parts at the front of the queue. Stops at the first file region or large buffer, and
+   * returns it.
+   */
   #nextRegion(): MessagePart | undefined {
     for (let first = this.#waiting.at(0); first !== undefined; first = this.#waiting.at(0)) {
       const { part, whenSent } = first;

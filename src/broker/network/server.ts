@@ -25,13 +25,16 @@ export interface SocketServerOptions {
   readonly listeners: readonly ListenerConfig[];
   readonly handler: FrameHandler;
   readonly limits: NetLimits;
-  /** Default: no per-IP connection rate limit. */
+  /**
+   * Returns how long to throttle a new connection from an IP address. By default, there is no per-IP connection rate
+   * limit.
+   */
   readonly addressThrottleMs?: ConnectionQuotasOptions['addressThrottleMs'];
   /** The file descriptor limit (`ulimit -n`). Default: no limit. */
   readonly maxDescriptors?: number;
   /** Buffer pool for large frames. Request handlers may release the buffers. */
   readonly buffers?: BufferPool;
-  /** Default: a dedicated scheduler for this server's connections. */
+  /** The scheduler that shares event loop time among connections. By default, the server creates its own. */
   readonly scheduler?: Scheduler;
   readonly clock: Clock;
   readonly network: Network;
@@ -67,7 +70,7 @@ export interface ListenerConnections {
   /** Connections accepted since startup. */
   accepted: number;
   refused: number;
-  /** Failed TLS handshakes. Their connections count as accepted. */
+  /** The number of failed TLS handshakes. These connections are also counted in `accepted`. */
   failedHandshakes: number;
 }
 
@@ -75,7 +78,7 @@ export interface ListenerConnections {
 export class SocketServer {
   readonly #options: SocketServerOptions;
   readonly #ports: ConnectionPorts;
-  /** Open ports by listener. */
+  /** The ports that are open for each listener, keyed by listener name. */
   readonly #listening = new Map<string, readonly ListeningPort[]>();
   readonly #fronts = new Map<string, TlsFront>();
   readonly #connections = new Set<SocketConnection>();
@@ -87,7 +90,7 @@ export class SocketServer {
   #idleTimer: Timer | null = null;
   /** Listeners that are stopping or have stopped. */
   readonly #stopped = new Map<string, Promise<void>>();
-  /** Callbacks of stopping listeners that are waiting for their connections to drain. */
+  /** For each listener that is shutting down, the callback to invoke when its last connection closes. */
   readonly #onLastClosed = new Map<string, () => void>();
 
   constructor(options: SocketServerOptions) {
@@ -140,7 +143,7 @@ export class SocketServer {
   get connections(): Readonly<ListenerConnections>[] {
     return [...this.#byListener.values()];
   }
-  /** Bytes of received requests that have not completed. */
+  /** The total size of the requests that have been received but not yet completed. */
   get queuedRequestBytes(): number {
     const { memory, nodeMemory, unauthenticatedMemory } = this.#ports;
     return memory.heldBytes + nodeMemory.heldBytes + unauthenticatedMemory.heldBytes;
@@ -403,7 +406,7 @@ const LISTEN_ADVICE: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use; stop the process using it, or choose another in `listeners`',
   EADDRNOTAVAIL: 'the host is not an address of this machine; correct it in `listeners`',
   ENOTFOUND: 'the host cannot be resolved; correct it in `listeners`',
-  // Occurs in containers without a name server.
+  // This error occurs in containers that have no DNS server.
   EAI_AGAIN: 'the host cannot be resolved, or no name server responds; correct it in `listeners`',
   EACCES: 'the port requires elevated privileges; choose one above 1023 in `listeners`',
 };

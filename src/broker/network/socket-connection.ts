@@ -17,7 +17,10 @@ import { ResponseSender, type ResponseSenderListener } from './response-sender.t
 
 /** How long a closing connection may take to send its final responses. */
 const CLOSE_MS = 5_000;
-/** How long to wait for the client to close its side once everything is sent. Incoming data is discarded. */
+/**
+ * How long to wait for the client to close its side of the connection after all responses have been sent. Any data
+ * received during that time is discarded.
+ */
 const LINGER_MS = 1_000;
 
 /** A client connection: passes requests from `RequestReader` to the handler, and manages closing. */
@@ -79,7 +82,10 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   get lastActiveMs(): number {
     return this.#lastActiveMs;
   }
-  /** When the connection became idle, in monotonic time; undefined while a request is in flight or once closed. */
+  /**
+   * The monotonic time at which the connection became idle. Undefined if a request is in flight or the connection is
+   * closed.
+   */
   get idleSinceMs(): number | undefined {
     return this.#sender.isIdle && !this.#isOver ? this.#lastActiveMs : undefined;
   }
@@ -154,7 +160,7 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
     const endMs = this.#lastActiveMs + TURN_MS;
     for (let isFirst = true; ; isFirst = false) {
       if (!this.#sender.mayStart()) return 'blocked';
-      // Check for buffered data first. Usually there is none, which saves the cost of reading the clock.
+      // Check for buffered data first. There is usually none, in which case the cost of reading the clock is avoided.
       const hasMore = !isFirst && this.#reader.hasMore;
       if (hasMore && this.#ports.clock.monotonic() >= endMs) return 'yielding';
       let frame: Buffer | null;
@@ -207,8 +213,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   }
 
   /**
-   * Schedules a turn for the end of the current or next event loop iteration, so that all responses completed by then
-   * go out in one write.
+   * Schedules a call to `turn` for the end of the current or next event loop iteration, so that all responses completed
+   * by then go out in one write.
    */
   scheduleTurn(): void {
     if (this.#isTurnScheduled || this.#isOver) return;
@@ -229,7 +235,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
   responded(): void {
     if (this.#sender.isIdle) {
       this.#lastActiveMs = this.#ports.clock.monotonic();
-      // In the reading state, all complete requests have already started, so there is nothing else to do.
+      // In the `reading` state, every fully received request has already been dispatched, so there is nothing else to
+      // do.
       if (this.#reader.state === 'reading' && this.#state === 'open' && this.#sender.failure === null) return;
     }
     this.scheduleTurn();

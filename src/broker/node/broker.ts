@@ -32,7 +32,7 @@ import { RunningParts } from './running-parts.ts';
 export type { BrokerOptions };
 
 export class Broker {
-  /** Milliseconds from `start` until the broker serves requests. */
+  /** The time that the broker took to become ready to serve requests, in milliseconds since `start` was called. */
   readonly readyMs: number;
   readonly boundListeners: readonly BoundListener[];
   /** The advertised endpoints; the first is the default for clients. */
@@ -70,7 +70,10 @@ export class Broker {
     this.#opened = opened;
   }
 
-  /** Rejects with a helpful message if a directory belongs to another cluster, a port is in use, and so on. */
+  /**
+   * Starts a broker. If startup fails, for example because a directory belongs to another cluster or a port is in use,
+   * the promise rejects with an error that explains the problem.
+   */
   static start(options: BrokerOptions): Promise<Broker> {
     return RunningParts.start(options.logger, async (running) => new Broker(await openBroker(options, running)));
   }
@@ -113,7 +116,10 @@ export class Broker {
     return this.#opened.parts.metadata.appliedImage().offset;
   }
 
-  /** Sends a heartbeat to the controller now. Resolves to true if this broker can reach all leaders that it follows. */
+  /**
+   * Sends a heartbeat to the controller immediately. Resolves to true if this broker can reach the leaders of all the
+   * partitions that it replicates.
+   */
   renewSession(): Promise<boolean> {
     return this.#opened.parts.life.renewSession();
   }
@@ -154,7 +160,7 @@ export class Broker {
     ];
   }
 
-  /** Counters for the activity history. The first call enables request timing. */
+  /** Returns the counters from which the broker's activity history is built. The first call enables request timing. */
   watchActivity(): Activity {
     return watchActivity(this.#opened.node.stats, this.replicas);
   }

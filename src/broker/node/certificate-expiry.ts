@@ -1,4 +1,7 @@
-/** Reports when the certificates in a node's keystores expire: in the log, as a metric, and to `samsa doctor`. */
+/**
+ * Tracks the expiry dates of the certificates in a node's keystores, and reports them in the log, as a metric, and to
+ * `samsa doctor`.
+ */
 import { X509Certificate } from 'node:crypto';
 import type { Finding } from '../../../protocol/broker-reports.ts';
 import type { Clock, Timer } from '../../common/platform/clock.ts';
@@ -8,8 +11,8 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const WARNING_PERIOD_MS = 30 * DAY_MS;
 /**
- * Warnings begin no earlier than when this fraction of the certificate's lifetime remains. Renewal tools typically
- * renew a certificate when a third of its lifetime remains.
+ * Expiry warnings are not logged until at most this fraction of the certificate's lifetime remains. Renewal tools
+ * typically renew a certificate earlier, when a third of its lifetime remains.
  */
 const WARNING_SHARE_OF_LIFETIME = 1 / 4;
 const ADVICE = "Renew it, then update the node's ssl.keystore.* configs or restart the node.";
@@ -90,7 +93,7 @@ export class CertificateExpiry {
 }
 
 function parse(listener: string, pem: string): Tracked {
-  // Node returns undefined for an empty subject.
+  // Node's `X509Certificate` returns undefined if the subject is empty.
   const { subject = '', serialNumber, validFrom, validTo } = new X509Certificate(pem);
   const expiresMs = Date.parse(validTo);
   const lifetimeMs = expiresMs - Date.parse(validFrom);

@@ -57,7 +57,7 @@ export interface ClusterBootstrapPorts {
 interface Newcomer {
   readonly at: ControllerAddress;
   readonly key: ReplicaKey;
-  /** Empty if the controller has no cluster ID. */
+  /** The controller's cluster ID, or an empty string if it has none. */
   readonly clusterId: string;
   readonly list: string;
 }

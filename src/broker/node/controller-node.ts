@@ -1,6 +1,6 @@
 /**
- * A controller-only node (`process.roles=controller`). It has the metadata log and a listener for other nodes. It hosts
- * no topics, serves no clients, and is not listed as a broker in the metadata.
+ * A controller-only node (`process.roles=controller`). It stores the metadata log and accepts connections from other
+ * nodes. It hosts no topics, serves no clients, and is not listed as a broker in the metadata.
  */
 
 import { ConfigResourceType } from '../../../protocol/constants.ts';
@@ -33,7 +33,7 @@ export class ControllerNode {
     this.#configFollowers = configFollowers;
   }
 
-  /** Resolves when the quorum has a leader. Rejects in the same cases as `Broker.start`. */
+  /** Starts the node, and resolves once the quorum has a leader. Rejects in the same cases as `Broker.start`. */
   static start(options: NodeOptions): Promise<ControllerNode> {
     return RunningParts.start(options.logger, async (running) => {
       const node = await openNode(options, running);
@@ -81,7 +81,10 @@ export class ControllerNode {
     return this.#node.ports.view.current().settings;
   }
 
-  /** Subscribes `follower` to config changes; its `check` is never called. Returns an unsubscribe function. */
+  /**
+   * Subscribes `follower` to config changes, and returns an unsubscribe function. A controller-only node never calls
+   * `follower.check`.
+   */
   onConfigs(follower: ConfigFollower): () => void {
     return this.#configFollowers.add(follower);
   }
@@ -105,7 +108,9 @@ export class ControllerNode {
     });
   }
 
-  /** Problems that will impair the controller, each with advice on how to fix it. */
+  /**
+   * Returns a message for each problem that threatens the controller's operation, including advice on how to fix it.
+   */
   problems(): string[] {
     const { parts, ports } = this.#node;
     return [...quorumProblems(parts.metadata.quorum), ...controllerDiskProblems(ports.diskSpaces)];

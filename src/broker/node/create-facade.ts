@@ -1,4 +1,4 @@
-/** Adapts a running node to the interface in `facade.ts`. Loaded only when a service starts. */
+/** Adapts a running node to the interface in `facade.ts`. This module is loaded only when a service starts. */
 import type { BrokerConfig } from '../config/broker-config.ts';
 import { buildBrokerConfig } from '../config/broker-config-builder.ts';
 import { levelsOfRelease } from '../metadata/releases.ts';

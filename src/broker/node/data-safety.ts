@@ -11,7 +11,10 @@ interface DataSafetySources {
   readonly expiryClock: Pick<ExpiryClock, 'jump'>;
 }
 
-/** The maximum number of partitions that a finding lists by name. This keeps the report within its size limit. */
+/**
+ * The maximum number of partitions that are listed by name in a reported problem. This keeps the report within its size
+ * limit.
+ */
 const MAX_NAMED = 10;
 
 /** The logs that have `.lost` files. */
@@ -29,7 +32,10 @@ export function dataSafetyFindings(nodeId: number, sources: DataSafetySources): 
   return findings;
 }
 
-/** The messages omit topic names and paths, because `/health` is unauthenticated. */
+/**
+ * Returns the data loss problems to include in the health check. The messages omit topic names and paths, because
+ * `/health` is unauthenticated.
+ */
 export function dataSafetyProblems(sources: DataSafetySources): string[] {
   const problems: string[] = [];
   const { length } = logsWithLostRecords(sources);

@@ -5,7 +5,7 @@ import { type Executor, InlineExecutor, type Job, type RunOptions } from '../../
 import { WorkerExecutor } from '../../common/platform/workers/worker-executor.ts';
 import { jobErrors } from '../log/jobs.ts';
 
-/** Built from `src/worker.ts`. */
+/** The worker thread script, which is built from `src/worker.ts`. */
 const WORKER_FILE = 'dist/samsa-worker.js';
 
 /**

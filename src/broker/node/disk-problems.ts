@@ -1,4 +1,4 @@
-/** Disk problems that impair a running node. The messages omit paths, because `/health` is unauthenticated. */
+/** Reports disk problems that affect a running node. The messages omit paths, because `/health` is unauthenticated. */
 import type { DiskSpace } from '../log/directories/disk-space.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';
 

@@ -68,8 +68,8 @@ export interface NodeFacade {
   readonly quotaWindows: Windows;
   connectionLimits(settings: Settings): ConnectionLimits;
   /**
-   * Records a connection from `ip`. Returns the throttle time, which is positive if `connection_creation_rate` is
-   * exceeded.
+   * Records a new connection from `ip`, and returns the time for which to throttle it. The time is positive only if the
+   * `connection_creation_rate` quota is exceeded.
    */
   connectionThrottleMs(ip: string): number;
 }
@@ -84,7 +84,7 @@ export interface BrokerFacade extends NodeFacade {
   quotaUsage(): readonly QuotaUsage[];
   /** Traffic counters and request latencies. The first call enables request timing. */
   watchActivity(): Activity;
-  /** Publishes a report of at most 32,767 bytes that other brokers read with DescribeConfigs. */
+  /** Publishes a report that other brokers can read with DescribeConfigs. The report must not exceed 32,767 bytes. */
   report<Name extends ReportName>(name: Name, read: () => BrokerReports[Name]): void;
   /** The feature levels of a Kafka release. Throws if the release is unknown. */
   levelsOfRelease(release: string): Map<string, number>;

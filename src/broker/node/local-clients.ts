@@ -17,7 +17,7 @@ import { servedApis } from './requests/dispatcher.ts';
 import { introduce } from './requests/request-context.ts';
 
 export interface LocalClientOptions {
-  /** Default: `samsa-local`. */
+  /** The client ID. Defaults to `samsa-local`. */
   readonly clientId?: string;
   /**
    * The name of the listener that the client is treated as being connected to. Defaults to the first non-controller
@@ -34,7 +34,7 @@ export interface LocalClientOptions {
 }
 
 export interface LocalClientsOptions extends Pick<ClientPorts, 'onCorruption'> {
-  /** The handler that also serves socket connections. */
+  /** The request handler, which is the same one that serves network connections. */
   readonly serve: FrameHandler;
   readonly config: BrokerConfig;
   readonly advertisedListeners: readonly Endpoint[];
@@ -52,8 +52,8 @@ export class LocalClients {
   readonly #newestVersions = new Map(servedApis(brokerHandlers).map(({ apiKey, maxVersion }) => [apiKey, maxVersion]));
   readonly #open = new Set<LocalClient>();
   /**
-   * Throttles are shared by all clients with the same user and client ID, since HTTP clients often reconnect for each
-   * request.
+   * The throttle state, which is shared by all clients with the same user and client ID, because HTTP clients often
+   * reconnect for each request.
    */
   readonly throttles: Throttles;
   #isClosed = false;
@@ -63,7 +63,7 @@ export class LocalClients {
     this.throttles = new Throttles(options.clock);
   }
 
-  /** Throws `RangeError` if there is no such listener. */
+  /** Opens an in-process client. Throws `RangeError` if the requested listener does not exist. */
   open(options: LocalClientOptions): LocalClient {
     const { serve, config, clock, random, network, tracing, excerpt, scheduler, brokerClient } = this.#options;
     const { clientId = 'samsa-local', clientPort = 0, principal, maxRecordBytes = Number.POSITIVE_INFINITY } = options;
@@ -113,7 +113,10 @@ export class LocalClients {
   }
 }
 
-/** Sets the principal on every connection that the client opens; cancellable requests use separate connections. */
+/**
+ * Wraps `serve` so that every connection that the client opens gets the given principal. A client can have several
+ * connections, because cancellable requests use their own.
+ */
 function servedAs(principal: Principal, serve: FrameHandler): FrameHandler {
   const introduced = new WeakSet<Connection>();
   return (frame, connection, turn) => {

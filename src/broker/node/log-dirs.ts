@@ -71,7 +71,7 @@ export function usableLogDirs(
 
 export class LogDirs {
   readonly #options: LogDirsOptions;
-  /** Replicas whose directory must be reported once the broker is registered. */
+  /** Replicas whose log directories must be reported to the controller once the broker is registered. */
   readonly #misplaced = new Map<string, ReplicaAssignment>();
   #logs: LogManager | undefined;
   #replicas: ReplicaManager | undefined;
@@ -83,8 +83,8 @@ export class LogDirs {
   }
 
   /**
-   * Starts watching the loaded log directories for failures, and returns the ones that are usable. Throws if a
-   * directory that the broker cannot run without has failed.
+   * Starts watching the loaded log directories for failures, and returns the usable ones. Throws if the metadata log
+   * directory has failed, or if all directories have.
    */
   watch(logs: LogManager, replicas: ReplicaManager): string[] {
     this.#logs = logs;

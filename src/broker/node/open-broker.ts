@@ -82,7 +82,7 @@ export async function openBroker({ intercept, tracing, makeTier, ...options }: B
   return { node, parts, apis, localClients, running, readyMs: node.ports.clock.monotonic() - node.startedMs };
 }
 
-/** Opens everything that request handlers use. */
+/** Opens all the components that the request handlers use. */
 async function openParts(node: OpenNode, makeTier: TierFactory | undefined, running: RunningParts) {
   const { ports, channel } = node;
   const { config, view, clock, random } = ports;
@@ -130,7 +130,7 @@ async function openParts(node: OpenNode, makeTier: TierFactory | undefined, runn
   };
 }
 
-/** The requests and callbacks that wait for a partition to change. */
+/** Sets up the tracking of delayed requests and callbacks that are waiting for a partition to change. */
 function openWaiters(clock: Clock, replicas: ReplicaManager) {
   const parked = new ParkedRequests(clock);
   const changeListeners = new Set<() => void>();
@@ -144,7 +144,7 @@ function openWaiters(clock: Clock, replicas: ReplicaManager) {
   return { parked, changeListeners, notifyChange };
 }
 
-/** Clients for requests to the controller and to brokers, including this one. */
+/** Creates the clients that send requests to the controller and to brokers, including this broker itself. */
 function openPeers(ports: BrokerPorts, { metadata, channel, life }: ClusterMember, running: RunningParts) {
   const producerIds = new ProducerIds(channel, ports.config.nodeId, () => life.epoch);
   const ownDispatcher = new DeferredDispatcher();
@@ -280,7 +280,10 @@ async function handOverLeadership({ config, metadata, life }: Parts, fetchers: {
   if (others.some(({ fenced }) => !fenced)) await life.shutDown();
 }
 
-/** Returns a function that is called with all altered config keys, and warns once about each key that has no effect. */
+/**
+ * Returns a function that takes the keys of all dynamically set configs and logs a warning, once per key, for those
+ * that have no effect.
+ */
 function idleWarnings(logger: Pick<Logger, 'warn'>): (altered: ReadonlySet<string>) => void {
   const warned = new Set<string>();
   return (altered) => {

@@ -49,8 +49,8 @@ export interface OpenCoordinators extends ReturnType<typeof openScheduler> {
   readonly transactionalWrites: TransactionalWrites;
   readonly verifications: VerificationStats;
   /**
-   * Aborts pending calls to other coordinators: transaction verifications and share state write retries. Call it on
-   * shutdown.
+   * Aborts pending requests to other coordinators, namely transaction verifications and retried writes of share state.
+   * Call this on shutdown.
    */
   readonly abortCoordinatorRequests: () => void;
 }

@@ -54,8 +54,8 @@ import type { RunningParts } from './running-parts.ts';
 export interface NodeOptions {
   readonly config: BrokerConfig;
   /**
-   * This logger must not filter by level, because `samsa.log.level` and the broker's logger levels decide what is
-   * logged.
+   * The logger must not do its own level filtering, because `samsa.log.level` and the broker's logger levels decide
+   * what is logged.
    */
   readonly logger: Logger;
   readonly fs?: FileSystem;
@@ -69,14 +69,17 @@ export interface NodeOptions {
   readonly network?: Network;
   /** Runs CPU-heavy jobs, and is closed with the node. Default: worker threads. */
   readonly executor?: Executor;
-  /** Runs client-supplied patterns and schemas. Default: worker threads, or the event loop with an `InlineExecutor`. */
+  /**
+   * Evaluates client-supplied patterns and schemas. By default this happens on worker threads, or on the event loop if
+   * `executor` is an `InlineExecutor`.
+   */
   readonly sandbox?: Sandbox;
   readonly buffers?: BufferPool;
   /** Called when the node cannot continue because its metadata log is unwritable. The caller must stop the node. */
   readonly onFatal?: (failure: Error) => void;
   /** Aborts startup, which may be waiting for other nodes. Startup then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Whether to warn about event loop stalls. Meant for a process that runs only this node. */
+  /** Whether to warn about event loop stalls. This is intended for processes that run nothing but this node. */
   readonly watchesLoop?: boolean;
 }
 
@@ -197,7 +200,7 @@ export async function openNode(
   });
   const directories = [...config.logDirs, config.metadataLogDir];
   refuseForeignContent(fs, directories);
-  // Lock the directories first: two nodes sharing one would destroy each other's data.
+  // Lock the directories first, because two nodes that shared a directory would destroy each other's data.
   const locked = await lockDirectories(directories, fs, logger);
   running.add('locks', () => locked.release());
   const usableDirs = usableLogDirs(config, locked.failed, logger);

@@ -1,4 +1,7 @@
-/** Connects segment repair to the other replicas and to remote storage, and schedules the scrub (ADR 0087). */
+/**
+ * Sets up segment repair, which reads intact data from other replicas or from remote storage, and schedules the
+ * background scan for corruption (ADR 0087).
+ */
 import { FETCH } from '../../../protocol/schema/01-fetch.ts';
 import { throwIfFailed } from '../../client/errors.ts';
 import type { LogManager } from '../log/directories/log-manager.ts';

@@ -25,8 +25,8 @@ export interface Storage {
 }
 
 /**
- * How often a broker checks whether to take replicas offline or bring them back online. The checks start once the
- * broker has had a damaged log or a full disk.
+ * How often the broker checks whether to take replicas offline or bring them back online. These checks start the first
+ * time that a log is damaged or a disk is full.
  */
 const HANDOVER_CHECK_MS = 1000;
 
@@ -131,8 +131,8 @@ export async function openStorage(
 }
 
 /**
- * Whether this broker is missing the log of any partition for which the controller believes it has all committed
- * records.
+ * Whether the controller believes that this broker has all committed records of a partition whose log is actually
+ * missing.
  */
 function lacksEligibleLog({ topicsByName }: MetadataImage, nodeId: number, logs: Pick<LogManager, 'get'>): boolean {
   return [...topicsByName.values()].some(({ name: topic, partitions }) =>
@@ -195,7 +195,10 @@ interface ReplicaHandoverOptions {
   readonly logger: Logger;
 }
 
-/** Hands over replicas where possible, and brings recovered replicas back online. */
+/**
+ * Hands the partitions of affected replicas over to other brokers where possible, and brings replicas that have
+ * recovered back online.
+ */
 async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverOptions): Promise<void> {
   const assignments = changedAssignments(options);
   if (assignments.length === 0) return;

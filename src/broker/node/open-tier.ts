@@ -71,8 +71,8 @@ function reportWithoutStore(replicas: Pick<ReplicaManager, 'all'>, sinceMs: numb
 }
 
 /**
- * Notifies tiered storage of a metadata change. If this broker has no remote storage, logs an error for any topics that
- * require it instead.
+ * Notifies tiered storage of a metadata change. If this broker has no remote storage, this instead logs an error about
+ * any topics that require it.
  */
 export function followMetadata(tier: Tier | null, delta: MetadataDelta, { view, loggers }: BrokerPorts): void {
   if (tier !== null) {

@@ -1,4 +1,7 @@
-/** Reports a lost metadata quorum. The message omits addresses, because `/health` is unauthenticated. */
+/**
+ * Reports a health problem if this node has lost contact with the metadata quorum. The message omits addresses, because
+ * `/health` is unauthenticated.
+ */
 import type { KRaftNode } from '../raft/kraft-node.ts';
 
 export function quorumProblems({ hasLeaderContact }: Pick<KRaftNode, 'hasLeaderContact'>): string[] {

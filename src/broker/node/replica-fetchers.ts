@@ -1,4 +1,7 @@
-/** Followers on this broker fetch from their leaders over the inter-broker listener. */
+/**
+ * Sets up the replica fetchers, which this broker's follower replicas use to fetch from their leaders over the
+ * inter-broker listener.
+ */
 import {
   EARLIEST_LOCAL_TIMESTAMP,
   EARLIEST_PENDING_UPLOAD_TIMESTAMP,

@@ -6,7 +6,8 @@ interface Part {
 }
 
 /**
- * The components that a node has started so far. Shutdown, or a failed or aborted startup, stops them in reverse order.
+ * The components that a node has started so far. They are stopped in reverse order when the node shuts down, or when
+ * its startup fails or is aborted.
  */
 export class RunningParts {
   readonly #parts: Part[] = [];

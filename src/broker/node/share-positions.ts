@@ -25,7 +25,7 @@ export function sharePositions(
     const summaries = await Promise.all(
       partitions.map(({ topic, partition }) => {
         const found = topicsByName.get(topic);
-        // As in Kafka, unknown partitions have no position, which is not an error.
+        // As in Kafka, an unknown partition is not an error; the group simply has no position in it.
         if (groupId === '' || !found?.partitions.has(partition)) return null;
         return persister.readSummary({ groupId, topicId: found.id, partition }).catch(toKafkaError);
       }),
@@ -55,7 +55,10 @@ function hasLag(summary: StateSummary | KafkaError | null | undefined): boolean 
   return summary.startOffset !== UNINITIALIZED && summary.deliveryCompleteCount !== UNINITIALIZED;
 }
 
-/** High watermarks by partition name. Omits partitions whose leaders do not respond. */
+/**
+ * Returns the high watermark of each partition, keyed by partition name. Partitions whose leaders do not respond are
+ * omitted.
+ */
 async function endOffsets(
   brokerClient: BrokerClient,
   { topicsByName }: MetadataImage,

@@ -47,7 +47,10 @@ function adviceFor(error: ErrorName, prefix: string | undefined): string {
 /** Auto-creates the topics that clients refer to, and internal topics on first use. */
 export class TopicCreation implements TopicCreationPort {
   readonly #options: TopicCreationOptions;
-  /** In-flight creations by topic name. Concurrent clients share one creation. */
+  /**
+   * The topic creations in progress, keyed by topic name. Clients that ask for the same topic concurrently wait for the
+   * same creation.
+   */
   readonly #inFlight = new Map<string, Promise<AutoCreation>>();
 
   readonly #warnings: RepeatedWarnings;
@@ -97,7 +100,7 @@ export class TopicCreation implements TopicCreationPort {
   async #createOne(topic: CreatableTopic): Promise<AutoCreation> {
     const { name } = topic;
     const error = await this.#refusalOf(topic);
-    // Another broker or client may have created it concurrently.
+    // Another broker or client may have created the topic concurrently, which counts as success.
     if (error === null || error.error === 'TOPIC_ALREADY_EXISTS') {
       // A remote controller may respond before this broker has seen the topic.
       await this.#applied(({ topicsByName }) => topicsByName.has(name));
@@ -120,7 +123,7 @@ export class TopicCreation implements TopicCreationPort {
     try {
       return await this.#options.controller.createTopic(topic);
     } catch (failure) {
-      // The controller rejects some requests with a top-level error.
+      // The controller rejected the whole request, rather than returning an error for the topic.
       return toKafkaError(failure);
     }
   }

@@ -13,7 +13,7 @@ import type { BrokerPorts } from './ports.ts';
 
 /** Statistics on verification requests, for Kafka's `AddPartitionsToTxnManager` metrics. */
 export class VerificationStats {
-  /** Partitions that failed verification. */
+  /** The number of partitions for which transaction verification failed. */
   failures = 0;
   readonly times = new TimeHistogram();
 }

@@ -19,7 +19,7 @@ export class CatchUp {
   readonly #fs: FileSystem;
   readonly #directory: string;
   readonly #otherVoters: readonly number[];
-  /** Each voter's log end, from its latest vote or pre-vote request. */
+  /** The position at which each voter's log ends, as reported in its latest vote or pre-vote request. */
   readonly #logEnds = new Map<number, OffsetAndEpoch>();
   #isPending = true;
 
@@ -31,7 +31,8 @@ export class CatchUp {
   }
 
   /**
-   * Returns undefined if the node's votes are unrestricted. Call it before the quorum state is first written.
+   * Loads the voting restriction, or returns undefined if this node may vote freely. Call this before the quorum state
+   * is first written.
    * @param voterIds the node IDs in `controller.quorum.voters`
    */
   static async open(
@@ -68,7 +69,7 @@ export class CatchUp {
     });
   }
 
-  /** Lifts the restriction. Call it once the local log has every committed record. */
+  /** Lifts the voting restriction. Call this once the local log contains every committed record. */
   async complete(): Promise<void> {
     await this.#fs.remove(this.markerPath);
     await this.#fs.syncDirectory(this.#directory);

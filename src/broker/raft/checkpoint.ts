@@ -1,6 +1,7 @@
 /**
- * Checkpoint files: batches between a header and a footer control record. Used for metadata log snapshots, and for the
- * `0-0` checkpoint with the initial voters and bootstrap records.
+ * Reads and writes checkpoint files, which consist of record batches enclosed by a header and a footer control record.
+ * They are used for metadata log snapshots, and for the `0-0` checkpoint that holds the initial voters and bootstrap
+ * records.
  */
 import { join } from 'node:path';
 import { batches } from '../../../protocol/records/batch.ts';

@@ -14,8 +14,8 @@ interface Common {
 export interface Unattached extends Common {
   readonly name: 'unattached';
   /**
-   * The leader's ID, or −1 if unknown. It can be set even though this replica is not a follower, if the leader is
-   * unreachable.
+   * The leader's ID, or −1 if it is unknown. A replica that is not a follower can still know the leader's ID, if the
+   * leader is unreachable.
    */
   readonly leaderId: number;
   readonly votedKey: ReplicaKey | null;
@@ -90,7 +90,7 @@ export function durableState(state: EpochState, self: ReplicaKey): QuorumState {
   };
 }
 
-/** The leader that this replica knows; −1 if none. */
+/** Returns the ID of the leader known to this replica, or −1 if there is none. */
 export function leaderIdOf(state: EpochState, self: ReplicaKey): number {
   switch (state.name) {
     case 'leader':

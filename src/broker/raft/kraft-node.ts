@@ -77,8 +77,8 @@ export class KRaftNode {
   }
 
   /**
-   * Reads the log. Nothing is sent or written before `start`. The node takes ownership of the log and closes it, even
-   * if this call fails.
+   * Opens the node and reads its log. Nothing is sent or written until `start` is called. The node takes ownership of
+   * the log and is responsible for closing it, even if this call fails.
    */
   static async open(options: KRaftNodeOptions): Promise<KRaftNode> {
     try {
@@ -111,7 +111,7 @@ export class KRaftNode {
     return this.#core.epoch;
   }
 
-  /** −1 when unknown. */
+  /** The ID of the current leader, or −1 if it is unknown. */
   get leaderId(): number {
     return this.#core.leaderId;
   }
@@ -175,7 +175,7 @@ export class KRaftNode {
     return this.#core.history.kraftVersion;
   }
 
-  /** The voters and kraft.version at `endOffset`, for a snapshot. */
+  /** Returns the voters and the kraft.version as of `endOffset`, for inclusion in a snapshot. */
   quorumAt(endOffset: number): { readonly kraftVersion: number; readonly voters: Voters } {
     return this.#core.history.at(endOffset);
   }
@@ -188,7 +188,10 @@ export class KRaftNode {
     return this.#core.appendFrames(frames);
   }
 
-  /** Upgrades a static quorum by storing the voters in the log. Leader only. Throws INVALID_UPDATE_VERSION. */
+  /**
+   * Upgrades a static quorum to a dynamic one by storing the voters in the log. Only the leader may call this. Throws
+   * INVALID_UPDATE_VERSION if the upgrade is not possible.
+   */
   upgradeVersion(): void {
     this.#core.upgradeVersion();
   }
@@ -400,7 +403,7 @@ export class KRaftNode {
   async #flush(): Promise<void> {
     this.#isFlushing = true;
     try {
-      // Wait for a microtask, so that batches appended in the same event loop turn are written by a single flush.
+      // Yield for one microtask, so that batches appended in the same event loop turn are written by a single flush.
       await Promise.resolve();
       while (this.#core.pending.hasUnflushed && this.#failure === undefined) {
         const flushed = await this.#core.pending.flush();

@@ -14,7 +14,7 @@ const OBSERVER_SESSION_TIMEOUT_MS = 300_000;
 const CHECK_QUORUM_FACTOR = 1.5;
 
 interface Replica extends ReplicaKey {
-  /** −1 before the first fetch in this epoch. */
+  /** The replica's log end offset, or −1 if it has not yet fetched in this epoch. */
   endOffset: number;
   lastFetchMs: number;
   /** The leader's log end offset at the replica's last fetch. */
@@ -94,7 +94,7 @@ export class LeaderProgress {
     return isVoter(voters, key) && this.#advance(voters);
   }
 
-  /** Records that a replica fetched the log or a snapshot, and therefore follows this leader. */
+  /** Records that a replica has fetched records or a snapshot, which shows that it is following this leader. */
   heardFrom(key: ReplicaKey, nowMs: number, voters: Voters): void {
     if (isVoter(voters, key)) {
       this.#lastContactMs.set(key.id, nowMs);
@@ -144,7 +144,10 @@ export class LeaderProgress {
     return replica.lastCaughtUpMs >= 0 && nowMs - replica.lastFetchMs < HOUR_MS;
   }
 
-  /** The other voters, by descending log end offset. A resigning leader proposes them as successors. */
+  /**
+   * Returns the other voters, sorted by log end offset in descending order. A resigning leader proposes them as its
+   * successors.
+   */
   successors(voters: Voters): ReplicaKey[] {
     return voters
       .filter(({ voterId }) => voterId !== this.#local.id)
@@ -201,8 +204,8 @@ export class LeaderProgress {
   }
 
   /**
-   * Finds a voter's replica. Without a directory ID (kraft.version 0), uses the replica of that node that fetched most
-   * recently.
+   * Finds the replica that belongs to a voter. If the voter has no directory ID (as with kraft.version 0), returns
+   * whichever replica with that node ID fetched most recently.
    */
   #find(voter: ReplicaKey): Replica | undefined {
     if (voter.directoryId !== NO_DIRECTORY) return this.#replicas.find((replica) => isSameReplica(replica, voter));

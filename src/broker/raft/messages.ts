@@ -21,7 +21,7 @@ export interface OffsetAndEpoch {
 /** The leader information included in every response. */
 export interface LeaderView {
   readonly error: ErrorName;
-  /** −1 if unknown. */
+  /** The time of the replica's last fetch, or −1 if it is unknown. */
   readonly leaderId: number;
   readonly leaderEpoch: number;
   readonly leaderEndpoints: readonly VoterEndpoint[];
@@ -33,7 +33,7 @@ export interface ClusterRequest {
 }
 
 export interface VoteRequest extends ClusterRequest {
-  /** The intended recipient; the ID is −1 if unspecified. */
+  /** The voter that the request is addressed to. Its ID is −1 if no recipient is specified. */
   readonly voter: ReplicaKey;
   readonly replica: ReplicaKey;
   readonly replicaEpoch: number;
@@ -75,7 +75,7 @@ export interface FetchRequest extends ClusterRequest {
 }
 
 export interface FetchResponse extends LeaderView {
-  /** −1 if unknown. */
+  /** The time of the replica's last fetch, or −1 if it is unknown. */
   readonly highWatermark: number;
   readonly logStartOffset: number;
   /** If set, the replica's log diverges from the leader's at this point and must be truncated. */
@@ -134,7 +134,7 @@ export interface VoterChangeResponse {
 export interface ReplicaDescription extends ReplicaKey {
   /** −1 if the replica has not fetched yet. */
   readonly logEndOffset: number;
-  /** −1 if unknown. */
+  /** The time of the replica's last fetch, or −1 if it is unknown. */
   readonly lastFetchTimestamp: number;
   readonly lastCaughtUpTimestamp: number;
 }
@@ -170,8 +170,8 @@ export interface Peer {
 }
 
 /**
- * Queues a request to be sent once the quorum state has been persisted. The return value tells the caller when to poll
- * again.
+ * Queues a request to be sent once the quorum state has been persisted. Returns the time at which the caller should
+ * poll again.
  */
 export type Send = <A extends RaftApi>(
   peer: Peer,

@@ -24,7 +24,7 @@ export class OwnMembership {
   /** Sends a membership request if one is needed. Returns when to poll next, or undefined if nothing was sent. */
   report(state: Follower): number | undefined {
     const core = this.#core;
-    // Without endpoints, this replica would be unreachable as a voter.
+    // Do nothing if this replica has no endpoints, because other voters would be unable to reach it.
     if (core.endpoints.length === 0) return undefined;
     if (core.isVoter) return this.#update(state);
     const mayJoin = core.options.joinsQuorum === true && core.history.kraftVersion > 0;

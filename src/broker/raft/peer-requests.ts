@@ -7,11 +7,11 @@ import type { RaftApi } from './messages.ts';
 import type { RaftConfig } from './raft-config.ts';
 
 interface Connection {
-  /** Identifies the in-flight request; 0 if there is none. */
+  /** A token that identifies the in-flight request, or 0 if no request is in flight. */
   token: number;
   sentMs: number;
   notBeforeMs: number;
-  /** Set if the backoff applies only to this API. */
+  /** If set, the backoff applies only to requests for this API. */
   refused?: RaftApi;
 }
 

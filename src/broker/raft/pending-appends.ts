@@ -16,21 +16,21 @@ export class PendingAppends {
   #uncommitted: Pending[] = [];
   #unflushed: Pending[] = [];
   #lastCommit: Promise<void> = Promise.resolve();
-  /** Undefined before the first write. */
+  /** The promise for the most recent write, or undefined if nothing has been written yet. */
   #lastWritten: Promise<void> | undefined;
 
   constructor(log: RaftLog) {
     this.#log = log;
   }
 
-  /** Writes the encoded batch. The promise resolves when the batch is committed and was delivered to the listener. */
+  /** Writes the encoded batch. The promise resolves once the batch has been committed and delivered to the listener. */
   append(batch: LoggedBatch, encoded: Buffer): Promise<void> {
     const written = this.#log.appendAsLeader(encoded, { leaderEpoch: batch.epoch, origin: 'raft' }).then((info) => {
       if (info.baseOffset !== batch.baseOffset) {
         throw new Error(`the metadata log wrote at offset ${info.baseOffset}, but ${batch.baseOffset} was expected`);
       }
     });
-    // `flush` awaits this promise later. Prevent an unhandled rejection until then.
+    // `flush` awaits this promise later. The empty handler prevents an unhandled rejection in the meantime.
     written.catch(() => {});
     this.#lastWritten = written;
     const committed = new Promise<void>((resolve, reject) => {

@@ -1,6 +1,6 @@
 /**
- * A replica's quorum state machine: its state in the current epoch, the transitions, and persistence of that state.
- * From the log it needs only the end offset and last epoch.
+ * A replica's quorum state machine. It tracks the replica's state in the current epoch, performs state transitions, and
+ * persists the state. The only information that it needs from the log is the end offset and the last epoch.
  */
 
 import { type Clock, steadyMs } from '../../common/platform/clock.ts';
@@ -18,8 +18,8 @@ import { electionTurnMs, isVoter, voterKey, voterWithId } from './voter-set.ts';
 import { Votes } from './votes.ts';
 
 /**
- * The number of epochs without a commit that are tolerated before timeouts are extended. A normal leader change uses
- * two epochs: one for the resignation and one for the election.
+ * How many epochs may pass without a commit before the timeouts are extended. A normal leader change takes two epochs:
+ * one for the resignation and one for the election.
  */
 const EPOCHS_WITHOUT_BACKOFF = 2;
 const MAX_BACKOFF = 16;
@@ -79,7 +79,10 @@ export class QuorumMember {
     return Math.min(2 ** Math.max(this.#epochsWithoutCommit - EPOCHS_WITHOUT_BACKOFF, 0), MAX_BACKOFF);
   }
 
-  /** Called when the high watermark advances, which shows that the quorum works. */
+  /**
+   * Resets the timeouts to their normal values. Called when the high watermark advances, which shows that the quorum is
+   * making progress.
+   */
   resetBackoff(): void {
     this.#epochsWithoutCommit = 0;
   }
@@ -100,7 +103,10 @@ export class QuorumMember {
     );
   }
 
-  /** Called on discovering a higher epoch whose leader is unknown or unreachable, and after losing an election. */
+  /**
+   * Enters the unattached state. Called when this replica discovers a higher epoch whose leader is unknown or
+   * unreachable, and when it loses an election.
+   */
   becomeUnattached(epoch: number, leaderId = -1): void {
     this.#enter(epoch);
     const { state } = this;
@@ -291,11 +297,12 @@ export class QuorumMember {
 export type QuorumStateName = 'unattached' | 'prospective' | 'candidate' | 'leader' | 'follower' | 'resigned';
 
 export const quorumTransitions: Readonly<Record<QuorumStateName, readonly QuorumStateName[]>> = {
-  // The replica stays unattached on a higher epoch or after voting. It becomes prospective on an election timeout, a
-  // candidate if it is the sole voter, and a follower when it discovers the leader.
+  // An unattached replica stays unattached when it sees a higher epoch or casts a vote. It becomes prospective when its
+  // election timeout expires, a candidate if it is the sole voter, and a follower when it discovers the leader.
   unattached: ['unattached', 'prospective', 'candidate', 'follower'],
-  // The replica becomes unattached on a higher epoch or too few pre-votes, and stays prospective after voting. It
-  // becomes a candidate with a majority of pre-votes, and a follower when it discovers the leader.
+  // A prospective replica becomes unattached when it sees a higher epoch or receives too few pre-votes, and stays
+  // prospective when it casts a vote. It becomes a candidate when it wins a majority of the pre-votes, and a follower
+  // when it discovers the leader.
   prospective: ['unattached', 'prospective', 'candidate', 'follower'],
   // A candidate becomes unattached on a higher epoch, prospective on an election timeout, the leader with a majority of
   // votes, and a follower when it discovers another leader.

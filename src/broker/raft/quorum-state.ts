@@ -10,9 +10,9 @@ export const QUORUM_STATE_FILE = 'quorum-state';
 
 export interface QuorumState {
   readonly leaderEpoch: number;
-  /** −1 if unknown. */
+  /** The ID of the leader in this epoch, or −1 if it is unknown. */
   readonly leaderId: number;
-  /** −1 if the node has not voted in this epoch. */
+  /** The ID of the candidate that the node voted for, or −1 if it has not voted in this epoch. */
   readonly votedId: number;
   readonly votedDirectoryId: string;
 }
@@ -34,7 +34,7 @@ export type QuorumStateForm =
 
 /** Storage for the quorum state. Production code uses a file, and tests use an in-memory implementation. */
 export interface QuorumStateStore {
-  /** Undefined if nothing was written yet. */
+  /** Returns the stored state, or undefined if none has been written yet. */
   read(): QuorumState | undefined;
   write(state: QuorumState, form: QuorumStateForm): Promise<void>;
 }
@@ -56,7 +56,7 @@ export function quorumStateFile(fs: FileSystem, directory: string): QuorumStateS
   };
 }
 
-/** Exported for tests. */
+/** Parses the contents of a `quorum-state` file. Exported for tests. */
 export function parseQuorumState(text: string): QuorumState {
   const json: unknown = JSON.parse(text);
   if (typeof json !== 'object' || json === null) throw new TypeError('not a JSON object');
@@ -87,7 +87,9 @@ export function rememberedVoters(fs: FileSystem, directory: string): readonly nu
   return entries?.match(/\d+/g)?.map(Number);
 }
 
-/** Exported for tests. Field names and order match Kafka's QuorumStateData. */
+/**
+ * Serializes the quorum state, using the same field names and order as Kafka's `QuorumStateData`. Exported for tests.
+ */
 export function formatQuorumState(state: QuorumState, form: QuorumStateForm): string {
   const { leaderId, leaderEpoch, votedId, votedDirectoryId } = state;
   if (form.kraftVersion === 1) {

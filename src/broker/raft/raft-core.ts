@@ -35,7 +35,10 @@ export interface RaftCoreOptions {
   readonly store: QuorumStateStore;
   /** `controller.quorum.voters`. Used while the log contains no voters. */
   readonly staticVoters: Voters;
-  /** Set for a static voter that has not caught up since it started with an empty directory. */
+  /**
+   * The voting restriction of a static voter that started with an empty directory and has not caught up yet. Undefined
+   * for other replicas.
+   */
   readonly catchUp?: CatchUp | undefined;
   /** The bootstrap servers to query while no leader is known. */
   readonly bootstrap: readonly Peer[];
@@ -50,14 +53,14 @@ export interface RaftCoreOptions {
 export interface Appended {
   readonly baseOffset: number;
   readonly lastOffset: number;
-  /** Resolves when the batch is committed and was delivered to the listener. */
+  /** Resolves once the batch has been committed and delivered to the listener. */
   readonly committed: Promise<void>;
 }
 
 export interface ParkedFetch {
   readonly deadlineMs: number;
   readonly isDue: () => boolean;
-  /** Re-evaluates the fetch. */
+  /** Checks again whether the fetch can be completed. */
   readonly retry: () => void;
 }
 
@@ -66,7 +69,7 @@ export class RaftCore {
   readonly log: RaftLog;
   readonly local: ReplicaKey;
   readonly history: VoterHistory;
-  /** Parked fetches from followers that are fully caught up. */
+  /** Fetch requests from fully caught-up followers, which are held until there is something new to report. */
   readonly parked = new Set<ParkedFetch>();
   /** Messages to send once the state is persisted. */
   outbox: (() => void)[] = [];
@@ -82,7 +85,10 @@ export class RaftCore {
   /** Whether the node is preparing to shut down; see `KRaftNode.leave`. */
   isLeaving = false;
   isShuttingDown = false;
-  /** The endpoints that this node advertises to other voters. If empty, its endpoints in the voter set are kept. */
+  /**
+   * The endpoints that this node advertises to other voters. If the list is empty, the endpoints already recorded for
+   * this node in the voter set are left unchanged.
+   */
   endpoints: readonly VoterEndpoint[] = [];
   /** The batches that this replica has appended as leader. */
   readonly pending: PendingAppends;
@@ -409,7 +415,10 @@ export class RaftCore {
     await this.log.flush();
   }
 
-  /** Truncates the log to where it diverges from the leader's. It may take several fetches to find that offset. */
+  /**
+   * Truncates the log to the offset at which it diverges from the leader's log. Finding that offset may take several
+   * fetches.
+   */
   async truncate(diverging: OffsetAndEpoch): Promise<void> {
     const own = this.endOffsetForEpoch(diverging.epoch);
     const end = Math.min(

@@ -16,7 +16,10 @@ export class RaftFetcher {
     this.#learn = learn;
   }
 
-  /** Fetches from the local log end offset. Returns the time of the next poll. */
+  /**
+   * Sends a fetch request that starts at the local log end offset. Returns the time at which the caller should poll
+   * again.
+   */
   fetch(peer: Peer): number {
     const core = this.#core;
     const { endOffset, epoch } = core.endOffset;

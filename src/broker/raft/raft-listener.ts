@@ -2,7 +2,8 @@ import type { LoggedBatch } from './logged-batch.ts';
 import type { OffsetAndEpoch } from './messages.ts';
 
 /**
- * A state machine fed with the committed batches of the metadata log. Its methods are called in order, one at a time.
+ * A state machine that receives the committed batches of the metadata log. Its methods are called in order, one at a
+ * time.
  */
 export interface RaftListener {
   onCommitted(batch: LoggedBatch): void;
@@ -11,7 +12,7 @@ export interface RaftListener {
    * that the snapshot covers.
    */
   onSnapshot(content: readonly LoggedBatch[], id: OffsetAndEpoch): void;
-  /** Called after each fetch that leaves the listener caught up with the leader's high watermark. */
+  /** Called after each fetch, if the listener has by then received all batches up to the leader's high watermark. */
   onCaughtUp(): void;
   /** Called when the leader changes or becomes unknown. */
   onLeaderChange(): void;

@@ -6,7 +6,7 @@ export interface RaftLog {
   readonly logEndOffset: number;
   /** The total size of the segment files. */
   readonly sizeInBytes: number;
-  /** Appends whole batches. `baseOffset` is the offset of the first one. */
+  /** Appends complete batches, and resolves with the offset assigned to the first one as `baseOffset`. */
   appendAsLeader(
     records: Buffer,
     options: { readonly leaderEpoch: number; readonly origin: 'raft' },

@@ -53,7 +53,7 @@ export class RaftPoller {
   #epoch = -1;
   #nextBootstrap = 0;
   #nextAskMs = 0;
-  /** Voters that were down or had lost their directory when last contacted. */
+  /** The voters that were down, or had lost their log directory, when this replica last contacted them. */
   readonly #down = new Set<number>();
 
   constructor(core: RaftCore, requests: RaftRequests, network: RaftNetwork, enqueue: Enqueue) {
@@ -246,7 +246,7 @@ export class RaftPoller {
     return nextMs;
   }
 
-  // Votes
+  // Requesting votes
 
   #askForVotes(state: Candidate | Prospective, preVote: boolean): number {
     const core = this.#core;
@@ -278,7 +278,7 @@ export class RaftPoller {
     // the state object is replaced whenever this replica casts a vote.
     const isSame = state.name === asked.name && state.epoch === asked.epoch && state.votes === asked.votes;
     if (!isSame) return;
-    // Voters that do not support pre-vote count as granting it (KIP-996).
+    // Treat a voter that does not support pre-votes as if it had granted the pre-vote (KIP-996).
     const isOlder = response.error === 'UNSUPPORTED_VERSION' && state.name === 'prospective';
     state.votes.record(id, isOlder || (response.error === 'NONE' && response.voteGranted));
   }
@@ -308,7 +308,7 @@ export class RaftPoller {
     return this.#nextAskMs;
   }
 
-  // Responses
+  // Handling responses
 
   /** Updates the local state with the leader named in a response. */
   #learn({ leaderId, leaderEpoch, leaderEndpoints, error }: LeaderView): void {
@@ -406,8 +406,8 @@ export class RaftPoller {
   }
 
   /**
-   * Sends a request immediately, without waiting for the state to be persisted. Used for voter changes. Rejects if
-   * there is no response.
+   * Sends a request immediately, without waiting for the quorum state to be persisted. Used when the voter set is being
+   * changed. Rejects if there is no response.
    */
   ask<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     return this.#network.send(peer, api, request).catch((failure: unknown) => {

@@ -1,7 +1,7 @@
 /**
- * Handles requests from other replicas (KIP-595, KIP-630, KIP-853, KIP-996). Each call runs exclusively, and its
- * response is sent once the state is persisted. A thrown `KafkaError` rejects the whole request; partition-level errors
- * are part of the response.
+ * Handles requests from other replicas (KIP-595, KIP-630, KIP-853, KIP-996). Only one request is handled at a time, and
+ * its response is sent once the quorum state has been persisted. A thrown `KafkaError` rejects the whole request;
+ * partition-level errors are part of the response.
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -110,7 +110,10 @@ export class RaftRequests {
     return core.view();
   }
 
-  /** Returns undefined if there is nothing new for the replica, so that the request can be parked. */
+  /**
+   * Handles a fetch request. Returns undefined if there is nothing new for the fetching replica, so that the caller can
+   * hold the request until there is.
+   */
   async fetch(request: FetchRequest): Promise<FetchResponse | undefined> {
     this.#checkCluster(request);
     const { fetchOffset, lastFetchedEpoch, currentLeaderEpoch, maxWaitMs } = request;
@@ -136,7 +139,7 @@ export class RaftRequests {
     );
   }
 
-  /** Responds with the current state, without waiting. */
+  /** Builds the response to a fetch request from the current state, without waiting for new records. */
   async completeFetch(request: FetchRequest): Promise<FetchResponse> {
     const core = this.#core;
     const { replica, fetchOffset, lastFetchedEpoch } = request;

@@ -9,7 +9,7 @@ import type { SnapshotStore } from './snapshot-store.ts';
 
 const READ_BYTES = 1024 * 1024;
 
-/** The batches in [from, to), in order. */
+/** Yields the record batches from offset `from` (inclusive) to offset `to` (exclusive), in order. */
 export async function* readLog(log: RaftLog, from: number, to: number): AsyncGenerator<BatchView, void, undefined> {
   let offset = from;
   while (offset < to) {

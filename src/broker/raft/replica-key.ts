@@ -6,11 +6,11 @@ export const NO_DIRECTORY = ZERO_UUID;
 
 export interface ReplicaKey {
   readonly id: number;
-  /** `NO_DIRECTORY` if unknown. */
+  /** The ID of the replica's log directory, or `NO_DIRECTORY` if it is unknown. */
   readonly directoryId: string;
 }
 
-/** Formats the key as in Kafka's messages. */
+/** Formats a replica key the way Kafka does in its error messages. */
 export function describeReplica({ id, directoryId }: ReplicaKey): string {
   return `ReplicaKey(id=${id}, directoryId=${directoryId === NO_DIRECTORY ? '<undefined>' : directoryId})`;
 }

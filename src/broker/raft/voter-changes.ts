@@ -33,7 +33,10 @@ export class VoterChanges {
   readonly #alone: Alone;
   /** The listener that voters use to reach each other. */
   readonly #listenerName: string;
-  /** The leader state in which the current voter change was started, or undefined if no change is in progress. */
+  /**
+   * The `Leader` state object under which the current voter change was started, or undefined if no change is in
+   * progress.
+   */
   #under: Leader | undefined;
 
   constructor(core: RaftCore, poller: RaftPoller, alone: Alone, listenerName: string) {

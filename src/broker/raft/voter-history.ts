@@ -17,7 +17,9 @@ export class VoterHistory {
   #versions: Entry<number>[] = [];
   #voters: Entry<Voters>[] = [];
 
-  /** @param staticVoters `controller.quorum.voters`, valid until the log contains voters */
+  /**
+   * @param staticVoters the voters from `controller.quorum.voters`, which apply until a voter set is written to the log
+   */
   constructor(staticVoters: Voters) {
     this.#static = staticVoters;
   }

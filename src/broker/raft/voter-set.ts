@@ -1,4 +1,4 @@
-/** The quorum's voter set, and single-voter changes to it (KIP-853). */
+/** Functions for inspecting the quorum's voter set and for changing it one voter at a time (KIP-853). */
 import type { Voters } from './logged-batch.ts';
 import type { RaftConfig } from './raft-config.ts';
 import { describeReplica, NO_DIRECTORY, type ReplicaKey } from './replica-key.ts';

@@ -1,4 +1,4 @@
-/** Converts the replicas' requests and responses to and from Kafka's messages. */
+/** Converts Raft requests and responses between their internal form and Kafka's protocol messages. */
 import { errorName } from '../../../protocol/errors.ts';
 import { fetchRequest, fetchResponse } from '../../../protocol/schema/01-fetch.ts';
 import { apiVersionsRequest, apiVersionsResponse } from '../../../protocol/schema/18-api-versions.ts';
@@ -15,7 +15,10 @@ import { DecodeError } from '../../../protocol/wire/decode-error.ts';
 import type { LeaderView, OffsetAndEpoch, RaftApi, RequestOf, ResponseOf, VoterEndpoint } from './messages.ts';
 import { METADATA_TOPIC_ID } from './raft-log.ts';
 
-/** A Kafka request and response pair. `encode` sets all fields; fields missing from a version are omitted. */
+/**
+ * Describes how one Raft request and its response map to Kafka protocol messages. `encode` sets every field; fields
+ * that do not exist in the API version in use are not sent.
+ */
 export interface Exchange<A extends RaftApi, Req extends Message = Message, Res extends Message = Message> {
   readonly request: Req;
   readonly response: Res;
@@ -246,7 +249,7 @@ interface Leadership {
   readonly leaderEpoch: number;
 }
 
-/** The leader in the response; unknown if the whole request was rejected. */
+/** Extracts the leader information from a response. The leader is unknown if the whole request was rejected. */
 function view(
   response: {
     readonly errorCode: number;

@@ -4,7 +4,7 @@ import type { FollowerProgress } from './follower-progress.ts';
 import type { Partition } from './partition.ts';
 
 export interface ConsumerLocation {
-  /** `client.rack` */
+  /** The consumer's `client.rack` setting. */
   readonly rack: string;
   /**
    * The name of the listener that the consumer connected to. The consumer cannot be redirected to a broker that does

@@ -1,6 +1,6 @@
 import { FairMemory } from '../../common/collections/fair-pool.ts';
 
-/** The client name used to account for the memory of all follower fetches. */
+/** The client name under which the memory used by all follower fetches is tracked. */
 export const FOLLOWERS = 'followers';
 /** The client name for the broker's internal reads. */
 export const THIS_BROKER = 'this broker';

@@ -17,13 +17,13 @@ interface FetchSession {
   readonly id: number;
   readonly usesTopicIds: boolean;
   readonly owner: string;
-  /** The memory charged for the session's partitions. */
+  /** The memory, in bytes, that the session's partitions count against the cache's limit. */
   bytes: number;
   readonly createdMs: number;
   readonly partitions: Map<string, CachedPartition>;
   lastUsedMs: number;
   epoch: number;
-  /** Ends the wait of the session's most recent fetch, if that fetch is still waiting for records. */
+  /** Completes the session's most recent fetch early, if that fetch is still waiting for records. */
   endWait: () => void;
 }
 
@@ -67,7 +67,10 @@ const STALE_AFTER_MS = 120_000;
  * ones.
  */
 const MAX_BYTES = 128 * 1024 * 1024;
-/** The size of a cached partition with its last request and result, excluding the topic name. */
+/**
+ * The memory, in bytes, used by one cached partition, including its last fetch parameters and result but not its topic
+ * name.
+ */
 const PARTITION_BYTES = 500;
 
 /**

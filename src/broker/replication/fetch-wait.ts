@@ -6,7 +6,7 @@ import type { Isolation } from '../log/log.ts';
 import type { PendingRead } from '../log/remote-part.ts';
 import type { Partition } from './partition.ts';
 
-/** A partition's state before it was read, used to detect later changes. */
+/** A partition's state just before a fetch read it. The fetch uses it to detect later changes. */
 export interface Standing {
   readonly partition: Partition;
   readonly leaderEpoch: number;
@@ -32,7 +32,7 @@ export class FetchWait {
   readonly #minBytes: number;
   readonly #isolation: Isolation;
   readonly #isHeldBack: (partition: Partition) => boolean;
-  /** The bytes found initially plus those added since. */
+  /** The number of bytes found by the initial read, plus the bytes that have become readable since then. */
   #bytes = 0;
   /** The bytes added since the initial read, by partition, so that an append rechecks only its own partition. */
   readonly #added = new Map<Found, number>();
@@ -81,8 +81,8 @@ export class FetchWait {
     if (partition.log.logStartOffset !== found.logStartOffset) return true;
     if (found.pending !== undefined) return false;
     if (partition.endOffset(this.#isolation) <= endOffset || this.#isHeldBack(partition)) return false;
-    // Records that an open transaction was holding back have become readable. Their size is unknown, so end the wait
-    // now.
+    // A transaction has ended, so the records that it was blocking are now readable. Their size is unknown, so stop
+    // waiting now.
     if (this.#isolation === 'lastStable' && endOffset < found.highWatermark) return true;
     // A new leader can commit records that were already in its log. `readableBytes` does not include those records, so
     // count at least one byte whenever the readable end offset advances.

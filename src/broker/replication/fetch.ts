@@ -20,13 +20,13 @@ import type { ReplicationThrottle } from './replication-throttle.ts';
 export interface FetchPorts {
   readonly parked: ParkedRequests;
   readonly fetchMemory: FetchMemory;
-  /** The pool that backs some of the record buffers. */
+  /** The pool from which some of the record buffers are allocated. */
   readonly buffers: BufferPool;
 }
 
 /** The identity of the reader and the limits that apply to its fetch. */
 export interface FetchOptions {
-  /** The client whose `FetchMemory` share is charged for the records. */
+  /** The client whose share of `FetchMemory` the fetched records count against. */
   readonly client: string;
   readonly maxWaitMs: number;
   readonly minBytes: number;
@@ -57,7 +57,7 @@ export interface FetchOutcome {
   onDisconnect(callback: () => void): () => void;
   /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
-  /** Called when a wait for records is over. */
+  /** Called when the fetch stops waiting for records. */
   waitEnded(): void;
   /** Whether the response already has records from an earlier part of the same request. Set by the fetch. */
   hasRecords: boolean;
@@ -87,7 +87,7 @@ export class Fetch extends SyncPromise<FetchReads> {
   #heldBytes = 0;
   /** Whether some records are file regions, which are read in chunks while they are sent. */
   #hasRegions = false;
-  /** Retained record buffers that belong to the pool. */
+  /** The pooled record buffers that this fetch is currently holding. */
   #held: Buffer[] = [];
   #hasWaited = false;
   #mayWait = true;
@@ -154,7 +154,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     this.reject(error);
   }
 
-  // Waiting
+  // Waiting for records
 
   /** Whether to park the fetch: there are too few bytes, no errors, and `maxWaitMs` allows it. */
   #mustWait(reads: FetchReads): boolean {
@@ -188,7 +188,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     const enough = reads.some(isRepeated) ? Number.POSITIVE_INFINITY : 1;
     const minBytes = pending === undefined ? this.#minBytes : enough;
     const wait = new FetchWait(reads, minBytes, this.#options.isolation, (each) => this.#isHeldBack(each));
-    // Keep only the sizes while waiting, not the records.
+    // Release the records while the fetch is waiting. Only their sizes are needed until the next read.
     this.#release();
     const { keys } = wait;
     let isOver = false;
@@ -236,7 +236,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     }
   }
 
-  // Memory
+  // Memory accounting
 
   /** Releases the memory once the response is sent or discarded. Must not be called while a read is running. */
   #releaseWhenSent(): void {
@@ -262,7 +262,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     for (const each of records) if (buffers.owns(each)) this.#held.push(each);
   }
 
-  // Reading
+  // Reading partitions
 
   /** Waits until this fetch may use the connection's response buffer, then reads all partitions. */
   #read(): FetchReads | Promise<FetchReads> {

@@ -31,7 +31,7 @@ export class Follower {
   readonly #replica: Replica;
   readonly #onCommitted: (before: number) => void;
   #isOver = false;
-  /** The number of committed records by which this log trails the leader. */
+  /** The number of committed records that this follower has not yet replicated from the leader. */
   lag = 0;
 
   /** @param onCommitted called with the previous high watermark when the high watermark or log start offset changes */
@@ -157,7 +157,9 @@ export class Follower {
     if (!this.#isOver && start.offset > log.logEndOffset) await log.tiered.startAt(start);
   }
 
-  /** Ends the leader epoch. Records that were fetched in it are no longer accepted. */
+  /**
+   * Ends this follower role when its leader epoch is over. Fetch responses from that epoch are ignored from then on.
+   */
   end(): void {
     this.#isOver = true;
   }

@@ -134,7 +134,7 @@ export class IsrChanges {
   }
 }
 
-/** Describes a change for the log, such as "broker 3 joined the in-sync replicas". */
+/** Describes an ISR change for a log message, such as "broker 3 joined the in-sync replicas". */
 function describeChange({ before, newIsr }: IsrChange): string {
   const isr = newIsr.map(({ brokerId }) => brokerId);
   const joined = isr.filter((id) => !before.includes(id));

@@ -23,7 +23,9 @@ export interface IsrChange {
   readonly partitionIndex: number;
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
-  /** A `brokerEpoch` of −1 skips the epoch check for that replica. */
+  /**
+   * The proposed ISR. If a replica's `brokerEpoch` is −1, the controller does not check that replica's broker epoch.
+   */
   readonly newIsr: readonly { readonly brokerId: number; readonly brokerEpoch: number }[];
   /** The partition name and the previous ISR, for logging. */
   readonly name: string;
@@ -37,7 +39,7 @@ export interface LeaderPorts {
   readonly localBrokerId: number;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The brokers in the latest metadata. */
+  /** Returns the broker registrations from the latest cluster metadata. */
   readonly brokers: () => ReadonlyMap<number, BrokerRegistration>;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
@@ -56,7 +58,7 @@ export interface IsrCounts {
 
 /** An append that is waiting to be replicated to all in-sync replicas. */
 export interface UncommittedAppend {
-  /** The offset after its last record. */
+  /** The offset that follows the last appended record. */
   readonly endOffset: number;
   committed(): void;
   /** Called with NOT_ENOUGH_REPLICAS_AFTER_APPEND, or with the error that ended the leadership. */
@@ -129,7 +131,7 @@ export class Leader {
     return this.#begun?.epoch === this.#registration.leaderEpoch;
   }
 
-  // Followers
+  // Tracking followers
 
   /**
    * @param hasEpoch whether the follower sent the current leader epoch
@@ -198,7 +200,7 @@ export class Leader {
     return this.#proposed !== undefined && this.#proposed.length > isr.length ? this.#proposed : isr;
   }
 
-  /** `min.insync.replicas`, but at most the number of replicas. */
+  /** The effective `min.insync.replicas`: the configured value, capped at the number of replicas. */
   get #minIsr(): number {
     return Math.min(this.#replica.log.config.minInsyncReplicas, this.#followers.length + 1);
   }
@@ -265,7 +267,7 @@ export class Leader {
       },
       (err: unknown) => {
         isrCounts.refused++;
-        // Newer metadata arrived in the meantime.
+        // Ignore the error if newer metadata has superseded this proposal in the meantime.
         if (this.#proposed !== isr) return;
         logger.info({ err, partition: name, isr }, 'the controller rejected a change to the in-sync replicas');
         // Clear the proposal only if the controller definitely did not apply it. After any other error the outcome is
@@ -275,7 +277,7 @@ export class Leader {
     );
   }
 
-  // Committed records
+  // Committing records
 
   /**
    * Advances the high watermark to the lowest log end offset in the ISR, and returns whether it moved. Replicas that
@@ -324,7 +326,7 @@ export class Leader {
     else this.#acknowledge(append);
   }
 
-  /** Cancels the notification for an append. */
+  /** Stops tracking `append`, so that it is not notified when its records are committed. */
   forget(append: UncommittedAppend): void {
     this.#uncommitted.delete(append);
   }

@@ -1,6 +1,6 @@
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 
-/** A request that waits for an event. */
+/** A request whose response is delayed until a condition is met or its timeout expires. */
 export interface ParkedRequest {
   /** Kafka's name for the delayed operation, used in metrics. */
   readonly operation: 'Fetch' | 'Produce' | 'DeleteRecords' | 'ShareFetch';

@@ -20,7 +20,7 @@ export interface FetchPartition {
   quiet?: PartitionRead | undefined;
 }
 
-/** The part of a partition's result that a session needs. */
+/** The fields of a partition's fetch result that a fetch session needs. */
 export interface FetchPartitionOutcome {
   readonly errorCode: number;
   readonly highWatermark: number;
@@ -78,7 +78,7 @@ export function readOf(
   };
 }
 
-/** The result for a partition that could not be read or that the reader may not read. */
+/** Builds the fetch result for a partition whose read failed or was not allowed. */
 export function failedRead(thrown: unknown, partition: Partition | undefined): PartitionRead {
   const error = toKafkaError(thrown);
   if (partition !== undefined) partition.traffic.failedFetches++;

@@ -29,7 +29,10 @@ export interface PartitionOptions {
   readonly onChange: PartitionListener;
   /** Called when the leader, leader epoch or ISR may have changed, and when the replica goes offline or is deleted. */
   readonly onAssignment?: PartitionListener;
-  /** See `MetadataNode.uncleanEpoch`. */
+  /**
+   * Returns the leader epoch of the partition's last unclean election, if one is known. See
+   * `MetadataNode.uncleanEpoch`.
+   */
   readonly uncleanEpoch?: () => number | undefined;
 }
 
@@ -118,7 +121,10 @@ export class Partition {
     return this.#registration.replicas.length > 1;
   }
 
-  /** Whether this replica may become the leader, because it has all committed records as far as the controller knows. */
+  /**
+   * Whether this replica is eligible to become the leader, meaning that as far as the controller knows, it has all
+   * committed records.
+   */
   get mayBeElected(): boolean {
     const { localBrokerId } = this.#ports;
     return this.isInSync || this.#registration.elr.includes(localBrokerId);
@@ -137,7 +143,10 @@ export class Partition {
     return this.#registration.replicas.includes(this.#ports.localBrokerId);
   }
 
-  /** Increases with every change to the registration, including ISR-only changes. */
+  /**
+   * The partition epoch, which increases with every change to the partition's metadata, including changes that affect
+   * only the ISR.
+   */
   get partitionEpoch(): number {
     return this.#registration.partitionEpoch;
   }
@@ -159,7 +168,7 @@ export class Partition {
     return isolation === 'logEnd' ? this.#appendedBytes : this.#committedBytes;
   }
 
-  // Roles
+  // Leader and follower roles
 
   /** @throws NOT_LEADER_OR_FOLLOWER, UNKNOWN_TOPIC_OR_PARTITION, KAFKA_STORAGE_ERROR */
   get leader(): Leader {
@@ -209,7 +218,7 @@ export class Partition {
     const leader = this.#leader;
     const isUnclean = isUncleanlyElected(this.#registration);
     this.log.beginEpoch(leaderEpoch, 'leader', (startOffset) => {
-      // The replica may have lost leadership while this was queued.
+      // The replica may have lost leadership while this operation was queued.
       if (this.#leader !== leader) return;
       if (isUnclean) {
         this.#ports.logger.warn(
@@ -261,7 +270,7 @@ export class Partition {
     this.#leader?.acknowledgeCommitted();
   }
 
-  // Requests
+  // Request handling
 
   /**
    * The end offset of a leader epoch, for OffsetForLeaderEpoch, or `null` if the epoch is unknown.
@@ -354,7 +363,9 @@ export class Partition {
     this.#log.startAppend(records, { leaderEpoch: this.leaderEpoch, origin, ...rules }, listener);
   }
 
-  /** Like `startAppend`, for batches that keep their offsets. See `Log.startMirrorOperation`. */
+  /**
+   * Like `startAppend`, but for mirrored batches, which keep their original offsets. See `Log.startMirrorOperation`.
+   */
   startMirrorOperation(operation: MirrorOperation, records: Buffer, listener: AppendListener): void {
     this.checkLeader(-1);
     this.#log.startMirrorOperation(operation, records, this.leaderEpoch, listener);

@@ -29,7 +29,9 @@ export interface ReplicaManagerOptions {
   readonly image: () => MetadataImage;
   /** The last image applied to the logs before the restart. Undefined if unknown. */
   readonly followedImage: MetadataImage | undefined;
-  /** See `MetadataNode.uncleanEpoch`. */
+  /**
+   * Returns the leader epoch of a partition's last unclean election, if one is known. See `MetadataNode.uncleanEpoch`.
+   */
   readonly uncleanEpoch?: (topicId: string, partition: number) => number | undefined;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
@@ -71,8 +73,8 @@ export class ReplicaManager {
   readonly #localBrokerId: number;
   readonly #image: () => MetadataImage;
   /**
-   * The image from before this broker's registration bumped the leader epochs. Kept until the replicas have been
-   * created.
+   * The metadata image as it was before this broker registered, which increments the leader epochs. It is kept until
+   * the replicas have been created.
    */
   #imageAtStart: MetadataImage | undefined;
   /** The last image applied before the restart. Kept until the replicas have been created. */
@@ -180,7 +182,10 @@ export class ReplicaManager {
     for (const partitions of this.#byTopic.values()) yield* partitions.values();
   }
 
-  /** Wakes the requests that wait for partitions whose log has just gone offline. */
+  /**
+   * Marks partitions as offline after their log directory has failed, which completes any requests that are waiting on
+   * them.
+   */
   onDirectoryFailure(): void {
     for (const partition of this.all()) if (partition.log.isOffline) partition.markOffline();
   }

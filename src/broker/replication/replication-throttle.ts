@@ -54,7 +54,7 @@ export class ReplicationThrottle {
     return this.bytesPerSecond > this.#options.bytesPerSecond();
   }
 
-  /** The average rate over the recent windows. */
+  /** The average transfer rate of the throttled replicas over the recent sample windows. */
   get bytesPerSecond(): number {
     const { clock, windowMs, windows } = this.#options;
     const nowMs = clock.monotonic();

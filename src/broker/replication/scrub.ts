@@ -26,7 +26,7 @@ export interface ScrubOptions {
   readonly logger: Logger;
   readonly replicas: Pick<ReplicaManager, 'all' | 'find'>;
   readonly repair: SegmentRepair;
-  /** The pause between passes. */
+  /** The delay between the end of one pass over all segments and the start of the next. */
   readonly intervalMs: number;
   /**
    * The read rate of the background passes; 0 disables them. Segments are still repaired if a read or an upload finds
@@ -74,7 +74,9 @@ export class Scrub {
     return this.#tasks.settled();
   }
 
-  /** Verifies and repairs the local segments with the offsets `[from, to)`, in the background. */
+  /**
+   * Schedules background verification and repair of the local segments that contain offsets in the range `[from, to)`.
+   */
   verifySoon(topicPartition: TopicPartition, from: number, to: number): void {
     const { clock, replicas } = this.#options;
     const { signal } = this.#stopping;

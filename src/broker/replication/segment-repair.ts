@@ -27,7 +27,7 @@ const MAX_FINDINGS = 10;
 /** Another copy of a partition's committed records. */
 export interface RepairSource {
   readonly name: string;
-  /** Returns batches, starting with the one that contains `offset`. */
+  /** Reads record batches from this copy, starting with the batch that contains `offset`. */
   readonly read: (offset: number) => Promise<Buffer>;
 }
 
@@ -71,7 +71,7 @@ export class SegmentRepair {
     this.#options = options;
   }
 
-  /** The number of ranges that have been overwritten. */
+  /** The number of corrupt byte ranges that have been repaired. */
   get repairs(): number {
     return this.#repairs;
   }
@@ -124,7 +124,9 @@ export class SegmentRepair {
     return 'intact';
   }
 
-  /** Retries the repairs that have failed. A segment is read again only after a repair or a truncation. */
+  /**
+   * Retries the repairs that have failed. A segment is verified again only if it has since been repaired or truncated.
+   */
   async retry(signal: AbortSignal): Promise<void> {
     for (const known of this.#unrepaired()) {
       const isUnchanged = known.isCurrent() && (await this.#repair(known, signal)).parts.length === known.parts.length;

@@ -4,19 +4,19 @@ export type TotalTraffic = Pick<Traffic, 'messagesIn' | 'bytesIn' | 'bytesOut'>;
 /** Counts what was written to and read from a partition on this broker, for metrics. */
 export class Traffic {
   messagesIn = 0;
-  /** Bytes as sent and stored, possibly compressed. */
+  /** Bytes written and read by clients. Compressed batches are counted at their compressed size. */
   bytesIn = 0;
   bytesOut = 0;
   /** Bytes replicated from the leader, and bytes sent to followers. */
   replicationBytesIn = 0;
   replicationBytesOut = 0;
-  /** Batches received, and batches that the log rejected. */
+  /** The number of batches received from producers, and the number that the log rejected. */
   produces = 0;
   failedProduces = 0;
-  /** Fetch responses with records, and fetch responses with an error. */
+  /** The number of fetch responses that contained records, and the number that contained an error. */
   fetches = 0;
   failedFetches = 0;
-  /** Share group requests. */
+  /** The number of share fetches and share acknowledgements, and how many of each failed. */
   shareFetches = 0;
   failedShareFetches = 0;
   shareAcknowledgements = 0;

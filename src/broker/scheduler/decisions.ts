@@ -1,4 +1,4 @@
-/** Turns requests to schedule or cancel messages into records. */
+/** Converts requests to schedule or cancel messages into records for the scheduler's log. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { BatchView, records } from '../../../protocol/records/batch.ts';
 import { isScheduleHeader } from '../../../protocol/scheduling.ts';
@@ -25,7 +25,7 @@ export interface Situation {
   readonly nowMs: number;
   /** How far the expiry clock is being held behind the wall clock after the system time has jumped. Normally 0. */
   readonly heldMs: number;
-  /** Why new messages are refused; null if there is capacity for them. */
+  /** The reason why new messages are being rejected, or null if the scheduler has capacity for them. */
   readonly refusal: string | null;
 }
 
@@ -89,7 +89,7 @@ export function tombstone(id: number): SchedulerRecord {
   return { kind: 'message', key: { id }, value: null };
 }
 
-/** An upper bound on the bytes of a message in a batch. */
+/** Returns an upper bound on the number of bytes that a message occupies in a record batch. */
 export function sizeOf({ key, value, headers }: Payload): number {
   let bytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0);
   for (const header of headers) bytes += 10 + Buffer.byteLength(header.key) + (header.value?.length ?? 0);

@@ -52,7 +52,7 @@ const REJECTIONS: ReadonlySet<ErrorName> = new Set<ErrorName>([
 /** Totals since broker startup. */
 export interface SchedulerStats {
   delivered: number;
-  /** Messages whose topic was deleted. */
+  /** The number of messages that were dropped because their target topic was deleted. */
   dropped: number;
   failures: number;
   readonly lateness: TimeHistogram;
@@ -65,7 +65,7 @@ export interface DeliveryPorts {
   readonly image: () => MetadataImage;
   readonly producerIds: { next(): Promise<number> };
   readonly maxMessageBytes: (topic: string) => number;
-  /** Produces with acks=all. Rejects with a `KafkaError`. */
+  /** Sends a batch to the target partition's leader with acks=all. Rejects with a `KafkaError` if the write fails. */
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
   /** Logs a warning, rate-limited per `kind`. */
   readonly warn: (kind: string, message: string) => void;
@@ -83,7 +83,10 @@ export interface SchedulerLog {
    * commit.
    */
   apply(records: readonly SchedulerRecord[]): Promise<void>;
-  /** Returns a function that reads the message at an offset, and caches the last batch. */
+  /**
+   * Returns a function that reads the scheduled message at a given offset. The function caches the last batch that it
+   * read.
+   */
   reader(): (offset: number) => Promise<ScheduledMessage>;
 }
 
@@ -92,7 +95,7 @@ interface Progress {
   timer: Timer | undefined;
   timerMs: number;
   isRunning: boolean;
-  /** When the last batch began, on the expiry clock. */
+  /** The time at which delivery of the most recent batch started, according to the expiry clock. */
   beganMs: number;
   /**
    * The maximum number of messages in the next batch. It is reduced after the target rejects a batch, to isolate the
@@ -117,7 +120,7 @@ export class Deliveries {
     this.#state = state;
     this.#log = log;
     this.#ports = ports;
-    // Each target that backs off adds an abort listener.
+    // Remove the listener limit, because every target that is backing off adds an abort listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
   }
 
@@ -143,7 +146,7 @@ export class Deliveries {
     for (const [name, { topicId }] of this.#producers) if (!topicsById.has(topicId)) this.#producers.delete(name);
   }
 
-  /** When the target's next batch should begin. */
+  /** Returns the time at which delivery of the target's next batch should start. */
   #dueMs({ key, number, delivery }: Target, { beganMs }: Progress): number {
     if (delivery !== null) return 0;
     const dueMs = this.#state.index.nextDueMs(number);
@@ -192,7 +195,7 @@ export class Deliveries {
     const { delivery } = target;
     if (delivery === null) return;
     const { producerId, baseSequence, ids } = delivery;
-    // The timestamp is the delivery time, so that retention starts now.
+    // Use the delivery time as the record timestamp, so that the retention period starts when the message is delivered.
     const timestamp = clock.now();
     const batch = buildBatch(
       messages.map(({ key, value, headers }) => ({ timestamp, key, value, headers })),
@@ -282,7 +285,8 @@ export class Deliveries {
   }
 
   async #rejected(target: Target, ids: readonly number[], progress: Progress, error: KafkaError): Promise<void> {
-    // After an unclean election, the target may have lost this producer's earlier batches. A new producer fixes that.
+    // After an unclean election, the target partition may have lost this producer's earlier batches. Switching to a new
+    // producer ID resolves the resulting sequence errors.
     const isOfProducer = error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || error.error === 'UNKNOWN_PRODUCER_ID';
     if (!isOfProducer) {
       progress.maxMessages = ids.length === 1 ? MAX_MESSAGES : Math.ceil(ids.length / 2);

@@ -62,7 +62,10 @@ export class MessageIndex {
   /** The next slot in the same hash bucket, or in the free list. */
   readonly #next = new Column(Int32Array);
   readonly #queues = new Map<number, DueQueue>();
-  /** The first slot of each hash bucket. IDs are consecutive, so the remainder spreads them evenly. */
+  /**
+   * The first slot of each hash bucket. Message IDs are consecutive, so taking them modulo the table size distributes
+   * them evenly.
+   */
   #buckets = new Int32Array(MIN_BUCKETS).fill(NONE);
   #firstFree = NONE;
   #slotCount = 0;
@@ -117,7 +120,7 @@ export class MessageIndex {
     else this.#dequeue(slot);
   }
 
-  /** Infinity if the target has no queued message. */
+  /** Returns the time at which the target's next message is due, or Infinity if it has no queued messages. */
   nextDueMs(target: number): number {
     const slot = this.#first(this.#queues.get(target));
     return slot === undefined ? Number.POSITIVE_INFINITY : this.#dueMs.get(slot);

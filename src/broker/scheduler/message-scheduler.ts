@@ -57,7 +57,7 @@ export class MessageScheduler implements Coordinator {
   readonly #options: MessageSchedulerOptions;
   readonly #runtime: CoordinatorRuntime<SchedulerShard, SchedulerRecord>;
   readonly #loaded = new Map<number, SchedulerShard>();
-  /** The leader epochs of the partitions to reload. */
+  /** The partitions that need to be reloaded, mapped to their leader epochs. */
   readonly #stale = new Map<number, number>();
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
   readonly #upkeep: BackgroundTasks;
@@ -103,7 +103,7 @@ export class MessageScheduler implements Coordinator {
   async elect(partition: number, leaderEpoch: number): Promise<void> {
     if (this.#mayBeginUpkeep) this.#beginUpkeep();
     if (this.#stale.delete(partition)) this.#runtime.resign(partition, null);
-    // The runtime logs failures.
+    // Errors can be ignored here, because the coordinator runtime logs them.
     this.#runtime.elect(partition, leaderEpoch).catch(() => {});
   }
 
@@ -231,7 +231,7 @@ export class MessageScheduler implements Coordinator {
       this.#refresh();
     });
     this.#upkeep.every(EXPIRY_INTERVAL_MS, 'the expiration of scheduling producers', () =>
-      // A write that fails is repeated in the next round.
+      // Failed writes are ignored, because the next periodic run retries them.
       Promise.allSettled([...this.#loaded.values()].map((shard) => shard.write(() => this.#expiredReceipts(shard)))),
     );
   }

@@ -43,13 +43,16 @@ export interface Receipt {
   readonly count: number;
   /** Less than `count` if the leader changed before all of the batch's messages were replicated. */
   readonly storedCount: number;
-  /** The ID of the first message, or the number of cancelled messages. */
+  /**
+   * For a schedule request, the ID of the first message. For a cancel request, the number of messages that were
+   * cancelled.
+   */
   readonly result: number;
 }
 
 export interface Receipts {
   readonly timestampMs: number;
-  /** Oldest first. */
+  /** The receipts for the producer's most recent batches, oldest first. */
   readonly batches: readonly Receipt[];
 }
 
@@ -65,7 +68,7 @@ export type SchedulerRecord =
       readonly kind: 'message';
       readonly key: { readonly id: number };
       readonly value: ScheduledMessage | null;
-      /** See `RecordSerde.encode`. Not stored. */
+      /** Whether this record starts a new batch (see `RecordSerde.encode`). This field is not written to the log. */
       readonly startsBatch?: boolean;
       /** The due time on the expiry clock, if that differs from `dueMs`. Not stored. */
       readonly heldDueMs?: number | undefined;
@@ -181,7 +184,7 @@ const requestSchema = schema('SchedulerRequest', {
    * may exceed the scheduler's limit.
    */
   isAppended: bool('0'),
-  /** The message to cancel, or −1. */
+  /** The ID of the message to cancel, or −1 if this is not a cancel request. */
   cancelledId: int64('0', { default: -1 }),
 });
 
@@ -192,9 +195,12 @@ const requestSchema = schema('SchedulerRequest', {
 export type SchedulerRequest = Omit<Decoded<typeof requestSchema>, 'unknownTaggedFields'>;
 
 export interface SchedulerResponse {
-  /** The ID of the first message, the number of cancelled messages, or the count. */
+  /**
+   * Depending on the request: the ID of the first scheduled message, the number of cancelled messages, or the number of
+   * messages scheduled for the target.
+   */
   readonly result: number;
-  /** Why the scheduler refuses further messages for this topic; null if it has room. */
+  /** The reason why the scheduler is rejecting further messages for this topic, or null if it has capacity for them. */
   readonly refusal: string | null;
 }
 

@@ -47,7 +47,7 @@ export class SchedulerClient {
 
   constructor(options: SchedulerClientOptions) {
     this.#options = options;
-    // Each in-flight request adds an abort listener.
+    // Remove the listener limit, because every in-flight request adds an abort listener to this signal.
     setMaxListeners(0, this.#stopping.signal);
   }
 
@@ -78,8 +78,9 @@ export class SchedulerClient {
   }
 
   /**
-   * Resolves with `SchedulerResponse.result`. Retries for `timeoutMs`, unless that could store a message twice.
-   * @param check runs before each attempt, and throws to stop
+   * Sends a request to the scheduler and resolves with `SchedulerResponse.result`. Retries for up to `timeoutMs`,
+   * unless a retry could store a message twice.
+   * @param check called before each attempt; it can throw to abort the request
    */
   async request(
     target: TargetPartition,

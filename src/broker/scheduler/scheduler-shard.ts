@@ -14,7 +14,7 @@ import { SchedulerState } from './scheduler-state.ts';
 export interface ShardHost {
   readonly partition: TopicPartition;
   readonly writer: PartitionWriter;
-  /** The buffer pool to which the buffers returned by `writer` reads must be released. */
+  /** The buffer pool. Buffers that are read through `writer` must be released back to it. */
   readonly buffers: BufferPool;
   readonly write: SchedulerLog['write'];
   readonly onLoaded: () => void;
@@ -37,7 +37,9 @@ export class SchedulerShard implements Shard<SchedulerRecord>, SchedulerLog {
     this.deliveries = new Deliveries(this.state, this, ports);
   }
 
-  /** @throws COORDINATOR_LOAD_IN_PROGRESS if the state must no longer be used for decisions */
+  /**
+   * @throws COORDINATOR_LOAD_IN_PROGRESS if the in-memory state is stale and can no longer be used to handle requests
+   */
   checkCurrent(): void {
     if (this.#isCurrent) return;
     throw new KafkaError('COORDINATOR_LOAD_IN_PROGRESS', `${partitionName(this.#host.partition)} is being reloaded`);

@@ -9,7 +9,7 @@ import type { Delivery, Receipts, SchedulerRecord, TargetKey } from './records.t
 /** A partition that has scheduled messages, or had some recently. */
 export interface Target {
   readonly key: TargetKey;
-  /** Identifies the target in the index. */
+  /** The number that identifies this target in the `MessageIndex`. */
   readonly number: number;
   readonly receipts: Map<IntegerKey, Receipts & { readonly producerId: number }>;
   /** The number of messages scheduled for this target, including those in open transactions. */
@@ -18,8 +18,8 @@ export interface Target {
 }
 
 /**
- * The receipts kept for one producer use about as much memory as this many messages, so they count as this many
- * messages toward the scheduler's limit.
+ * How many messages one producer's receipts count as toward the scheduler's message limit, based on the memory that
+ * they use.
  */
 const RECEIPTS_WEIGHT = 10;
 
@@ -31,7 +31,7 @@ export class SchedulerState {
   nextId = 0;
   readonly #targets = new Map<string, Target>();
   readonly #numbered = new Map<number, Target>();
-  /** The message IDs of open transactions, by producer ID. */
+  /** The IDs of the messages that were scheduled in transactions that are still open, keyed by producer ID. */
   readonly #uncommitted = new Map<IntegerKey, number[]>();
   readonly #usage = new Map<string, number>();
   #totalUsage = 0;
@@ -45,7 +45,10 @@ export class SchedulerState {
     return this.#targets.get(partitionKey(key));
   }
 
-  /** How much of `samsa.scheduler.max.messages` is used, by one topic or by all. */
+  /**
+   * Returns the usage that counts toward `samsa.scheduler.max.messages` for the given topic, or for all topics if
+   * `topicId` is omitted.
+   */
   usage(topicId?: string): number {
     return topicId === undefined ? this.#totalUsage : (this.#usage.get(topicId) ?? 0);
   }

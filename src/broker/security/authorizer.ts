@@ -32,7 +32,7 @@ export interface AuthorizerOptions {
    * been loaded yet.
    */
   readonly acls: () => ReadonlyMap<string, Acl> | undefined;
-  /** `super.users`, as in `User:admin`. */
+  /** The principals listed in `super.users`, for example `User:admin`. */
   readonly superUsers: ReadonlySet<string>;
   /** `allow.everyone.if.no.acl.found` */
   readonly allowIfNoAcl: boolean;
@@ -41,7 +41,7 @@ export interface AuthorizerOptions {
 /** The client that sends a request. */
 export interface Requester {
   readonly principal: Principal;
-  /** The client's address as Java prints it, without the leading slash. */
+  /** The client's IP address, formatted like Java's `InetAddress.toString()` but without the leading slash. */
   readonly host: string;
 }
 

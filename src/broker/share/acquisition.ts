@@ -20,7 +20,7 @@ const MIN_FAILURES_FOR_SUBSETS = 2;
  */
 const MAX_DELIVERIES = 0x7fff;
 
-/** A member's acquisition request. */
+/** Describes the records that a share group member wants to acquire in one fetch. */
 export interface Demand {
   readonly memberId: string;
   readonly maxRecords: number;
@@ -39,7 +39,7 @@ export interface AcquiredRange extends OffsetRange {
 
 export interface Acquisition {
   readonly acquired: readonly AcquiredRange[];
-  /** The whole batches that contain the acquired records. */
+  /** The complete record batches that contain the acquired records. */
   readonly records: Buffer[];
   /** Offsets with nothing to deliver: compaction gaps and aborted transactions. */
   readonly archived: readonly Run[];

@@ -32,9 +32,12 @@ import type { Run } from './window.ts';
 const ENABLE = 'errors.deadletterqueue.group.enable';
 const AUTO_CREATE = 'errors.deadletterqueue.auto.create.topics.enable';
 const PREFIX = 'errors.deadletterqueue.topic.name.prefix';
-/** The same retry backoff as in Kafka. */
+/** The delays between retries, which match Kafka's backoff. */
 const RETRY_DELAYS_MS = [1000, 2000, 4000, 8000, 16_000];
-/** Per-batch limits, so that building a batch does not block the event loop. */
+/**
+ * Limits on the number of records and bytes in one dead-letter batch, so that building a batch does not block the event
+ * loop.
+ */
 const MAX_LETTERS = 200;
 const MAX_BYTES = 1024 * 1024;
 /**
@@ -51,9 +54,11 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly maxMessageBytes: (topic: string) => number;
   /** Extracts part of a batch; see `excerpt`. */
   readonly excerpt: (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
-  /** Resolves when the topic appears in this broker's metadata. Rejects with a `KafkaError`. */
+  /**
+   * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
+   */
   readonly createTopic: (name: string, configs: readonly { name: string; value: string }[]) => Promise<void>;
-  /** Produces with acks=all. Rejects with a `KafkaError`. */
+  /** Sends a batch to the partition leader with acks=all. Rejects with a `KafkaError` on failure. */
   readonly produce: (leaderId: number, topic: TopicImage, partition: number, batch: Buffer) => Promise<void>;
 }
 
@@ -186,7 +191,7 @@ function awaitOriginals(
  * or value.
  */
 async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
-  // Yield first, because each batch may take a millisecond to decompress.
+  // Yield to the event loop before each read, because a batch may take a millisecond to decompress.
   await new Promise<void>((resolve) => ports.clock.nextTurn(resolve));
   const none = (nextOffset: number): Originals => ({ byOffset: new Map(), nextOffset });
   const fetchOffset = Math.max(offset, partition.log.logStartOffset);

@@ -20,7 +20,7 @@ export interface LogRead {
   release(): void;
 }
 
-/** Completes synchronously unless a file must be read. */
+/** Reads from the requested partitions. The result is returned synchronously unless a file has to be read. */
 export function readLogs(
   wanted: readonly WantedRead[],
   { client, maxBytes, isolation }: Pick<FetchOptions, 'client' | 'maxBytes' | 'isolation'>,
@@ -51,7 +51,7 @@ export function readLogs(
     throttle: undefined,
     readsAnyReplica: false,
     closestReplica: undefined,
-    // Acquisition needs the batch offsets, so the records must be in memory.
+    // Acquiring records requires parsing the offsets of their batches, so the batches must be read into memory.
     mayStayInFile: false,
     find: (request: FetchPartition) => partitions.get(request)!,
   };

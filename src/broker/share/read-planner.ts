@@ -16,7 +16,7 @@ const SLACK = { factor: 1.25, bytes: 16 * 1024 };
 
 export interface NextRead {
   readonly fetchOffset: number;
-  /** The end offset of the records that the group may read. */
+  /** The offset at which the group must stop reading (exclusive). */
   readonly endOffset: number;
   /** The number of records that can be acquired, if the log has no gaps. */
   readonly expectedRecords: number;

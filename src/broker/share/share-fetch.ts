@@ -36,7 +36,10 @@ export interface ShareFetchOptions extends Demand {
   readonly mayAcquire: () => boolean;
 }
 
-/** The partitions that have records or an error. */
+/**
+ * The result of a share fetch: the acquired records or the error for each partition. Partitions with neither are
+ * omitted.
+ */
 export type ShareFetchResult = ReadonlyMap<SharePartition, Acquisition | KafkaError>;
 
 interface Planned {
@@ -56,7 +59,10 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   #busyDeadlineMs: number;
   #wakeUp: (() => void) | undefined;
 
-  /** @param shares at least one, all of the same group, in the order in which they are served */
+  /**
+   * @param shares the share partitions to fetch from, in the order in which they are served. There must be at least
+   * one, and all must belong to the same group.
+   */
   constructor(
     shares: readonly SharePartition[],
     options: ShareFetchOptions,
@@ -103,7 +109,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
   #attempt(): void {
     const read = (isHere: boolean): void =>
       this.#guarded(() => (isHere && this.#options.mayAcquire() ? this.#read() : this.resolve(this.#result)));
-    // Lock records only once the response is ready to be sent.
+    // Do not lock any records until the connection is ready to send this response.
     const turn = this.#response.responseTurn();
     if (turn instanceof Promise) void turn.then(read);
     else read(turn);
@@ -160,13 +166,15 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     try {
       plan.forEach(({ share, next }, i) => {
         const read = reads[i]!;
-        // OFFSET_OUT_OF_RANGE means that the log start offset advanced during the read. The next attempt catches up.
+        // OFFSET_OUT_OF_RANGE is not reported to the client. It means that the log start offset advanced during the
+        // read, and the next attempt will read from the new start offset.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
         // Count the partition as empty only if no other partition has returned data. Otherwise, the read may have
         // returned nothing simply because the fetch had reached its size limit.
         const wasEmpty = read.recordsBytes === 0 && !hasBytes;
         hasBytes ||= read.recordsBytes > 0;
-        // Do not mark pending remote reads as tried: the next attempt waits for them.
+        // Do not mark a pending read from remote storage as tried, because the next attempt needs to wait for its
+        // result.
         const isComing = read.pending !== undefined && bytes === 0;
         if (!isComing && (wasEmpty || !isEnough)) this.#tried.set(share, { ...next, wasEmpty });
         if (left <= 0 || read.recordsBytes === 0) return;

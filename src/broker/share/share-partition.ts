@@ -18,8 +18,8 @@ import { inState, isComplete, NEVER, RecordState, type Run, sizeOf, Window } fro
 
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 /**
- * Prefetching is allowed only if the delivery count limit is at least this high. A limit of 2 is not enough: 2 is
- * Kafka's minimum, so even a queue that is configured for a single attempt has that limit.
+ * The minimum delivery count limit at which prefetching is allowed. It is higher than 2 because 2 is the lowest limit
+ * that Kafka accepts, so even a queue that is configured for a single attempt has a limit of 2.
  */
 const MIN_ATTEMPTS_FOR_PREFETCH = 3;
 
@@ -28,14 +28,17 @@ const FENCING: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   FENCED_LEADER_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
   FENCED_STATE_EPOCH: 'NOT_LEADER_OR_FOLLOWER',
   UNKNOWN_TOPIC_OR_PARTITION: 'UNKNOWN_TOPIC_OR_PARTITION',
-  // Returned if the group has no share state for the partition.
+  // The share coordinator returns INVALID_REQUEST if the group has no share state for the partition.
   INVALID_REQUEST: 'UNKNOWN_SERVER_ERROR',
 };
 
 export class SharePartition {
   readonly group: ShareGroup;
   readonly partition: Partition;
-  /** The key under which fetches wait in `ParkedRequests`. Unambiguous, because partition names contain no spaces. */
+  /**
+   * The key under which fetches wait in `ParkedRequests`. It cannot collide with other keys, because partition names
+   * contain no spaces.
+   */
   readonly waitKey: string;
   /** The number of records whose lock expired, for metrics. */
   expiredLocks = 0;
@@ -86,7 +89,7 @@ export class SharePartition {
     return this.#isLoading || this.#isReading;
   }
 
-  /** Exposed for metrics. */
+  /** A read-only view of the in-flight records, used for metrics. */
   get window(): Pick<Window, 'size' | 'runs' | 'count'> {
     return this.#window;
   }
@@ -130,7 +133,7 @@ export class SharePartition {
     this.#changed();
   }
 
-  /** Drops all locks and fails waiting fetches with `failure`. */
+  /** Closes the share partition: discards all acquisition locks and fails any waiting fetches with `failure`. */
   close(failure: KafkaError): void {
     if (this.#failure !== undefined) return;
     this.#failure = failure;
@@ -162,11 +165,12 @@ export class SharePartition {
   #loadFailed(cause: KafkaError): void {
     const message = `share group ${this.group.id} cannot read ${this.partition.name}: ${cause.message}`;
     if (this.#failure === undefined) this.#ports.warn(`load ${cause.error}`, message);
-    // Return a leadership error, which clients retry. A coordinator error would make the Java client throw.
+    // Report a leadership error, which clients treat as retriable. A coordinator error would make the Java client throw
+    // an exception.
     this.close(new KafkaError(FENCING[cause.error] ?? 'NOT_LEADER_OR_FOLLOWER', message, { cause }));
   }
 
-  /** Applies changes to the partition's leadership and log start offset. */
+  /** Updates the share partition after the underlying partition's leadership or log start offset has changed. */
   followLog(): void {
     if (this.#failure !== undefined) return;
     const { partition } = this;
@@ -191,7 +195,7 @@ export class SharePartition {
     this.#changed();
   }
 
-  /** Called on every partition change, such as an append. */
+  /** Called whenever the underlying partition changes, for example when records are appended. */
   partitionChanged(): void {
     this.followLog();
     this.#wake();
@@ -253,8 +257,8 @@ export class SharePartition {
     const window = this.#window;
     const { startOffset } = window;
     const ending = this.#begin(memberId, acknowledgements).filter(({ nextState }) => nextState !== undefined);
-    // If the acknowledgement covers offsets below the start offset, persist the start offset before confirming it, so
-    // that those records are never redelivered.
+    // If the acknowledgement covers offsets below the start offset, persist the start offset before confirming the
+    // acknowledgement, so that those records are never redelivered.
     const reliesOnStart = acknowledgements[0]!.firstOffset < startOffset && this.#storedStartOffset < startOffset;
     try {
       if (ending.length > 0 || reliesOnStart) await this.#write(ending);
@@ -324,7 +328,7 @@ export class SharePartition {
     this.#changed();
   }
 
-  /** Expires the locks and redelivery delays that are due. */
+  /** Processes the acquisition locks and redelivery delays whose time has elapsed. */
   expire(): void {
     const nowMs = this.#ports.clock.monotonic();
     const isDue = ({ dueMs, nextState }: Run): boolean => dueMs <= nowMs && nextState === undefined;

@@ -66,7 +66,7 @@ export class SharePartitions {
     return share;
   }
 
-  /** Call on every partition change. */
+  /** Notifies the share partitions of a change to their underlying partition. Must be called for every such change. */
   partitionChanged(partition: Partition): void {
     const shares = this.#byPartition.get(partition);
     if (shares !== undefined) for (const share of shares) share.partitionChanged();

@@ -1,4 +1,4 @@
-/** The broker dependencies of share partitions, and their statistics. */
+/** The broker services that share partitions depend on, and the statistics that share partitions collect. */
 
 import type { Clock } from '../../common/platform/clock.ts';
 import type { Random } from '../../common/platform/random.ts';
@@ -37,12 +37,12 @@ export interface ShareGroup {
 
 /** Totals since broker startup. */
 export class ShareStats {
-  /** Record counts by `AcknowledgeType`. */
+  /** The number of acknowledged records, indexed by `AcknowledgeType`. */
   readonly acknowledged = [0, 0, 0, 0, 0];
   loads = 0;
   loadMs = 0;
   /** Sessions evicted because their connection closed. */
   evictions = 0;
-  /** Fetches that waited until their deadline. */
+  /** The number of fetches that timed out while waiting for records. */
   expiredFetches = 0;
 }

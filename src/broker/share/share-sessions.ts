@@ -32,7 +32,7 @@ export interface ShareSession extends ShareMember {
   /** The epoch expected in the next request. */
   epoch: number;
   isOpen: boolean;
-  /** Makes the session's latest fetch stop waiting. */
+  /** Completes the session's latest fetch early if it is waiting for records. */
   endWait: (() => void) | undefined;
   /** Removes the disconnect listener. */
   readonly forget: () => void;

@@ -5,7 +5,7 @@
  */
 import type { StateBatch } from '../coordinator/share/persister.ts';
 
-/** Kafka's state codes, as stored in `__share_group_state`. */
+/** The delivery states of a record, with the numeric codes that Kafka stores in `__share_group_state`. */
 export const RecordState = { AVAILABLE: 0, ACQUIRED: 1, ACKNOWLEDGED: 2, ARCHIVING: 3, ARCHIVED: 4 } as const;
 const { AVAILABLE, ACQUIRED, ACKNOWLEDGED, ARCHIVING, ARCHIVED } = RecordState;
 
@@ -25,7 +25,7 @@ export interface OffsetRange {
 }
 
 export interface Run extends StateBatch {
-  /** The member that holds the lock; empty unless the records are acquired. */
+  /** The ID of the member that holds the lock, or an empty string if the records are not acquired. */
   readonly memberId: string;
   /** The monotonic time at which the lock or redelivery delay expires; `NEVER` if there is neither. */
   readonly dueMs: number;
@@ -129,7 +129,7 @@ export class Window {
     return this.#firstAcquirable;
   }
 
-  /** When the next lock expires or the next delay ends. */
+  /** The earliest time at which an acquisition lock or a redelivery delay expires. */
   get nextDueMs(): number {
     return this.#nextDueMs;
   }

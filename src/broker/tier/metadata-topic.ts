@@ -34,7 +34,7 @@ export interface MetadataTopicPorts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly image: () => MetadataImage;
-  /** Resolves when the topic is in the metadata image. */
+  /** Creates the topic, and resolves when it appears in the metadata image. */
   readonly createTopic: () => Promise<void>;
   /** Sends a request to any broker, including this one. Responses on the same `connection` arrive in order. */
   readonly send: <Req extends Message, Res extends Message>(
@@ -51,13 +51,13 @@ export interface MetadataTopicPorts {
 const FETCH_BYTES = 64 * 1024;
 const READING = 'remote metadata reader';
 
-/** A partition of the topic that this broker reads. */
+/** The read state of one `__remote_log_metadata` partition that this broker consumes. */
 interface Followed {
   topicId: string;
   nextOffset: number;
   isLoaded: boolean;
   running: Promise<void>;
-  /** The read queued after the running one, shared by all callers that arrive in the meantime. */
+  /** The next read, which starts when the current one finishes. All callers that arrive in the meantime share it. */
   next: Promise<void> | undefined;
 }
 
@@ -128,7 +128,10 @@ export class MetadataTopic {
     await this.#write({ type: state === 'copyStarted' ? 'segment' : 'update', value });
   }
 
-  /** When `markForDeletion` was first called for the partition, on any broker. */
+  /**
+   * Returns the time at which any broker first marked the partition for deletion, or undefined if it has not been
+   * marked.
+   */
   markedForDeletionMs(partition: TopicIdPartition): number | undefined {
     return this.#state.of(partition)?.markedForDeletionMs;
   }
@@ -187,7 +190,7 @@ export class MetadataTopic {
     followed.next ??= followed.running.then(() => {
       followed.next = undefined;
       const read = this.#read(index, followed);
-      // The callers handle the failure.
+      // Ignore errors here, because the callers receive them through `read`.
       followed.running = read.catch(() => {});
       return read;
     });
@@ -238,8 +241,8 @@ export class MetadataTopic {
   }
 
   /**
-   * A malformed record from another program must not halt tiering for every partition that shares this metadata
-   * partition.
+   * Applies one record. A record that cannot be decoded, for example one written by another program, is skipped so that
+   * it does not halt tiering for every partition that shares this metadata partition.
    */
   #applyRecord(value: Buffer, offset: number): void {
     let record: RemoteRecord;

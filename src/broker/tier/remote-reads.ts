@@ -10,7 +10,7 @@ import type { PendingRead } from '../log/remote-part.ts';
 import { cutBatches } from '../log/segments/batch-walk.ts';
 import { type FetchMemory, THIS_BROKER } from '../replication/fetch-memory.ts';
 
-/** How long an unclaimed result is kept. */
+/** How long the result of a remote read is kept if no fetch collects it. */
 const KEPT_MS = 10_000;
 /**
  * The number of expired results whose keys are remembered, in order to recognize a fetch that requests the same records
@@ -24,7 +24,7 @@ export interface RemoteReadsPorts {
   readonly fetchMemory: FetchMemory;
 }
 
-/** A tiered partition. */
+/** A tiered partition from which records can be read. */
 export interface ReadSource {
   /**
    * A key that identifies the partition's current contents. It is unique per partition, and changes whenever the log is
@@ -44,7 +44,7 @@ interface Read extends PendingRead {
   isRunning: boolean;
   /** Whether this is a read-ahead that no fetch has requested yet. */
   isAhead: boolean;
-  /** The bytes charged to the fetch memory pool. */
+  /** The number of bytes of fetch memory that this read has reserved. */
   bytes: number;
   result?: FetchData;
   failure?: unknown;
@@ -54,7 +54,7 @@ interface Read extends PendingRead {
 export class RemoteReads {
   readonly #ports: RemoteReadsPorts;
   readonly #reads = new Map<string, Read>();
-  /** The keys of recent results that expired unclaimed, oldest first. */
+  /** The keys of recent reads whose results expired before any fetch collected them, oldest first. */
   readonly #expired = new Set<string>();
   readonly #memory = new FairPool(0);
   readonly #running = new FairPool(0);
@@ -86,7 +86,10 @@ export class RemoteReads {
     return data;
   }
 
-  /** Releases the memory. In-flight reads are aborted when the store is closed. */
+  /**
+   * Discards all reads and releases their memory. Reads that are still in progress are aborted when the store is
+   * closed.
+   */
   close(): void {
     for (const key of [...this.#reads.keys()]) this.#drop(key);
   }

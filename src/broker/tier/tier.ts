@@ -148,7 +148,7 @@ export class Tier {
     }
   }
 
-  /** The partitions whose background work has been failing for a while. */
+  /** Returns the partitions whose background work has been failing for at least `PROBLEM_AFTER_MS`. */
   failing(): TieredPartition[] {
     const sinceMs = this.#ports.clock.monotonic() - PROBLEM_AFTER_MS;
     return [...this.partitions].filter(({ failure }) => failure !== undefined && failure.sinceMs <= sinceMs);
@@ -199,7 +199,8 @@ function paced(clock: Clock, maxBytesPerSecond: () => number) {
   };
 }
 
-// The state of a broker's tiered partitions for `samsa doctor`, `samsa topic describe` and the console.
+// The following code reports the state of a broker's tiered partitions to `samsa doctor`, `samsa topic describe` and
+// the web console.
 
 /** Together with `MAX_FAILING_TOPICS`, these limits keep a report below the Kafka protocol's 32 KB string limit. */
 const MAX_SIZES_CHARS = 20_000;
@@ -246,7 +247,10 @@ function failureOf(failing: readonly TieredPartition[], nowMs: number): TierFail
 interface LeftoversPorts
   extends Pick<TierPorts, 'clock' | 'expiryClock' | 'logger' | 'config' | 'metadata' | 'deletion'> {
   readonly image: () => MetadataImage;
-  /** Resolves when the image has everything that the active controller had committed at the time of the call. */
+  /**
+   * Resolves when this broker's metadata image includes everything that the active controller had committed at the time
+   * of the call.
+   */
   readonly catchUpWithController: () => Promise<void>;
 }
 

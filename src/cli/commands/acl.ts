@@ -1,4 +1,4 @@
-/** `samsa acl`: list, add, remove. */
+/** Implements `samsa acl list`, `samsa acl add` and `samsa acl remove`. */
 
 import {
   AclOperation,

@@ -85,7 +85,7 @@ export function resource(typeText: string, nameText: string): ConfigResource {
   return { type, name: type === ConfigResourceType.BROKER && nameText === 'default' ? '' : nameText };
 }
 
-/** A `catch` handler that reports a missing topic as the other commands do. */
+/** Returns a `catch` handler that reports an unknown topic with the same error message that the other commands use. */
 function rethrowFor({ name }: ConfigResource): (failure: unknown) => never {
   return (failure) => {
     throw failure instanceof KafkaError && failure.error === 'UNKNOWN_TOPIC_OR_PARTITION'

@@ -1,4 +1,4 @@
-/** `samsa consume` and `samsa tail`: print messages. */
+/** Implements `samsa consume` and `samsa tail`, which print messages from topics. */
 import { partitionName, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import { isTransientFailure } from '../../client/cluster.ts';
 import { GroupConsumer } from '../../client/groups/group-consumer.ts';
@@ -31,7 +31,7 @@ export interface ConsumeFlags {
 
 const DEFAULT_FORMAT = '%s\\n';
 
-/** Resolves to false if standard output has been closed. */
+/** Prints a batch of messages. Resolves to false if standard output has been closed. */
 type Print = (messages: readonly ConsumedMessage[]) => Promise<boolean>;
 
 /**

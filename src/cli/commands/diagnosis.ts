@@ -37,7 +37,7 @@ export interface DiagnosisPorts extends ClientPorts {
   readonly network: Network;
 }
 
-/** Yields each finding as soon as it is known. */
+/** Runs the connection checks, and yields each finding as soon as it is available. */
 export async function* diagnose(
   address: Address,
   config: ClientConfig,
@@ -187,7 +187,7 @@ async function* examineCluster(
   }
 }
 
-/** Checks that a broker is reachable at its advertised address. Most misconfigurations surface here. */
+/** Checks that a broker is reachable at its advertised address. This check catches most misconfigurations. */
 async function* examineBroker(
   given: Address,
   broker: { readonly nodeId: number; readonly host: string; readonly port: number },

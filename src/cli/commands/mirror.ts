@@ -113,7 +113,8 @@ export async function promoteMirror(session: Session, name: string, flags: Promo
   let mostLag = 0;
   let warnings: readonly string[] = [];
   const onProgress = ({ state, lag, waitingFor, problems, notes }: MirrorStatus): void => {
-    // Save the notes now, because brokers stop reporting them once the outcome of the promotion is decided.
+    // Save the brokers' notes as warnings now, because brokers stop reporting them once the outcome of the promotion is
+    // decided.
     if (state !== 'stopping') warnings = notes;
     if (dryRun) return;
     for (const line of [...notes, problems[0] ?? (waitingFor && `waiting for ${waitingFor}`)]) {

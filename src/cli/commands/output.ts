@@ -43,7 +43,10 @@ export class Output {
     if (!this.isJson) this.#stream.write(`${printableLine(text).replaceAll(this.#ownEscape, '\x1b')}\n`);
   }
 
-  /** Prints a finding with its status mark and advice, except in JSON mode. Consequences are indented. */
+  /**
+   * Prints a diagnostic finding with its status symbol and advice, except in JSON mode. A finding that is a consequence
+   * of another one is indented.
+   */
   finding({ status, text, advice, isConsequence }: Finding): void {
     const [color, mark] = MARKS[status];
     const indent = isConsequence === true ? '    ' : '';

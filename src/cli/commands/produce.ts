@@ -1,4 +1,4 @@
-/** `samsa produce`: sends lines or JSON from standard input. */
+/** Implements `samsa produce`, which reads text or JSON lines from standard input and sends them as messages. */
 import { isUtf8 } from 'node:buffer';
 import { addAbortSignal, Readable } from 'node:stream';
 import { Ajv } from 'ajv';
@@ -44,7 +44,7 @@ export async function produce(session: Session, topic: string, flags: ProduceFla
   const ids: string[] = [];
   const delimiter = delimiterBytes(flags.delimiter ?? '\\n', '--delimiter');
   const producer = new Producer(cluster, { acks, compression: flags.compression ?? 'none' });
-  // Report an unavailable topic before the user types anything.
+  // Look up the topic first, so that an unavailable topic is reported before the user types any input.
   await cluster.topic(topic, true);
   const parse = output.isJson ? jsonMessage(flags) : textMessage(flags);
   const encode = await new Schemas(cluster, flags.schemasTopic).encoder(flags);
@@ -205,7 +205,7 @@ async function* batchesOf(
   delimiter: Buffer,
   signal: AbortSignal,
 ): AsyncGenerator<Buffer[]> {
-  // Aborting closes the input, even while the user is typing a line.
+  // Close standard input when the signal is aborted, even if the user is in the middle of typing a line.
   if (stdin instanceof Readable) addAbortSignal(signal, stdin);
   let rest: Buffer = Buffer.alloc(0);
   for await (const chunk of stdin) {

@@ -1,4 +1,7 @@
-/** `samsa schema`: list, show, register, check. Like `produce` and `consume`, it uses the registry topic directly. */
+/**
+ * Implements the `samsa schema` subcommands: list, show, register and check. Like `produce` and `consume`, they access
+ * the schema registry topic directly.
+ */
 import { extname } from 'node:path';
 import { text as streamText } from 'node:stream/consumers';
 import { REPORT_KEYS } from '../../../protocol/broker-reports.ts';
@@ -49,7 +52,8 @@ export async function showSchema(session: Session, name: string, flags: Registry
   const versions = state.versions(subject).map((each) => each.version);
   output.json({ subject, version, id, type, versions, references, schema });
   if (output.isJson) return;
-  // Standard output gets only the schema, so that it can be redirected to a file.
+  // Write the details to standard error. Only the schema itself goes to standard output, so that it can be redirected
+  // to a file.
   stderr.write(`${subject} version ${version} (versions: ${versions.join(', ')}), ID ${id}, ${type}\n`);
   for (const each of references) stderr.write(`references ${each.name}=${each.subject}@${each.version}\n`);
   await output.raw(`${type === 'PROTOBUF' ? schema.trimEnd() : indented(schema)}\n`);
@@ -98,9 +102,13 @@ async function open({ cluster }: Session, { schemasTopic }: RegistryFlags) {
   return { ...queries, registry, state: await registry.store.read(cluster) };
 }
 
-/** Another kind of registry assigns schema IDs on its own, so writing to its topic could give two schemas one ID. */
+/**
+ * Throws unless Samsa's own schema registry manages the topic. Other registries assign schema IDs independently, so
+ * writing to their topic could give two schemas the same ID.
+ */
 async function requireOwnRegistry({ cluster }: Session): Promise<void> {
-  // Only Samsa has this report, and it describes `schema.registry` only if it is set.
+  // Only Samsa brokers expose the data safety report, so its presence identifies the cluster as Samsa. Brokers include
+  // `schema.registry` in their configs only if it has been set.
   const isSamsa = (await brokerSetting(cluster, REPORT_KEYS.dataSafety)) !== undefined;
   const mode = isSamsa ? ((await brokerSetting(cluster, 'schema.registry')) ?? 'full') : undefined;
   if (mode === 'full') return;
@@ -124,7 +132,7 @@ async function requestOf(
     type?.toUpperCase() ?? TYPES_BY_EXTENSION[extname(file)] ?? state.versions(subject).at(-1)?.schemaType;
   if (schemaType === undefined) throw new UsageError('specify the schema type: --type avro, json or protobuf');
   const schema = file === '-' ? await streamText(stdin) : readText(file);
-  // The registry would take an empty schema to mean the latest version.
+  // Reject an empty schema here, because the registry would interpret it as a reference to the latest version.
   if (schema.trim() === '') throw new UsageError(`${file === '-' ? 'standard input' : file} is empty`);
   const references = reference.map(referenceOf);
   return { subject, schemaType, schema, references, normalize, owner: 'cli', force: false };
@@ -136,13 +144,16 @@ function referenceOf(text: string): Reference {
   return { name, subject: subject!, version: Number(version) };
 }
 
-/** Indents compact JSON, unless parsing would change it, as it does with 64-bit numbers. */
+/**
+ * Pretty-prints compact JSON. The text is returned unchanged if parsing would alter it, as happens with 64-bit numbers.
+ */
 function indented(schema: string): string {
   try {
     const parsed: unknown = JSON.parse(schema);
     return JSON.stringify(parsed) === schema ? JSON.stringify(parsed, null, 2) : schema;
   } catch {
-    // Other registries store Avro schemas with comments.
+    // The schema is not valid JSON, so print it as it is. Other registries can store Avro schemas that contain
+    // comments.
     return schema;
   }
 }

@@ -26,7 +26,10 @@ export interface SchemaFlags {
 const PIECE_BYTES = 8 * 1024 * 1024;
 /** Limits the encoded size of the messages in one produce call. */
 const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
-/** The timeout is long because values may be large, and because in the CLI a slow task does not hold up any other. */
+/**
+ * The timeout for encoding and decoding tasks is long because values may be large, and because in the CLI a slow task
+ * does not delay other clients.
+ */
 const TASK_OPTIONS = { owner: 'cli', timeoutMs: 30_000 };
 
 export class Schemas {

@@ -99,7 +99,10 @@ export async function loadClientConfig(flags: ClientFlags, env: NodeJS.ProcessEn
   return clientConfig(await withStoresAsPem(clientProperties(flags, env)), readText);
 }
 
-/** Reads client properties for use on another machine: keystores and truststores are inlined as PEM. */
+/**
+ * Reads client properties so that they can be used on another machine. The contents of any keystore and truststore
+ * files are inlined in PEM format.
+ */
 export async function portableProperties(file: string | undefined): Promise<Map<string, string>> {
   const properties = await withStoresAsPem(clientProperties(file === undefined ? {} : { commandConfig: file }, {}));
   for (const [store, inline] of [
@@ -124,7 +127,7 @@ function clientProperties(flags: ClientFlags, env: NodeJS.ProcessEnv): Map<strin
   return new Map([...properties].map(([key, value]) => [key, plainValue(key, value)]));
 }
 
-/** Parses a config's `key=value`, and converts a duration or size such as `7d` to a plain number. */
+/** Parses a `key=value` config argument, and converts a duration or size such as `7d` to a plain number. */
 export function parseConfig(text: string): [key: string, value: string] {
   const [key, value] = parseAssignment(text);
   return [key, plainValue(key, value)];

@@ -9,7 +9,10 @@ import type { ByteSource } from './byte-source.ts';
 export interface FoundBatch {
   readonly batch: BatchView;
   readonly position: number;
-  /** The batch's framing error, as a phrase that completes "the batch has …". Kafka's tool ignores framing errors. */
+  /**
+   * A description of what is wrong with the batch's framing, worded to follow "the batch has". `kafka-dump-log` ignores
+   * framing errors.
+   */
   readonly fault?: string;
 }
 

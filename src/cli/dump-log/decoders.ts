@@ -1,4 +1,4 @@
-/** Formats record keys and values like the decoders in Kafka's tool. */
+/** Formats record keys and values in the same way as the decoders in `kafka-dump-log`. */
 import { codec } from '../../../protocol/codec.ts';
 import type { Record as LogRecord } from '../../../protocol/records/batch.ts';
 import { persisted } from '../../../protocol/schema/persisted.ts';
@@ -197,7 +197,7 @@ export function remoteLogMetadataDecoder(): Decoder {
   };
 }
 
-/** `RegisterBrokerRecord` → `REGISTER_BROKER_RECORD` */
+/** Converts a name to upper snake case, for example `RegisterBrokerRecord` to `REGISTER_BROKER_RECORD`. */
 function upperSnake(name: string): string {
   return name.replace(/(?<!^)[A-Z]/g, '_$&').toUpperCase();
 }

@@ -14,7 +14,7 @@ import type { Verdict } from './verdict.ts';
 
 type Lines = Generator<string, Verdict | undefined>;
 
-/** The size limit for files that are read into memory whole. Index files never exceed it. */
+/** The size limit for files that are read into memory in their entirety. Index files never exceed this limit. */
 const MAX_WHOLE_BYTES = 512 * 1024 ** 2;
 
 interface FileName {
@@ -26,7 +26,7 @@ interface FileName {
    * string. All files of a segment have the same one.
    */
   readonly transient: string;
-  /** The part before the first dot. */
+  /** The part of the file name before the first dot. */
   readonly stem: string;
   readonly suffix: string;
 }

@@ -18,7 +18,10 @@ export interface DumpStreams {
   readonly stderr: NodeJS.WritableStream;
 }
 
-/** Broker files that cannot be dumped: the lock file, markers, the journal and the disk space reserve. */
+/**
+ * The files in a log directory that cannot be dumped: the lock file, marker files, the journal, and the file that
+ * reserves disk space.
+ */
 const NON_DATA_FILES: ReadonlySet<string> = new Set([
   '.lock',
   '.disk-session',

@@ -15,7 +15,10 @@ export class NumberText {
 
 export type JavaJson = JsonWith<NumberText>;
 
-/** Kafka's JsonConverter writes int64 and uint32 as full-precision numbers. */
+/**
+ * Converts a scalar to JSON as Kafka's JsonConverter does, which writes int64 and uint32 values as numbers with full
+ * precision.
+ */
 const javaScalar: ScalarToJson<NumberText> = (kind, value) => {
   switch (kind) {
     case 'int64':
@@ -29,7 +32,10 @@ const javaScalar: ScalarToJson<NumberText> = (kind, value) => {
   }
 };
 
-/** Converts a value decoded by an exact codec to the format of Kafka's JsonConverter. */
+/**
+ * Converts a message that was decoded with `exact: true` (full 64-bit precision) to the format of Kafka's
+ * JsonConverter.
+ */
 export function javaJson(
   message: Message,
   version: number,

@@ -1,4 +1,4 @@
-/** Collects the offset and timestamp mismatches that Kafka's tool reports at the end. */
+/** Collects the offset and timestamp mismatches that `kafka-dump-log` reports at the end of its output. */
 import { resolve } from 'node:path';
 import { getOrInsert } from '../../common/collections/get-or-insert.ts';
 

@@ -32,7 +32,7 @@ export interface LogFile {
   readonly isKept: boolean;
 }
 
-/** Yields the same lines as Kafka's tool. */
+/** Dumps a log or checkpoint file, yielding the same lines as `kafka-dump-log`. */
 export function* dumpLog(file: LogFile, options: LogOptions, report: KafkaReport): Generator<string, Verdict> {
   return yield* new LogDump(file, options, report).run();
 }
@@ -239,7 +239,7 @@ function metadataOf(batch: BatchView, record: Record, offset: string): string {
 }
 
 const KRAFT_NAMES = {
-  // Kafka prints a colon after this name, but not after the others.
+  // `kafka-dump-log` prints a colon after this control record name, but not after the others.
   leaderChange: 'LeaderChange:',
   snapshotHeader: 'SnapshotHeader',
   snapshotFooter: 'SnapshotFooter',

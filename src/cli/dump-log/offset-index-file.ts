@@ -52,7 +52,7 @@ export function remedyFor(log: ByteSource | undefined, isSane: boolean): string 
   return 'The broker does not detect this at startup. Stop the broker and delete the file, and it will be rebuilt from the log.';
 }
 
-/** Dumps a time index, yielding the same lines as `kafka-dump-log`. */
+/** Dumps an offset index, yielding the same lines as `kafka-dump-log`. */
 export function* dumpOffsetIndex(
   file: IndexFile,
   options: IndexOptions,
@@ -75,7 +75,7 @@ export function* dumpOffsetIndex(
     return verdict();
   }
   if (options.indexSanityCheck) {
-    // Kafka's startup sanity check, which is weaker than ours.
+    // Apply the sanity check that an Apache Kafka broker runs at startup, which is less strict than Samsa's.
     const passes = bytes.length % OFFSET_ENTRY_BYTES === 0 && index.at(index.count - 1).offset >= baseOffset;
     if (passes) yield `${path} passed sanity check.`;
     return verdict();
@@ -115,11 +115,14 @@ function isWhole(bytes: Buffer, used: number, baseOffset: number, log: ByteSourc
 const ENTRY_BYTES = 12;
 
 interface TimeIndexFile extends IndexFile {
-  /** The contents of the `.index`. Empty if the file is missing, in which case the log is scanned from the start. */
+  /**
+   * The contents of the segment's `.index` file. The buffer is empty if that file is missing, in which case the log is
+   * scanned from the start.
+   */
   readonly offsetIndexBytes: Buffer;
 }
 
-/** Dumps a time index, yielding the same lines as `kafka-dump-log`. */
+/** Dumps an offset index, yielding the same lines as `kafka-dump-log`. */
 export function* dumpTimeIndex(
   file: TimeIndexFile,
   options: IndexOptions,

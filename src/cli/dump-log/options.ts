@@ -32,7 +32,7 @@ export interface DumpLogFlags {
   readonly clusterMetadataDecoder?: boolean;
   readonly remoteLogMetadataDecoder?: boolean;
   readonly shareGroupStateDecoder?: boolean;
-  /** False with `--no-verdict`. */
+  /** Whether to report if each file is valid. Set to false by `--no-verdict`. */
   readonly verdict?: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface DumpOptions extends LogOptions, IndexOptions {
   readonly withVerdict: boolean;
 }
 
-/** Invalid arguments. The message describes the correct usage. */
+/** Thrown when the command-line arguments are invalid. The message describes the correct usage. */
 export class UsageError extends Error {
   override readonly name = 'UsageError';
 }

@@ -1,4 +1,7 @@
-/** Dumps the small files in a data directory that Kafka's tool does not support. */
+/**
+ * Dumps the small files in a data directory, such as offset checkpoints and `meta.properties`, which `kafka-dump-log`
+ * does not support.
+ */
 import {
   type EpochEntry,
   type OffsetEntry,

@@ -6,7 +6,7 @@ import { counted, Faults, type Verdict } from './verdict.ts';
 const ENTRY_BYTES = 34;
 const VERSION = 0;
 
-/** Yields the same lines as Kafka's tool. */
+/** Dumps a transaction index, yielding the same lines as `kafka-dump-log`. */
 export function* dumpTransactionIndex(bytes: Buffer, baseOffset: number): Generator<string, Verdict> {
   const index = new TransactionIndex(bytes);
   const faults = new Faults();

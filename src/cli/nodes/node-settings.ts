@@ -24,7 +24,7 @@ const IDS_PER_MACHINE = MAX_NODES + 1;
 export interface Machine {
   /** The machine number, starting at 1 for the machine that bootstrapped the cluster. */
   readonly number: number;
-  /** The host name or address that other machines use to reach it. */
+  /** The host name or address that other machines use to reach this machine. */
   readonly host: string;
   /** The controllers on other machines. This machine's nodes query them to find the quorum leader. */
   readonly controllers: readonly ControllerAddress[];
@@ -32,7 +32,9 @@ export interface Machine {
   readonly clusterId?: string;
 }
 
-/** Node IDs are 1, 2 … on the first machine, 201, 202 … on the second, and so on. */
+/**
+ * Returns the first node ID of a machine. Node IDs start at 1 on the first machine, at 201 on the second, and so on.
+ */
 export function firstNodeOf(machine: number): number {
   return machine === FIRST_MACHINE ? 1 : machine * IDS_PER_MACHINE + 1;
 }

@@ -30,7 +30,7 @@ export interface StartNodesOptions
   readonly file: string | undefined;
   readonly init?: string | undefined;
   readonly brokers: number;
-  /** See `MachineOptions`. */
+  /** The values of `--host` and `--join`. See `MachineOptions`. */
   readonly host?: string | undefined;
   readonly join?: string | undefined;
   /** Called when the nodes are ready to serve clients. */

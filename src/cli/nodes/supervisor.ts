@@ -41,7 +41,7 @@ export class Supervisor {
   /** The addresses of nodes that have been ready at least once. */
   readonly #ready = new Map<number, string>();
   readonly #failed = new Set<number>();
-  /** Cancels pending restart backoffs on shutdown. */
+  /** Aborted on shutdown, to cancel any restarts that are waiting for their backoff to elapse. */
   readonly #stop = new AbortController();
   #isStopping = false;
   #exitCode: number = ExitCode.OK;

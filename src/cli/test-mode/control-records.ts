@@ -1,4 +1,4 @@
-/** Records in control requests and responses. They have the same JSON form as in the HTTP API. */
+/** Converts the records in control interface requests and responses. They use the same JSON format as the HTTP API. */
 import type { ConsumedMessage } from '../../client/consumed-message.ts';
 import { headerEntries, type Message } from '../../client/messages.ts';
 import { JsonText } from '../../services/http/json-text.ts';

@@ -24,7 +24,7 @@ export interface ControlOptions {
   stop(): void;
 }
 
-/** The number of faults that can be injected between two resets. */
+/** The maximum number of faults that can be injected before the next reset. */
 const MAX_FAULTS = 10_000;
 const COMPRESSIONS = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const;
 
@@ -78,7 +78,10 @@ function describeBroker(broker: ClusterBroker) {
   return { nodeId, address, isRunning, ...urlsOf(broker) };
 }
 
-/** A URL is null if its service is disabled or not running, in which case the getter throws. */
+/**
+ * Returns the HTTP API and schema registry URLs. If a service is disabled or not running, its getter throws, and its
+ * URL is reported as null.
+ */
 function urlsOf(source: Pick<ClusterBroker, 'httpUrl' | 'schemaRegistryUrl'>) {
   const urlOrNull = (name: keyof typeof source): string | null => {
     try {
@@ -103,7 +106,7 @@ async function waiting<T>(request: Fields, wait: (options: WaitOptions) => Promi
   }
 }
 
-/** The broker that the request's `nodeId` names. */
+/** Returns the broker identified by the request's `nodeId` field. */
 function brokerOf({ brokers }: Target, request: Fields): ClusterBroker {
   const nodeId = request.integer('nodeId');
   const found = brokers.find((broker) => broker.nodeId === nodeId);
@@ -247,7 +250,7 @@ async function runTransaction(target: Target, request: Fields) {
   return { records };
 }
 
-/** Sends any Kafka request. Bodies have the JSON form of `samsa wire`. */
+/** Sends an arbitrary Kafka request. The request and response bodies use the same JSON format as `samsa wire`. */
 async function sendRequest(target: Target, request: Fields): Promise<Json> {
   const { apis } = await import('../../../protocol/schema/requests.ts');
   const [name, version] = [request.string('api'), request.integer('version')];

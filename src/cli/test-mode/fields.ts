@@ -49,7 +49,7 @@ export class Fields {
     return this.#nested(name, this.values[name], known);
   }
 
-  /** A list of objects. An absent list is empty. */
+  /** Reads a field that contains a list of objects. A missing field is treated as an empty list. */
   list(name: string, known: readonly string[]): Fields[] {
     const value = this.values[name] ?? [];
     if (!Array.isArray(value)) return this.reject(name, 'a list');

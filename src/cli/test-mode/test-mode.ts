@@ -15,7 +15,7 @@ import { ControlServer } from './control-server.ts';
 
 export interface TestModeOptions
   extends Pick<StartOptions, 'file' | 'set' | 'defaults' | 'init' | 'env' | 'signals' | 'port' | 'httpPort'> {
-  /** Starts a cluster instead of a single broker. */
+  /** If set, a cluster with this many brokers is started instead of a single broker. */
   readonly brokers?: number | undefined;
   readonly storage?: 'memory' | 'temporary' | undefined;
   readonly losesWrites?: boolean | undefined;
@@ -23,7 +23,7 @@ export interface TestModeOptions
   readonly control?: string | undefined;
   /** The ID of a process to watch: the broker stops when that process exits. 0 disables this. */
   readonly parentPid: number;
-  /** The only output written here is the JSON line which announces that the broker is ready. */
+  /** Standard output. The only thing written to it is the JSON line announcing that the broker is ready. */
   readonly stdout: Pick<NodeJS.WritableStream, 'write' | 'on'>;
   readonly stderr: Pick<NodeJS.WritableStream, 'write' | 'on'>;
   readonly onReady?: () => void;
@@ -108,7 +108,7 @@ async function startTarget(options: TestModeOptions): Promise<Target> {
   // Reject unknown keys only if they come from `--set`. Configuration files and environment variables are often written
   // for other brokers, so unknown keys there only cause warnings.
   rejectUnknownKeys([...givenProperties({ set }).given.keys()]);
-  // A reset deletes all data, so a test broker must never open a real log directory.
+  // Resetting a test broker deletes all of its data, so it must never open a real log directory.
   for (const key of ['log.dir', 'log.dirs', 'metadata.log.dir']) if (storage === 'temporary') given.delete(key);
   const logger = await createPinoLogger({ level: 'debug', pretty: false, destination: stderr });
   for (const warning of warnings) logger.warn({}, warning);

@@ -36,7 +36,7 @@ export class ClassicMember implements MemberProtocol {
   #memberId = '';
   #generationId = -1;
   #mustJoin = true;
-  /** The topics subscribed to in the current generation. */
+  /** The topics that this member subscribed to when it joined the current generation. */
   #joinedFor: readonly string[] | undefined;
   #heartbeat: Timer | undefined;
   #failure: unknown;
@@ -204,7 +204,10 @@ export class ClassicMember implements MemberProtocol {
     if (this.#options.onJoinDue !== undefined && (await this.isJoinDue())) this.#options.onJoinDue();
   }
 
-  /** Sends a heartbeat, ignoring connection failures: the next heartbeat or poll detects whether the broker is back. */
+  /**
+   * Sends a heartbeat. Connection failures are ignored, because the next heartbeat or poll will detect whether the
+   * broker has recovered.
+   */
   async #sendHeartbeat(): Promise<KafkaError | null> {
     const { groupId } = this.#options;
     const body = { groupId, generationId: this.#generationId, memberId: this.#memberId };

@@ -34,7 +34,7 @@ const NONE: Partitions = new Map();
 /** A member of a consumer group (KIP-848). It receives its assignment in heartbeat responses. */
 export class ConsumerMember implements MemberProtocol {
   readonly #cluster: Cluster;
-  /** Separate connections, so that heartbeats do not queue behind fetches. */
+  /** A separate client for heartbeats, with its own connections, so that heartbeats do not queue behind fetches. */
   readonly #heartbeats: Cluster;
   readonly #options: GroupMemberOptions;
   readonly #memberId: string;
@@ -52,7 +52,7 @@ export class ConsumerMember implements MemberProtocol {
   #intervalMs = 0;
   #failedBeats = 0;
   #timer: Timer | undefined;
-  /** Serializes heartbeats. */
+  /** Ensures that only one heartbeat is in flight at a time. */
   readonly #beating = new Mutex();
   #failure: unknown;
   /**
@@ -144,7 +144,8 @@ export class ConsumerMember implements MemberProtocol {
     this.#hasSent = false;
     try {
       if (!hasSent) return;
-      // Use the heartbeat connection, so that the leave request cannot overtake a join.
+      // Send the leave request on the heartbeat connection, so that it cannot reach the coordinator before an earlier
+      // join request.
       const coordinator = await this.#heartbeats.coordinator(groupId);
       await coordinator.send(CONSUMER_GROUP_HEARTBEAT, {
         groupId,
@@ -198,7 +199,10 @@ export class ConsumerMember implements MemberProtocol {
     });
   }
 
-  /** Every heartbeat carries all fields, so every response includes the assignment and a lost response is harmless. */
+  /**
+   * Sends one heartbeat and applies the response. Every heartbeat includes all fields, so every response includes the
+   * full assignment, and a lost response does no harm.
+   */
   async #exchange(): Promise<void> {
     const { groupId } = this.#options;
     const memberEpoch = this.#epoch;

@@ -32,7 +32,7 @@ export function subscriptionsOf(
   return new Map(members.map(({ memberId, metadata }) => [memberId, readSubscription(metadata)]));
 }
 
-/** The topics of a subscription; empty if it is invalid. */
+/** Returns the topics in an encoded subscription, or an empty list if it cannot be decoded. */
 export function readSubscription(bytes: Buffer): string[] {
   try {
     return read(consumerProtocolSubscription, bytes).topics;

@@ -51,12 +51,12 @@ export interface Description {
   readonly state: string;
   /** The group epoch, or null for a classic group. */
   readonly epoch: number | null;
-  /** Empty if the group has no assignor. */
+  /** The name of the group's assignor, or an empty string if it has none. */
   readonly assignor: string;
   readonly members: readonly Member[];
 }
 
-/** A group's entry in a response. */
+/** The description of one group in a describe response, along with its error code. */
 interface Described extends Omit<Description, 'type'> {
   readonly errorCode: number;
   readonly errorMessage: string | null;

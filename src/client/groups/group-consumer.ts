@@ -36,7 +36,7 @@ export class GroupConsumer {
   readonly #reader: PartitionReader;
   readonly #member: GroupMember;
   readonly #subscription: Subscription;
-  /** The join in progress, which may outlast a poll. Never rejects. */
+  /** The join in progress, which may span several polls. This promise never rejects. */
   #joining: Promise<void> | undefined;
   /** The last join's error, kept until a poll reports it. */
   #joinFailure: { readonly reason: unknown } | undefined;
@@ -53,12 +53,14 @@ export class GroupConsumer {
     this.#reader = new PartitionReader(cluster, options);
   }
 
-  /** The subscribed topics; with a pattern, the matching ones. */
+  /** Returns the subscribed topics. For a pattern subscription, these are the topics that currently match. */
   subscription(): Promise<readonly string[]> {
     return this.#subscription.topics();
   }
 
-  /** The member's partitions with their next offsets; −1 if not known yet. */
+  /**
+   * Returns the member's assigned partitions, each with the next offset to read, or −1 if that offset is not known yet.
+   */
   assignment(): readonly (TopicPartition & { readonly offset: number })[] {
     return this.#reader.positions();
   }
@@ -75,7 +77,7 @@ export class GroupConsumer {
     if (!isDue && clock.monotonic() - this.#committedAtMs >= AUTO_COMMIT_INTERVAL_MS) {
       this.#committedAtMs = clock.monotonic();
       await this.#commitOnce();
-      // The commit can reveal that the group has rebalanced without this member.
+      // Check again, because the commit may have revealed that the group has rebalanced without this member.
       isDue = await this.#member.isJoinDue();
     }
     if (isDue && (!(await this.#hasJoined()) || (await this.#member.isJoinDue()))) return [];
@@ -114,7 +116,10 @@ export class GroupConsumer {
     }
   }
 
-  /** Ignores errors caused by a rebalance: the partitions' new owner resumes from the previous commit. */
+  /**
+   * Commits the current positions if auto-commit is enabled. Errors caused by a rebalance are ignored, because the
+   * partitions' new owner will resume from the previous commit.
+   */
   async #autoCommit(options?: CommitOptions): Promise<void> {
     if (this.#options.autoCommit === false || !this.#member.hasId) return;
     try {
@@ -124,7 +129,9 @@ export class GroupConsumer {
     }
   }
 
-  /** Commits, leaves the group and stops. The cluster's connections stay open. */
+  /**
+   * Commits the offsets, leaves the group and stops consuming. The connections of the underlying `Cluster` stay open.
+   */
   async close(): Promise<void> {
     // Wait for any join in progress, because its response may contain the member ID that is needed to leave the group.
     if (!this.#member.hasId) await this.#joinOrLate();
@@ -175,7 +182,7 @@ export class GroupConsumer {
       // arrive in between.
       await this.#reader.locate();
     } catch (failure) {
-      // The next poll retries the join.
+      // Mark a join as due again, so that the next poll retries it.
       this.#member.beginJoin();
       throw failure;
     }

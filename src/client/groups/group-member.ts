@@ -24,7 +24,10 @@ export class GroupMember implements MemberProtocol {
   readonly #cluster: Cluster;
   readonly #protocols: { readonly classic: MemberProtocol; readonly consumer: MemberProtocol };
   #current: MemberProtocol;
-  /** Whether the caller retains partitions during this join. If so, the protocol cannot change. */
+  /**
+   * Whether the caller keeps some of its partitions during this join. If so, the member cannot switch to the other
+   * group protocol.
+   */
   #isKeeping = false;
   #isStopped = false;
 

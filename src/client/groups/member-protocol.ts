@@ -11,7 +11,10 @@ export interface GroupMemberOptions {
   readonly topics: () => Promise<readonly string[]>;
   /** The session timeout for the classic protocol; with KIP-848 the broker sets it. Default: `session.timeout.ms`. */
   readonly sessionTimeoutMs?: number;
-  /** Called after a heartbeat if the member must rejoin or has hit a fatal error (`failure`). */
+  /**
+   * Called after a heartbeat if the member must rejoin the group, or if it has encountered a fatal error (see
+   * `MemberProtocol.failure`).
+   */
   readonly onJoinDue?: () => void;
 }
 
@@ -33,7 +36,9 @@ export interface MemberProtocol {
    * Returns the partitions that the member retains during the rebalance. `isJoinDue` stays true until `join` succeeds.
    */
   beginJoin(): readonly TopicPartition[];
-  /** Revokes all partitions that are not retained. Resolves with the new assignment. */
+  /**
+   * Gives up the partitions that `beginJoin` did not retain, and rejoins the group. Resolves with the new assignment.
+   */
   join(): Promise<readonly TopicPartition[]>;
   /** Commits offsets. If the error satisfies `isMembershipLost`, the member must rejoin. */
   commit(offsets: readonly OffsetToCommit[], options?: CommitOptions): Promise<void>;

@@ -13,7 +13,7 @@ export interface OffsetMove extends TopicPartition {
 }
 
 export interface ResetScope {
-  /** Default: the topics for which the group has offsets. */
+  /** The topics whose offsets are reset. Default: all topics for which the group has offsets. */
   readonly topics?: readonly string[] | undefined;
   /** Resets only this partition of each topic. */
   readonly partition?: number | undefined;

@@ -5,9 +5,15 @@ import type { Position } from '../fetch.ts';
 import { readAt } from '../share/dead-letter-log.ts';
 import type { Lag } from './groups.ts';
 
-/** Each partition needs its own fetch, because only the first partition of a fetch is sure to return a batch. */
+/**
+ * The maximum number of partitions for which the time lag is measured. Each partition needs its own fetch, because only
+ * the first partition in a fetch is guaranteed to return a batch.
+ */
 const MAX_PARTITIONS = 100;
-/** The limit on fetches per partition. Further ones skip deleted records and transaction markers. */
+/**
+ * The maximum number of fetches per partition. More than one may be needed to skip past deleted records and transaction
+ * markers.
+ */
 const MAX_READS = 4;
 
 /**

@@ -36,7 +36,7 @@ const SPANS = {
 export interface LocalClientOptions extends LocalRequestsOptions, Pick<ClientPorts, 'onCorruption'> {
   readonly clock: Clock;
   readonly random: Random;
-  /** Used to reach other brokers. Default: the operating system's network. */
+  /** The network used to connect to other brokers. Default: the operating system's network. */
   readonly network?: Network;
   readonly excerpt?: Excerpt;
   readonly scheduler?: Scheduler;
@@ -68,12 +68,12 @@ export class LocalClient {
   constructor(options: LocalClientOptions) {
     this.#options = options;
     this.#requests = new LocalRequests(options);
-    // Retries are left to the caller.
+    // Set the API timeout to 0 to disable retries, which are left to the caller.
     this.#cluster = new Cluster({ ...this.#config, apiTimeoutMs: 0 }, options, (...broker) =>
       this.#open(null, ...broker),
     );
     this.#producer = new Producer(this.#cluster);
-    // Separate connections, so that other requests do not queue behind long polls.
+    // Give fetches their own connections, so that other requests do not queue behind long polls.
     this.#fetcher = new Fetcher(this.#cluster.apart());
     this.onClose(() => {
       this.#cluster.close();
@@ -204,7 +204,7 @@ export class LocalClient {
     return this.#traced('send', topic, { 'messaging.batch.message_count': count }, work);
   }
 
-  /** Span names follow the OpenTelemetry messaging conventions. */
+  /** Runs `work` in a tracing span. Span names follow the OpenTelemetry conventions for messaging systems. */
   #traced<T>(operation: keyof typeof SPANS, topic: string, more: Attributes, work: () => Promise<T>): Promise<T> {
     const { tracing, clientId } = this.#options;
     if (tracing === undefined) return work();

@@ -6,7 +6,7 @@ export interface LocalClientIdentity {
   /** The listener whose rules apply to the client. */
   readonly listenerName: string;
   readonly securityProtocol: SecurityProtocol;
-  /** An IP address. For HTTP requests, the address of the HTTP client. */
+  /** The client's IP address. For requests made through the HTTP API, this is the address of the HTTP client. */
   readonly clientHost: string;
   readonly clientPort: number;
 }

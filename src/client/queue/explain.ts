@@ -9,13 +9,16 @@ export function toError(failure: unknown): Error {
   return new Error(String(failure), { cause: failure });
 }
 
-/** A handler's error as it appears in a dead letter. */
+/** Formats an error thrown by a handler as the text that is stored in a dead letter. */
 export function errorText(failure: unknown): string {
   const { name, message } = toError(failure);
   return `${name}: ${message}`;
 }
 
-/** Errors from another realm, such as Jest's sandbox, fail `instanceof Error`. */
+/**
+ * Detects errors by their properties, because `instanceof Error` is false for errors from another realm, such as Jest's
+ * sandbox.
+ */
 function isErrorLike(failure: object): failure is Error {
   return 'message' in failure && 'name' in failure;
 }

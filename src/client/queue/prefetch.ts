@@ -1,4 +1,4 @@
-/** Decides how many messages a worker locks in advance (ADR 0109). */
+/** The maximum number of messages that a worker fetches and locks before its handler is ready for them (ADR 0109). */
 
 const MAX_PREFETCH = 32;
 /** Prefetching begins after this many consecutive handler calls have been fast. */
@@ -9,8 +9,8 @@ const WARM_UP = 32;
  */
 const FAST_MS = 1;
 /**
- * The most credit that one handler call can cost. The cap keeps a single slow call from stopping prefetching, since
- * garbage collection or the operating system may have paused the handler.
+ * The maximum number of credits that one handler call can cost (see `Prefetch`). The cap prevents a single slow call
+ * from disabling prefetching, because the call may have been slow only due to garbage collection or OS scheduling.
  */
 const MAX_COST = 16;
 

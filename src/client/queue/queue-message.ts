@@ -10,7 +10,7 @@ import { Reject } from './reject.ts';
  * @example emails.process((message) => console.log(message.json().to, message.deliveryCount));
  */
 export interface QueueMessage<T = unknown> extends ConsumedMessage {
-  /** How many times the message has been delivered, including this delivery. The first delivery is 1. */
+  /** The number of this delivery attempt, starting at 1. */
   readonly deliveryCount: number;
   /**
    * Aborted when the message may be redelivered to another worker, which happens if its lock is lost, `timeoutMs`

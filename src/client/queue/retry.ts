@@ -22,7 +22,7 @@ export class Retry extends Error {
   }
 }
 
-/** The delay that a `Retry` asks for; undefined for any other failure. */
+/** Returns the delay requested by a `Retry` error, or undefined for any other error. */
 export function requestedDelayMs(failure: unknown): number | undefined {
   return typeof failure === 'object' && failure !== null && DELAY in failure ? Number(failure[DELAY]) : undefined;
 }

@@ -11,7 +11,7 @@ import { type QueueMessage, toQueueMessage } from './queue-message.ts';
 import { isReject } from './reject.ts';
 import { requestedDelayMs } from './retry.ts';
 
-/** Locks are renewed after a third of their duration, which leaves slack for late renewals. */
+/** A lock is renewed after a third of its duration has elapsed, so that it does not expire if a renewal is delayed. */
 const RENEWALS_PER_LOCK = 3;
 /** The minimum interval between identical warnings. */
 const REPEAT_MS = 60_000;
@@ -95,7 +95,7 @@ export class Worker<T = unknown> extends EventEmitter<WorkerEvents<T>> implement
   readonly #timeoutMs: number | undefined;
   readonly #consumer: ShareConsumer;
   readonly #prefetch: Prefetch;
-  /** Each slot receives and processes one message at a time. */
+  /** The worker's processing loops. Each one, called a slot, receives and processes one message at a time. */
   readonly #slots = new Set<Promise<void>>();
   /** One abort callback per running handler. */
   readonly #attempts = new Set<(reason: Error) => void>();

@@ -53,7 +53,7 @@ export async function recordsAt(
       const limits = { fromOffset, maxRecords: offsets.length - next, maxBytes: EXCERPT_BYTES };
       const part = await unpacker.part(batch, limits);
       if (part instanceof KafkaError) {
-        // An oversized record must not fail the other records.
+        // Mark only this record as too large, so that the other records can still be delivered.
         found.set(fromOffset, 'too large');
         next++;
         continue;

@@ -3,7 +3,7 @@ import type { Clock } from '../../common/platform/clock.ts';
 import { TROUBLE_AFTER_MS } from '../cluster.ts';
 
 const FIRST_PAUSE_MS = 25;
-/** The backoff resets if an attempt starts more than this long after the previous backoff ended. */
+/** The backoff returns to its minimum if an attempt starts more than this long after the previous backoff ended. */
 const QUIET_MS = 1000;
 
 /** Exponential backoff for operations that retry indefinitely. */

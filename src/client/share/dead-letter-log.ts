@@ -29,7 +29,7 @@ export interface DeadLetterLog {
   readonly bounds: readonly Range[];
   /** Whether the queue skips the messages of aborted transactions. */
   readonly isReadCommitted: boolean;
-  /** Whether the queue reads a new topic from its first message. */
+  /** Whether the queue starts reading a new topic from the earliest offset. */
   readonly startsAtEarliest: boolean;
 }
 
@@ -39,7 +39,7 @@ export type Offsets = readonly (readonly Range[])[];
 /** One read from a partition of the dead-letter topic. */
 export interface Chunk {
   readonly partition: number;
-  /** The requested offsets that the read covered. */
+  /** The parts of the requested offset ranges that this read covered. */
   readonly covered: readonly Range[];
   /** The queue's dead letters at those offsets. Other queues may share the topic. */
   readonly letters: readonly ConsumedMessage[];
@@ -105,7 +105,7 @@ function keyOf({ queue, topicId }: DeadLetterLog, partition: number): string {
   return JSON.stringify({ queue, topicId, partition });
 }
 
-/** The record that replaces the resolved offsets of a partition. */
+/** Builds the record that stores the resolved offset ranges of one partition, replacing those stored before. */
 export function resolvedRecord(log: DeadLetterLog, partition: number, ranges: readonly Range[]): Message {
   return { partition: 0, key: keyOf(log, partition), value: JSON.stringify(ranges) };
 }

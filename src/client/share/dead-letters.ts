@@ -39,12 +39,15 @@ const MAX_SCANNED_BYTES = 4 * 1024 * 1024;
  * letters are counted.
  */
 const RESOLVED_TOPIC_CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': 1024 * 1024, 'segment.ms': 3_600_000 };
-/** The errors of a transaction that another producer with the same transactional ID has fenced. */
+/**
+ * The errors that a transaction fails with when its producer has been fenced by another producer with the same
+ * transactional ID.
+ */
 const FENCED = ['PRODUCER_FENCED', 'INVALID_PRODUCER_EPOCH', 'INVALID_TXN_STATE', 'TRANSACTION_ABORTABLE'];
 const MAX_FENCED_ATTEMPTS = 20;
 
 export interface StoredDeadLetter {
-  /** `partition:offset` in the dead-letter topic. */
+  /** The dead letter's position in the dead-letter topic, in the form `partition:offset`. */
   readonly id: string;
   /** The original message. Its key and value are null if they were not copied and the original has been deleted. */
   readonly message: ConsumedMessage;
@@ -74,7 +77,9 @@ export interface DeadLetterOptions {
   readonly after?: string | undefined;
 }
 
-/** Dead letter IDs, or all that exist when the operation starts. */
+/**
+ * Selects dead letters: either a list of IDs, or `'all'` for every dead letter that exists when the operation starts.
+ */
 export type Selection = readonly string[] | 'all';
 
 /**
@@ -295,7 +300,10 @@ class Resolution {
     throw new KafkaError('NON_EMPTY_GROUP', `${why}: stop its workers before retrying dead letters for the first time`);
   }
 
-  /** The backoff is random, so that two operations do not keep fencing each other. */
+  /**
+   * Returns the backoff before a fenced operation is retried. It is randomized, so that two concurrent operations do
+   * not keep fencing each other.
+   */
   #backoffMs(cause: unknown, retries: number): number {
     if (!(cause instanceof KafkaError) || !FENCED.includes(cause.error)) throw cause;
     if (retries < MAX_FENCED_ATTEMPTS)
@@ -332,7 +340,7 @@ class Budget {
  * large to copy.
  */
 class Originals {
-  /** How much has been read from the queue's topics. */
+  /** The number of bytes that have been read from the queue's topics. */
   bytes = 0;
   readonly #cluster: Cluster;
   readonly #queue: string;
@@ -344,7 +352,10 @@ class Originals {
     this.#queue = queue;
   }
 
-  /** The original record; undefined if the letter is complete without it, or if it has been deleted. */
+  /**
+   * Reads the original record for a dead letter. Returns undefined if the dead letter already contains all of its data,
+   * or if the original has been deleted.
+   */
   async of(letter: ConsumedMessage): Promise<ConsumedMessage | undefined> {
     if (isComplete(letter) || !(await this.#isOfQueue(letter))) return undefined;
     const origin = originOf(letter);
@@ -412,7 +423,7 @@ function integerOf(text: string | undefined): number | undefined {
   return /^-?\d{1,15}$/.test(text ?? '') ? Number(text) : undefined;
 }
 
-/** Whether the letter has the key, value, headers and timestamp of the original. */
+/** Whether the dead letter contains the key, value, headers and timestamp of the original message. */
 function isComplete(letter: ConsumedMessage): boolean {
   return headerOf(letter, TIMESTAMP_HEADER) !== undefined;
 }

@@ -13,7 +13,7 @@ const SHARED_WAIT_MS = 100;
  * brokers in turn.
  */
 const TURN_WAIT_MS = 25;
-/** How often to poll a broker that returned no messages, while another broker is still delivering messages. */
+/** How often to poll a broker whose last fetch was empty, as long as some other broker is still delivering messages. */
 const PROBE_MS = 50;
 /**
  * The maximum fetch wait time while the consumer holds locks. Acknowledgements cannot be sent until the fetch returns,
@@ -30,7 +30,10 @@ export interface Source {
   readonly hasMessages: boolean;
   /** When the last fetch started. */
   readonly askedMs: number;
-  /** When the broker last delivered records; undefined if no locks are held on it. */
+  /**
+   * The time at which the broker last delivered records, or undefined if the consumer holds no locks on records from
+   * this broker.
+   */
   readonly holdingSinceMs: number | undefined;
 }
 
@@ -42,7 +45,7 @@ export interface PlannedFetch<S extends Source> {
 
 export interface FetchPlan<S extends Source> {
   readonly fetches: readonly PlannedFetch<S>[];
-  /** When to plan the fetches again if nothing else triggers planning first. */
+  /** The time at which to plan the fetches again, unless another event triggers planning sooner. */
   readonly againMs: number;
 }
 

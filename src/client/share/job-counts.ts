@@ -24,14 +24,11 @@ const MAX_READ = 1000;
  * @example const { waiting, active, delayed, dead }: JobCounts = await emails.counts();
  */
 export interface JobCounts {
-  /** The number of messages that are ready to be delivered to a worker. */
+  /** Messages that are ready for a worker. */
   readonly waiting: number;
-  /**
-   * The number of messages that are currently locked by a worker. Apache Kafka does not report this, so on Apache Kafka
-   * these messages are counted as waiting.
-   */
+  /** Messages that a worker has locked. On Apache Kafka, they are counted as waiting. */
   readonly active: number;
-  /** The number of messages that are scheduled for later delivery or are waiting to be retried. */
+  /** Messages that are delayed or waiting to be retried. */
   readonly delayed: number;
   /** Dead letters that are neither retried nor discarded. */
   readonly dead: number;

@@ -6,7 +6,10 @@ import { isFinal } from './share-member.ts';
 
 export interface FoundLeaders {
   readonly byLeader: ReadonlyMap<number, readonly TopicIdPartition[]>;
-  /** The error for a missing topic or leader that may appear later. */
+  /**
+   * Set if a topic or a partition leader is missing. The error is retriable, because the topic or leader may appear
+   * later.
+   */
   readonly missing: KafkaError | undefined;
 }
 
@@ -19,7 +22,7 @@ export class LeaderSearch {
   readonly #cluster: Cluster;
   readonly #topics: readonly string[];
   readonly #createsTopics: boolean;
-  /** Undefined if `#topics` already includes the retry topic. */
+  /** The name of the queue's retry topic, or undefined if `#topics` already includes it. */
   readonly #retryTopic: string | undefined;
   #ignoresRetryTopic = false;
   #hasRetryTopic = false;
@@ -46,7 +49,7 @@ export class LeaderSearch {
     return [...this.#topics, this.#retryTopic];
   }
 
-  /** Stops looking up the retry topic, because brokers log every denied request. */
+  /** Stops looking up the retry topic after access to it has been denied, because brokers log every denied request. */
   ignoreRetryTopic(): void {
     this.#ignoresRetryTopic = true;
   }

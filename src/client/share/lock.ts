@@ -23,7 +23,7 @@ export interface SettleOptions {
 /** A message and the acquisition lock that withholds it from other consumers. */
 export interface Delivery {
   readonly message: ConsumedMessage;
-  /** 1 for the first delivery. */
+  /** How many times the message has been delivered, including this delivery. */
   readonly deliveryCount: number;
   readonly lock: Lock;
 }
@@ -95,7 +95,7 @@ export class Lock {
 
   /** Releases a message that was never passed to a handler. Apache Kafka counts that as an attempt; Samsa does not. */
   releaseUnused(): void {
-    // A failure can be ignored, because the lock will then expire by itself.
+    // Ignore a failure to release the message, because its lock will eventually expire anyway.
     this.#send(this, 'unused').catch(() => {});
   }
 

@@ -1,6 +1,6 @@
 /** Sets of offsets, represented as ascending ranges that neither overlap nor adjoin. */
 
-/** The start is inclusive and the end is exclusive. */
+/** A range of offsets from `start` (inclusive) to `end` (exclusive). */
 export type Range = readonly [start: number, end: number];
 
 /** Returns the union of the given ranges, which may be in any order. */

@@ -14,7 +14,7 @@ export const BACKOFF_MODE = 'share.release.backoff.mode';
 const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
 const DEAD_LETTERS_ALLOWED = 'errors.deadletterqueue.group.enable';
 const DEAD_LETTER_PREFIX = 'errors.deadletterqueue.topic.name.prefix';
-/** How many times, and at what interval, to poll a broker for a new config. */
+/** How many times, and at what interval, to check whether a broker has applied a config change. */
 const CHECKS = 50;
 const CHECK_INTERVAL_MS = 20;
 
@@ -82,7 +82,10 @@ export const RETRY_POLICY_KEYS = [
 ];
 
 export interface RetryPolicy {
-  /** Whether the policy exceeds the broker's limits, so that the worker has to apply it. */
+  /**
+   * Whether the number of attempts or the retry delays exceed the broker's limits, in which case the worker has to
+   * enforce the policy itself.
+   */
   readonly isLong: boolean;
   readonly attempts: number;
   readonly firstMs: number;
@@ -209,7 +212,7 @@ export async function removeQueueSettings(cluster: Cluster, groupId: string): Pr
   }
 }
 
-/** Replaces the config keys in a broker's error with the names of the settings. */
+/** Replaces the group config keys in a broker's error message with the names of the corresponding queue options. */
 function withOptionNames(cause: KafkaError): KafkaError {
   let { message } = cause;
   for (const [setting, key] of Object.entries(CONFIG_OF)) {

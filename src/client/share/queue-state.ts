@@ -49,7 +49,10 @@ export interface RetryingMessage extends TopicPartition {
 export interface QueueState extends QueueCounts {
   readonly queue: string;
   readonly state: string;
-  /** Messages that are scheduled for later or for a retry. They are not part of the other counts. */
+  /**
+   * The number of messages that are scheduled for later delivery or for a retry. They are not included in the other
+   * counts.
+   */
   readonly delayed: number | null;
   /**
    * The queue's attempt limit. This field and the other settings are null if the user is not authorized to read them.
@@ -57,7 +60,7 @@ export interface QueueState extends QueueCounts {
   readonly attempts: number | null;
   readonly lockMs: number | null;
   readonly deadLetterTopic: string | null;
-  /** The number of dead letters that are neither retried nor discarded. */
+  /** The number of dead-lettered messages that have not yet been retried or discarded. */
   readonly deadLetters: number | null;
   readonly workers: readonly {
     readonly member: string;

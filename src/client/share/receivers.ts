@@ -15,7 +15,7 @@ export interface ReceiveOptions {
   readonly max: number;
   /** How long to wait for the first message. Default: indefinitely. With 0, each leader is still polled once. */
   readonly waitMs?: number;
-  /** Aborting resolves the call immediately with no messages. */
+  /** Aborting this signal makes the call resolve immediately with no messages. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -25,7 +25,7 @@ export interface Receiver {
   readonly dueMs: number;
   /** The IDs of the brokers whose fetches for this receiver returned no messages. */
   readonly asked: Set<number>;
-  /** The broker with an in-flight fetch for this receiver. */
+  /** The ID of the broker to which a fetch for this receiver is in flight, if any. */
   askingAt: number | undefined;
   /** Whether the receiver is finishing and must not trigger more fetches. */
   isEnding: boolean;

@@ -63,8 +63,8 @@ export class Retries {
       if (this.#policy.isLong) throw error;
       return onTrouble(error);
     }
-    // The absence of the backoff configs identifies Apache Kafka. There, the retry topic's start offset must be stored
-    // before joining, because it is accepted only while the group is empty.
+    // A broker that has no backoff configs is Apache Kafka. On Apache Kafka, the retry topic's start offset must be
+    // stored before the worker joins, because the offset can be set only while the group is empty.
     if (hasDeadLetters && configs?.get(CONFIG_OF.startAt) !== 'earliest' && !configs?.has(BACKOFF_MODE)) {
       await ensureRetryTopic(this.#cluster, groupId)
         .then(() => storeRetryStartOffset(this.#cluster, groupId))
@@ -102,7 +102,7 @@ export class Retries {
    * without being acknowledged, the message is rejected and an empty list is returned.
    */
   admit(fetched: Delivery): Delivery[] {
-    // After a failure, the last known settings apply until the next refresh.
+    // If the refresh fails, the last known settings stay in effect until the next one.
     if (this.#cluster.ports.clock.monotonic() >= this.#nextRefreshMs) this.#refresh().catch(() => {});
     const { message, deliveries } = fromRetry(fetched.message);
     const { lock } = fetched;

@@ -64,7 +64,7 @@ export async function deleteRetryTopic(cluster: Cluster, queue: string): Promise
 }
 
 /**
- * The copy of a message for the retry topic.
+ * Builds the copy of a message that is written to the retry topic.
  * @param deliveries the number of deliveries so far; 0 resets the attempt count
  */
 export function toRetry(message: ConsumedMessage, deliveries: number): Message {

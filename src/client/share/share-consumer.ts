@@ -18,9 +18,15 @@ import { ShareSession } from './share-session.ts';
 const OVERDUE_MS = 2000;
 /** How often to refresh leaders and discover new partitions when there are no failures. */
 const LOOK_UP_MS = 2000;
-/** How long past its deadline a receiver waits for the first assignment or a slow broker. */
+/**
+ * How long a `receive` call may keep waiting after its deadline if the first assignment has not arrived or a broker is
+ * slow to respond.
+ */
 const GRACE_MS = 10_000;
-/** How long `close` waits for brokers. They release the locks anyway when the connections close. */
+/**
+ * How long `close` waits for the brokers to respond. Even if they do not, they release the locks when the connections
+ * close.
+ */
 const CLOSE_MS = 2000;
 /** A leader is assumed to have a backlog after this many consecutive fetches that acquired records. */
 const BACKLOG_FETCHES = 2;
@@ -34,7 +40,10 @@ export interface ShareConsumerOptions {
   readonly settings?: QueueSettings;
   /** Whether to create missing topics if `auto.create.topics.enable` allows it. Default: false. */
   readonly createsTopics?: boolean;
-  /** How many messages to lock in advance during a backlog (ADR 0109). Default: none. */
+  /**
+   * Returns how many messages to prefetch and lock while the queue has a backlog (ADR 0109). By default, nothing is
+   * prefetched.
+   */
   readonly prefetch?: () => number;
   /** Called, possibly repeatedly, with recoverable errors. */
   readonly onTrouble?: (failure: unknown) => void;
@@ -46,7 +55,7 @@ class Leader implements Source {
   readonly session: ShareSession;
   partitions: readonly TopicIdPartition[] = [];
   request: Promise<void> | undefined;
-  /** Whether the request is a fetch without acknowledgements, which can be cancelled. */
+  /** Whether the in-flight request is a fetch that carries no acknowledgements. Such a fetch can be cancelled. */
   isFetching = false;
   /** The number of consecutive fetches that acquired records. */
   streak = 0;
@@ -160,7 +169,7 @@ export class ShareConsumer {
     return this.#leaders.size === 1 && leader!.streak >= BACKLOG_FETCHES;
   }
 
-  /** Whether the next `receive` needs no fetch. */
+  /** Whether messages are already buffered, so that the next `receive` call does not have to fetch. */
   get hasPrefetched(): boolean {
     return this.#receivers.hasUnclaimed;
   }
@@ -251,7 +260,10 @@ export class ShareConsumer {
     if (!this.hasEnded) this.#options.onTrouble?.(failure);
   }
 
-  /** Batches the calls and acknowledgements of one event loop turn into shared requests. */
+  /**
+   * Defers sending until the next event loop turn, so that the `receive` calls and acknowledgements of this turn are
+   * batched into the same requests.
+   */
   #planSoon(): void {
     if (this.#isPlanDue) return;
     this.#isPlanDue = true;
@@ -388,7 +400,10 @@ export class ShareConsumer {
     this.#lookUpTimer = this.#clock.after(delayMs, () => void this.#lookUp(), 'upkeep');
   }
 
-  /** Refreshes the partition leaders. The next lookup does not wait for this one, whose broker may be unresponsive. */
+  /**
+   * Refreshes the partition leaders. The next lookup does not wait for this one to finish, because the broker being
+   * queried may be unresponsive.
+   */
   async #lookUp(): Promise<void> {
     if (this.hasEnded) return;
     const startedMs = this.#clock.monotonic();

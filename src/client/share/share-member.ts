@@ -30,7 +30,7 @@ const TRANSIENT_ERRORS = ['UNKNOWN_SERVER_ERROR', 'GROUP_MAX_SIZE_REACHED'];
 export interface ShareMemberOptions {
   readonly groupId: string;
   readonly topics: () => readonly string[];
-  /** Runs before each join. Its errors are treated as heartbeat errors. */
+  /** Called before each attempt to join the group. An error that it throws is handled like a failed heartbeat. */
   readonly beforeJoin: () => Promise<void>;
   /** Called after each heartbeat response. */
   readonly onHeartbeat: () => void;
@@ -158,7 +158,7 @@ export class ShareMember {
   }
 }
 
-/** Whether an error is fatal, i.e. persists until the configuration or permissions change. */
+/** Whether an error is fatal, meaning that it will persist until the configuration or the permissions are changed. */
 export function isFinal(failure: unknown): boolean {
   if (failure instanceof KafkaError && TRANSIENT_ERRORS.includes(failure.error)) return false;
   return !isTransientFailure(failure) || isCertificateError(failure);

@@ -41,7 +41,10 @@ export function shareOffsets(cluster: Cluster, groupId: string): Promise<ShareOf
   });
 }
 
-/** Like `shareOffsets`, for multiple groups on one coordinator. Omits groups with errors. */
+/**
+ * Like `shareOffsets`, but for several groups that have the same coordinator. Groups for which the coordinator returns
+ * an error are omitted.
+ */
 export async function shareOffsetsOfGroups(
   coordinator: BrokerLink,
   groupIds: readonly string[],

@@ -44,7 +44,9 @@ interface Acknowledgement {
   readonly type: Acknowledge;
   /** The error message to send with the acknowledgement, or null if processing did not fail. */
   readonly errorMessage: string | null;
-  /** Whether this must be the only acknowledgement for its partition in the request. */
+  /**
+   * Whether this acknowledgement must be sent in a request that has no other acknowledgements for the same partition.
+   */
   isAlone: boolean;
   resolve(): void;
   reject(reason: KafkaError): void;
@@ -158,7 +160,10 @@ export class ShareSession {
     }
   }
 
-  /** Sends the queued acknowledgements and settles each with its result. Rejects with the same errors as `fetch`. */
+  /**
+   * Sends the queued acknowledgements, and resolves or rejects each one's promise according to the response. Rejects
+   * with the same errors as `fetch`.
+   */
   async acknowledge(): Promise<void> {
     const byPartition = this.#takeWaiting();
     if (byPartition.size === 0) return;
@@ -176,7 +181,7 @@ export class ShareSession {
     for (const each of [...sent.values()].flat()) each.reject(error);
   }
 
-  /** Closes the session with a final request, which makes the broker release its locks. */
+  /** Closes the session with a final request, which makes the broker release the session's locks. */
   async finish(): Promise<void> {
     const { groupId, memberId } = this.#options;
     if (this.#epoch === INITIAL_EPOCH) return;
@@ -399,7 +404,10 @@ export class ShareSession {
       await sleep(this.#cluster.ports.clock, RETRY_MS);
   }
 
-  /** Settles each acknowledgement with its partition's result. Returns whether any must be retried after a backoff. */
+  /**
+   * Resolves or rejects each acknowledgement according to the result for its partition. Returns true if any of them
+   * must be retried after a backoff.
+   */
   #settle(byPartition: ByPartition, results: ReadonlyMap<string, AcknowledgeResult>, lockMs: number): boolean {
     let mustPause = false;
     for (const [key, list] of byPartition) {
@@ -422,7 +430,7 @@ export class ShareSession {
   }
 
   /**
-   * Handles an error that rejected all of a partition's acknowledgements. Returns whether they are retried after a
+   * Handles an error that applies to all acknowledgements for a partition. Returns true if they will be retried after a
    * backoff.
    */
   #refused(list: readonly Acknowledgement[], error: KafkaError): boolean {
@@ -437,8 +445,8 @@ export class ShareSession {
     }
     if (isNotLed) this.#loseAllOf(list[0]!.lock.partition, error);
     for (const { lock, type, reject } of list) {
-      // A refused renewal does not lose the lock. A group can disable renewals, in which case the lock remains valid
-      // until it expires.
+      // The lock is not lost when the broker refuses to renew it. A group can disable renewals, in which case the lock
+      // remains valid until it expires.
       if (type !== 'renew') lock.lose(error.message.replace(/\.$/, ''), error);
       reject(lock.refusal ?? error);
     }

@@ -15,8 +15,8 @@ import { Producer } from '../producer.ts';
 const TXN_OFFSET_COMMIT_VERSION = 5;
 
 /**
- * An open transaction. Calls run sequentially. After a failure it can only be aborted, and further calls reject with
- * the same error.
+ * An open transaction. Its method calls run one at a time. Once a call has failed, the transaction can only be aborted,
+ * and further calls reject with the same error.
  */
 export class Transaction {
   readonly #cluster: Cluster;
@@ -99,7 +99,7 @@ export class Transaction {
     if (this.#failure !== null) throw this.#failure.reason;
   }
 
-  /** Rejects all calls that have not started, and waits for the running one. */
+  /** Rejects all calls that have not started yet, and waits for the call in progress to finish. */
   async abandon(reason: unknown): Promise<void> {
     this.#isOver = true;
     this.#failure ??= { reason };

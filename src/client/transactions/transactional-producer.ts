@@ -15,8 +15,8 @@ const MAX_IDLE_MS = 3_600_000;
 export class TransactionalProducer {
   readonly #transactionalId: string;
   /**
-   * Undefined before the first transaction and after a failure. Initializing the next producer aborts any open
-   * transaction.
+   * The current producer. It is undefined before the first transaction and after a failure. Initializing a new producer
+   * aborts any open transaction.
    */
   #identity: IdempotentProducer | undefined;
   /** When the producer was last used, in monotonic time. */

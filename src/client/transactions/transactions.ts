@@ -15,12 +15,15 @@ export class Transactions {
   readonly #idle: TransactionalProducer[] = [];
   #count = 0;
 
-  /** @param prefix the transactional IDs are `prefix-0`, `prefix-1` … No other application may use them. */
+  /**
+   * @param prefix the prefix of the transactional IDs, which are `prefix-0`, `prefix-1` and so on. No other application
+   * may use these IDs.
+   */
   constructor(prefix: string) {
     this.#prefix = prefix;
   }
 
-  /** See `TransactionalProducer.run`. */
+  /** Runs `work` in a transaction, using a producer from the pool. See `TransactionalProducer.run`. */
   async run<T>(cluster: Cluster, work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
     const producer = this.#idle.shift() ?? new TransactionalProducer(`${this.#prefix}-${this.#count++}`);
     try {

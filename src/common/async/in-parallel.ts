@@ -1,6 +1,6 @@
 /**
- * Calls `run` for every item, at most `width` concurrently. Rejects with the first error once all in-flight calls have
- * settled.
+ * Calls `run` for every item, with at most `width` calls in progress at a time. If a call fails, this function waits
+ * for the calls in progress and then rejects with the first error.
  */
 export async function inParallel<T>(
   items: readonly T[],

@@ -14,7 +14,10 @@ export class Mutex {
     return result;
   }
 
-  /** Resolves with an idempotent function that releases the lock. */
+  /**
+   * Waits for the lock, and resolves with a function that releases it. Calling that function more than once is
+   * harmless.
+   */
   async acquire(): Promise<() => void> {
     const earlier = this.#released;
     let release = ignore;
@@ -31,7 +34,7 @@ export class Mutex {
   }
 }
 
-/** One lock per key. Idle keys use no memory. */
+/** Provides a separate mutex for each key. A key uses no memory while it is unlocked. */
 export class KeyedMutex {
   /** The last queued task for each key, which the next task waits for. */
   readonly #latest = new Map<string, Promise<unknown>>();
@@ -41,8 +44,8 @@ export class KeyedMutex {
   }
 
   /**
-   * Calls `work` after all earlier tasks for the key, or synchronously if there are none. The caller must handle
-   * rejections.
+   * Calls `work` once all earlier tasks for the same key have settled. If there are none, `work` is called
+   * synchronously. The caller must handle rejections.
    */
   run<T>(key: string, work: () => Promise<T>): Promise<T> {
     const latest = this.#latest.get(key)?.then(work, work) ?? work();

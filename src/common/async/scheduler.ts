@@ -21,7 +21,10 @@ const PARTS_PER_TURN = {
   long: 1,
   /** Chunks of large responses, from a file (ADR 0030) or from memory (0.1 ms each). */
   files: 4,
-  /** Responses to group members, which all become ready when a rebalance completes (50 µs each). */
+  /**
+   * Responses to the members of a group, which all become ready to send at once when a rebalance completes. Each takes
+   * about 50 µs.
+   */
   members: 50,
   /** HTTP requests that arrive in a burst. */
   http: 20,
@@ -85,7 +88,7 @@ export class Slices {
     return this;
   }
 
-  /** Whether the current slice is used up. Only reads the clock, so it is cheap to call. */
+  /** Whether the current time slice has ended. This check is cheap, because it only reads the clock. */
   get isOver(): boolean {
     return this.#clock.monotonic() >= this.#endMs;
   }
@@ -96,7 +99,7 @@ export class Slices {
     this.begin();
   }
 
-  /** Runs `steps` to completion, yielding between slices. */
+  /** Runs the `steps` generator to completion, yielding to the event loop between time slices. */
   async run<T>(steps: Generator<undefined, T>): Promise<T> {
     for (;;) {
       if (this.isOver) await this.pause();

@@ -1,7 +1,7 @@
 /** Delays and timeouts that use the injected clock (ADR 0082). */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 
-/** Resolves after `ms`, or rejects with the signal's reason as soon as it is aborted. */
+/** Resolves after `ms` milliseconds. If `signal` is aborted first, rejects immediately with the abort reason. */
 export function sleep(clock: Clock, ms: number, signal?: AbortSignal, kind?: TimerKind): Promise<void> {
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();

@@ -51,7 +51,7 @@ export class BufferPool {
     return this.#freeBytes;
   }
 
-  /** A buffer of `bytes` bytes with arbitrary contents. The caller is its only owner. */
+  /** Returns an uninitialized buffer of the given size. The caller is its only owner. */
   take(bytes: number): Buffer {
     if (bytes < MIN_POOLED_BYTES || bytes > this.#maxFreeBytes) return Buffer.allocUnsafe(bytes);
     const memoryBytes = memoryFor(bytes);
@@ -71,13 +71,19 @@ export class BufferPool {
     return this.#slabOf(view) !== undefined;
   }
 
-  /** Adds an owner to the memory that contains `view`. `retain` and `release` ignore unpooled memory. */
+  /**
+   * Increments the reference count of the memory that contains `view`. Both `retain` and `release` ignore memory that
+   * is not from the pool.
+   */
   retain(view: Buffer): void {
     const slab = this.#slabOf(view);
     if (slab !== undefined) slab.users++;
   }
 
-  /** Removes an owner. The memory is reused once it has no owners. */
+  /**
+   * Decrements the reference count of the memory that contains `view`. The memory can be reused once the count reaches
+   * zero.
+   */
   release(view: Buffer): void {
     const slab = this.#slabOf(view);
     if (slab === undefined) return;
@@ -96,7 +102,10 @@ export class BufferPool {
     else free.push(slab);
   }
 
-  /** Hands all free memory to the garbage collector. Call it every few seconds to return memory after a load spike. */
+  /**
+   * Drops all free buffers so that they can be garbage collected. Call this every few seconds so that memory usage
+   * falls again after a load spike.
+   */
   trim(): void {
     this.#free.clear();
     this.#freeBytes = 0;

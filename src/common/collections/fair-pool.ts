@@ -1,8 +1,8 @@
 import { textKey } from './safe-keys.ts';
 
 /**
- * A client may hold at most this many times the capacity that is still free. The first client can therefore get 80% of
- * a pool, the second 80% of the rest, and so on. If clients keep releasing and acquiring capacity, their shares
+ * Limits each client's usage to this multiple of the pool's remaining free capacity. The first client can therefore get
+ * 80% of a pool, the second 80% of the rest, and so on. If clients keep releasing and acquiring capacity, their shares
  * converge to the same size.
  */
 const SHARE_OF_FREE = 4;
@@ -49,7 +49,10 @@ export class FairPool {
     return true;
   }
 
-  /** Acquires `amount` even beyond the share and the capacity, for allocations that cannot be rejected. */
+  /**
+   * Acquires `amount` unconditionally, even if that exceeds the client's share or the pool's capacity. Use it for
+   * allocations that cannot be rejected.
+   */
   take(client: string, amount = 1): void {
     const held = this.heldBy(client) + amount;
     this.#used += amount;
@@ -69,7 +72,7 @@ export class FairPool {
  */
 export class FairMemory {
   readonly #pool: FairPool;
-  /** The bytes by which each client exceeds its share. Usually empty. */
+  /** The number of bytes by which each client exceeds its share. This map is usually empty. */
   readonly #excess = new Map<string, number>();
   #heldBytes = 0;
 
@@ -82,7 +85,7 @@ export class FairMemory {
     return this.#heldBytes;
   }
 
-  /** The bytes left before `client` reaches its share. */
+  /** Returns how many more bytes `client` can hold before it has used up its share. */
   available(client: string): number {
     const excessBytes = this.#excess.get(client);
     if (excessBytes !== undefined) {

@@ -1,4 +1,4 @@
-/** Java's `String.hashCode`: computed over UTF-16 units with 32-bit overflow. */
+/** Computes Java's `String.hashCode`, which hashes UTF-16 code units and wraps around at 32 bits. */
 export function javaStringHash(text: string): number {
   let hash = 0;
   for (let i = 0; i < text.length; i++) hash = (Math.imul(hash, 31) + text.charCodeAt(i)) | 0;
@@ -7,7 +7,10 @@ export function javaStringHash(text: string): number {
 
 const INT_MIN = -(2 ** 31);
 
-/** Kafka's `Utils.abs(hash) % partitions`. `Integer.MIN_VALUE` has no absolute value and maps to 0. */
+/**
+ * Maps a key to a partition like Kafka's `Utils.abs(hash) % partitions`. A hash of `Integer.MIN_VALUE`, whose absolute
+ * value does not fit in 32 bits, maps to partition 0.
+ */
 export function partitionForKey(key: string, partitions: number): number {
   const hash = javaStringHash(key);
   return hash === INT_MIN ? 0 : Math.abs(hash) % partitions;

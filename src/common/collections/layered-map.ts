@@ -12,7 +12,8 @@
 const LAYERED_FROM = 1000;
 
 /**
- * Returns a map with the changes applied; `undefined` removes an entry. Neither argument may be modified afterwards.
+ * Returns a new map with `changes` applied. A change whose value is `undefined` removes the entry. The caller must not
+ * modify either argument afterwards.
  */
 export function withChanges<K, V>(from: ReadonlyMap<K, V>, changes: ReadonlyMap<K, V | undefined>): ReadonlyMap<K, V> {
   if (changes.size === 0) return from;

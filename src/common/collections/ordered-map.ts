@@ -181,7 +181,7 @@ export class OrderedMap<K, V> {
     return node.children.length === 0;
   }
 
-  /** How many keys are < `key`. */
+  /** Returns the number of keys that are less than `key`. */
   #lowerBound(keys: readonly K[], key: K): number {
     let low = 0;
     let high = keys.length;
@@ -193,7 +193,7 @@ export class OrderedMap<K, V> {
     return low;
   }
 
-  /** How many keys are ≤ `key`. */
+  /** Returns the number of keys that are less than or equal to `key`. */
   #upperBound(keys: readonly K[], key: K): number {
     let low = 0;
     let high = keys.length;

@@ -1,4 +1,7 @@
-/** Rejects misspelled options from untyped callers with a helpful message, instead of ignoring them. */
+/**
+ * Validates option names for callers that do not use TypeScript, so that a misspelled option causes a helpful error
+ * instead of being ignored.
+ */
 import { didYouMean } from './closest-name.ts';
 
 /** Throws a `TypeError` if `given` has a property whose name is not in `known`. */

@@ -12,7 +12,10 @@ export const MAX_KEY_LENGTH = 16_000;
 /** Integers below this limit have too few hash collisions to slow down a map. */
 const SMALL_INTEGERS = 2 ** 17;
 
-/** The text itself, or its digest if it is too long. Use it for keys built from several client-supplied strings. */
+/**
+ * Returns a map key for `text`: the text itself, or its digest if the text is too long. Use it for keys built from
+ * several client-supplied strings.
+ */
 export function textKey(text: string): string {
   if (text.length <= MAX_KEY_LENGTH) return text;
   // Hash as UTF-16, because UTF-8 would replace unpaired surrogates and give different strings the same digest.

@@ -16,7 +16,7 @@ interface Sample {
 export class SampledRate {
   readonly #windows: number;
   readonly #windowMs: number;
-  /** Oldest first. */
+  /** The samples, ordered from oldest to newest. */
   readonly #samples: Sample[] = [];
 
   constructor({ windows, windowMs }: Windows) {

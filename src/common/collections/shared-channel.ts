@@ -16,7 +16,7 @@ export class ChannelClosed extends Error {
 /** The first byte of a message is its type. */
 const BYTES = 0;
 const VALUE = 1;
-/** A fragment of a value that continues in the next message. */
+/** The message type for a fragment of a serialized value. The rest of the value follows in later messages. */
 const VALUE_PART = 2;
 
 export type ChannelMessage<Value> = { readonly bytes: Buffer } | { readonly value: Value };
@@ -31,18 +31,21 @@ export class ChannelWriter<Value> {
     this.maxBytes = this.#ring.maxMessageBytes - 1;
   }
 
-  /** Reserves a buffer of the given size. Fill it, then call `commit`. Throws `ChannelClosed`. */
+  /**
+   * Reserves a buffer of the given size. The caller fills it and then calls `commit`. Throws `ChannelClosed` if the
+   * channel is closed.
+   */
   *room(bytes: number): Generator<Wait, Buffer> {
     return (yield* this.#room(bytes, BYTES)).subarray(1);
   }
 
-  /** Sends the first `bytes` bytes of the memory that `room` returned. */
+  /** Sends the buffer that was reserved with `room`, truncated to the given length. */
   commit(bytes: number): void {
     this.#ring.commit(bytes + 1);
     this.#ring.publish();
   }
 
-  /** Sends a cloneable value of any size. Throws `ChannelClosed`. */
+  /** Sends a cloneable value of any size. Throws `ChannelClosed` if the channel is closed. */
   *value(value: Value): Generator<Wait, void> {
     const data = serialize(value);
     let at = 0;
@@ -56,7 +59,7 @@ export class ChannelWriter<Value> {
     } while (at < data.length);
   }
 
-  /** Sends `parts` in order, in as few messages as possible. Throws `ChannelClosed`. */
+  /** Sends `parts` in order, in as few messages as possible. Throws `ChannelClosed` if the channel is closed. */
   *bytes(parts: readonly Buffer[]): Generator<Wait, void> {
     let left = 0;
     for (const { length } of parts) left += length;
@@ -141,7 +144,7 @@ export class ChannelReader<Value> {
   }
 }
 
-/** Runs `steps` on the event loop and awaits each `Wait`. */
+/** Runs the `steps` generator to completion on the event loop, awaiting each `Wait` that it yields. */
 export async function settled<T>(steps: Generator<Wait | undefined, T>): Promise<T> {
   for (;;) {
     const step = steps.next();

@@ -30,7 +30,7 @@ const READER_CLOSED = 2;
 const MIN_CAPACITY = 64;
 const MAX_CAPACITY = 2 ** 30;
 
-/** Memory for a ring of at least `bytes` bytes, rounded up to a power of two. */
+/** Allocates the shared memory for a ring. The capacity is `bytes` rounded up to a power of two. */
 export function newRing(bytes: number): SharedArrayBuffer {
   const capacity = 2 ** Math.ceil(Math.log2(Math.max(bytes, MIN_CAPACITY)));
   if (!(capacity <= MAX_CAPACITY))
@@ -120,7 +120,10 @@ export class RingWriter extends RingEnd {
     return this.bytes.subarray(start + PREFIX_BYTES, start + PREFIX_BYTES + bytes);
   }
 
-  /** Commits the reserved message, truncated to `bytes` bytes. The reader does not see it until `publish`. */
+  /**
+   * Commits the reserved message, truncated to the given length. The reader does not see the message until `publish` is
+   * called.
+   */
   commit(bytes = this.#reserved ?? -1): void {
     if (this.#reserved === undefined || bytes < 0 || bytes > this.#reserved) {
       throw new RangeError(`cannot commit ${bytes} bytes: ${this.#reserved} were reserved`);
@@ -144,7 +147,10 @@ export class RingWriter extends RingEnd {
     this.readable.raise();
   }
 
-  /** Copies messages into the ring until one does not fit, and publishes them. Returns how many were copied. */
+  /**
+   * Copies as many of the messages as fit into the ring, in order, and publishes them. Returns the number of messages
+   * copied.
+   */
   offer(...messages: readonly Uint8Array[]): number {
     let count = 0;
     for (const message of messages) {
@@ -259,7 +265,7 @@ export class RingReader extends RingEnd {
   }
 }
 
-/** The space used by a message of `bytes` bytes, including its prefix and padding. */
+/** Returns the space that a message of the given length occupies in the ring, including its prefix and padding. */
 function sizeOf(bytes: number): number {
   return (PREFIX_BYTES + bytes + 7) & ~7;
 }

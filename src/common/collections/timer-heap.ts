@@ -1,13 +1,13 @@
 /**
- * Runs many timers on a single timer of the underlying clock, by keeping them in a heap. Every delayed fetch, session
- * and write has a timer, and nearly all of them are cancelled before they fire. Cancelled ("dead") entries stay in the
- * heap until they make up half of it, so creating and cancelling a timer each take constant time
+ * Multiplexes many timers onto a single timer of the underlying clock, by keeping them in a heap. Every delayed fetch,
+ * session and write has a timer, and nearly all of them are cancelled before they fire. Cancelled ("dead") entries stay
+ * in the heap until they make up half of it, so creating and cancelling a timer each take constant time
  * (`bench/micro/timers.mjs`).
  */
 import type { Clock, Timer, TimerKind } from '../platform/clock.ts';
 import { Heap } from './heap.ts';
 
-/** The minimum number of cancelled entries needed before they are removed from the heap. */
+/** Cancelled entries are not removed from the heap until there are at least this many of them. */
 const MIN_DEAD_TO_SWEEP = 64;
 /**
  * If a timer fires at least this late, the event loop was blocked, and requests that arrived on time may not have been
@@ -19,7 +19,10 @@ export class TimerHeap implements Clock {
   readonly #clock: Clock;
   /** The kind of every timer in this heap, and therefore of the underlying timer. */
   readonly #kind: TimerKind;
-  /** Upkeep timers have a separate heap, so that the underlying clock can distinguish them from deadlines. */
+  /**
+   * Timers of kind `upkeep` are kept in a separate heap, so that the underlying clock can distinguish them from
+   * `deadline` timers.
+   */
   readonly #upkeep: TimerHeap | undefined;
   #entries = new Heap(isBefore);
   #dead = 0;
@@ -98,7 +101,7 @@ export class TimerHeap implements Clock {
     this.#alarm = this.#clock.after(dueMs - this.#clock.monotonic(), fire, this.#kind);
   }
 
-  /** Fires all due timers. Timers added by a callback wait for the next call. */
+  /** Fires all timers that are due. A timer that is added by one of the callbacks does not fire until the next call. */
   #ring(): void {
     this.#alarmMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.monotonic();
@@ -132,7 +135,7 @@ interface Entry {
   readonly dueMs: number;
   /** Creation sequence number, which orders timers that are due at the same time. */
   readonly order: number;
-  /** Null after the timer has fired or was cancelled. */
+  /** The timer's callback, or null once the timer has fired or been cancelled. */
   callback: (() => void) | null;
 }
 

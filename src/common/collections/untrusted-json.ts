@@ -1,5 +1,6 @@
 /**
- * Parses client-supplied JSON. V8 interns property names in a per-thread table, where long names collide (ADR 0075).
+ * Parses client-supplied JSON and rejects very long property names. V8 interns property names in a per-thread hash
+ * table, in which very long names cause hash collisions (ADR 0075).
  */
 import { MAX_KEY_LENGTH } from './safe-keys.ts';
 
@@ -37,7 +38,10 @@ export function checkPropertyNames(text: string): boolean {
   return hasLongValue;
 }
 
-/** The position of the quote that ends the string at `start`, or the length of the text if there is none. */
+/**
+ * Returns the position of the closing quote of the string that begins at `start`, or the length of the text if the
+ * string is unterminated.
+ */
 export function closingQuote(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
     let before = end - 1;

@@ -21,7 +21,7 @@ export class InvalidValueError extends ConfigError {
   readonly key: string;
   /** The value as the user wrote it. */
   readonly value: string;
-  /** Kafka's message for the same error, as sent to clients. */
+  /** Kafka's message for the same error. This is the message that is sent to clients. */
   readonly kafkaMessage: string;
 
   constructor(key: string, value: string, kafkaMessage: string, allowed: string) {

@@ -1,7 +1,4 @@
-/**
- * TypeScript types for config objects, so that the compiler can check their keys. The types allow only the keys that
- * have an effect in Samsa.
- */
+/** Types for config objects. They allow only the keys that have an effect in Samsa. */
 import type { ActedOnKey, ActedOnTopicKey } from './acted-on.ts';
 
 type OtherBrokerKey = 'super.users' | 'allow.everyone.if.no.acl.found' | `${'listener.name' | 'rlmm.config'}.${string}`;

@@ -4,24 +4,26 @@ import { topicSynonyms } from './catalogue/topic-synonyms.ts';
 
 const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'cleanup.policy':
-    'With delete, old messages are removed by retention time or size. With compact, the latest message for each key is kept.',
+    'The "delete" policy removes old messages when the retention time or size is exceeded. The "compact" policy keeps the latest message for each key.',
   'compression.gzip.level': 'The compression level to use if compression.type is gzip.',
   'compression.type':
-    'The codec for stored messages. With producer, the original compression is kept, which is fastest.',
+    'The compression codec for stored messages. The value "producer" keeps the codec that the producer used, which is fastest.',
   'compression.zstd.level': 'The compression level to use if compression.type is zstd.',
   'delete.retention.ms':
     'How long compaction keeps a tombstone. A consumer that lags further behind can miss a deletion.',
   'errors.deadletterqueue.group.enable': 'Whether share groups may use this topic as a dead-letter queue.',
   'file.delete.delay.ms': 'How long the files of a deleted segment stay on disk.',
   'flush.messages':
-    'Flushes the log to disk after this many messages. With 1, acknowledged messages survive a power failure.',
+    'Flushes the log to disk after this many messages. If set to 1, acknowledged messages survive a power failure.',
   'flush.ms': 'Flushes the log to disk at this interval. Replication is usually a cheaper way to get durability.',
   'follower.replication.throttled.replicas': 'The replicas whose replication is throttled on the follower side.',
   'index.interval.bytes': 'The number of log bytes between offset index entries.',
   'internal.segment.bytes': 'Same as segment.bytes, but with no minimum size. Intended for tests.',
   'leader.replication.throttled.replicas': 'The replicas whose replication is throttled on the leader side.',
-  'local.retention.bytes': 'How much of a tiered partition stays on local disk. -2 uses retention.bytes.',
-  'local.retention.ms': 'How long records of a tiered topic stay on local disk. -2 uses retention.ms.',
+  'local.retention.bytes':
+    'How many bytes of a tiered partition are kept on local disk. If set to -2, the value of retention.bytes applies.',
+  'local.retention.ms':
+    'How long the records of a tiered topic are kept on local disk. If set to -2, the value of retention.ms applies.',
   'max.compaction.lag.ms': 'The maximum time before a message becomes eligible for compaction.',
   'max.decompressed.message.bytes': 'The maximum message size, after decompression.',
   'max.message.bytes': 'The maximum record batch size, after compression.',
@@ -30,14 +32,14 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
   'message.timestamp.type':
     'Whether message timestamps are set by the producer (CreateTime) or the broker (LogAppendTime).',
   'min.cleanable.dirty.ratio':
-    'Compaction starts when this fraction of the log is uncompacted. Lower values save space but compact more often.',
+    'Compaction starts when this fraction of the log is uncompacted. Lower values save space but make compaction run more often.',
   'min.compaction.lag.ms': 'The minimum time before a message becomes eligible for compaction.',
   'min.insync.replicas': 'Writes with acks=all are rejected if fewer replicas than this are in sync.',
   preallocate: 'Whether new segment files are preallocated at their full size.',
   'remote.copy.lag.bytes':
-    'A segment is copied to remote storage once this many newer bytes follow it. -1 uses local.retention.bytes.',
+    'A segment is copied to remote storage once this many bytes have been written after it. If set to -1, the value of local.retention.bytes applies.',
   'remote.copy.lag.ms':
-    'A segment is copied to remote storage when its newest record is this old. -1 uses local.retention.ms.',
+    'A segment is copied to remote storage when its newest record is this old. If set to -1, the value of local.retention.ms applies.',
   'remote.log.copy.disable': 'Stops copying segments to remote storage. Segments already copied stay readable.',
   'remote.log.delete.on.disable':
     'Allows remote.storage.enable to be turned off, which deletes the records in remote storage.',
@@ -81,7 +83,7 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
     'The memory used to deduplicate keys during compaction. A larger buffer covers more of a log per pass.',
   'log.cleaner.io.buffer.load.factor': 'How full the compaction deduplication buffer may get.',
   'log.cleaner.io.buffer.size': 'The memory used for compaction I/O buffers.',
-  'log.cleaner.io.max.bytes.per.second': 'How fast compaction may read and write.',
+  'log.cleaner.io.max.bytes.per.second': 'The maximum I/O rate of log compaction, counting both reads and writes.',
   'log.cleaner.threads': 'How many logs are compacted at the same time.',
   'max.connection.creation.rate':
     'The maximum number of new connections per second. Additional connections are queued.',
@@ -99,15 +101,17 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
     'How long automatic balancing measures traffic, and how long it waits after brokers join or leave.',
   'samsa.auto.balance.lost.broker.ms':
     'How long a broker can be down before its replicas are recreated on other brokers. -1 means never.',
-  'samsa.auto.balance.moves': 'The reassignments started by automatic balancing. Maintained by the brokers.',
-  'samsa.auto.balance.rest.ms': 'How long automatic balancing skips a partition after it has been reassigned.',
+  'samsa.auto.balance.moves':
+    'The list of reassignments that automatic balancing has started. The brokers update this value themselves.',
+  'samsa.auto.balance.rest.ms':
+    'How long after a partition is reassigned before automatic balancing may reassign it again.',
   'samsa.auto.voters': 'Whether the cluster automatically spreads its voters across machines.',
   'samsa.auto.voters.lost.ms': 'How long a voter can be unreachable before it is replaced automatically.',
   'samsa.backup.last.timestamp': 'The time of the last backup. Set by samsa backup.',
   'samsa.backup.max.age.ms': 'Health checks warn if the last backup is older than this.',
   'samsa.balance.excluded.brokers': 'The IDs of brokers that are excluded from balancing, along with their partitions.',
   'samsa.clock.jump.grace.ms':
-    'After the system clock jumps far forward, how long the broker ignores the jump when deciding what has expired.',
+    'How long the broker ignores a large forward jump of the system clock when it decides what has expired.',
   'samsa.connection.max.in.flight.bytes': 'The maximum total size of the in-flight requests of a connection.',
   'samsa.connection.max.in.flight.requests': 'The maximum number of in-flight requests per connection.',
   'samsa.coordinator.max.state.bytes': 'The memory limit for groups, committed offsets and transactional IDs.',

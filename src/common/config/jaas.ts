@@ -41,7 +41,7 @@ const TOKEN_OF_FILE = tokenPattern('*');
 const EXPANSION = /\$\{[^}]*\}/;
 
 interface Token {
-  /** Set for words and quoted text. */
+  /** The token's text. It is set only for words and quoted strings. */
   readonly text?: string;
   readonly mark?: string;
 }
@@ -55,7 +55,7 @@ export function parseJaas(text: string): JaasEntry[] {
   return entries;
 }
 
-/** Parses a JAAS file into sections by name. Throws `JaasError`. */
+/** Parses a JAAS file and returns its sections, keyed by name. Throws `JaasError` if the file is invalid. */
 export function parseJaasFile(text: string): Map<string, readonly JaasEntry[]> {
   const tokens = tokensOf(text, TOKEN_OF_FILE);
   const expanded = tokens.map((token) => EXPANSION.exec(token.text ?? '')?.[0]).find((found) => found !== undefined);
@@ -111,7 +111,10 @@ function tokensOf(text: string, pattern: RegExp): Token[] {
   return tokens;
 }
 
-/** Resolves escapes like `StreamTokenizer`: octal numbers below 256, Java's letter escapes, or the character itself. */
+/**
+ * Decodes escape sequences like Java's `StreamTokenizer`. A backslash may be followed by an octal number below 256, by
+ * one of Java's escape letters, or by any other character, which stands for itself.
+ */
 function unescaped(quoted: string): string {
   return quoted.replace(/\\([0-3][0-7]{0,2}|[4-7][0-7]?|[\s\S])/g, (_, text: string) =>
     /^[0-7]/.test(text) ? String.fromCharCode(Number.parseInt(text, 8)) : (ESCAPES[text] ?? text),

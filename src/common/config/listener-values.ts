@@ -8,8 +8,8 @@ export function listenerPrefix(listener: string): string {
 }
 
 /**
- * The value of `key` under the first of `prefixes` that is set, falling back to the unprefixed key. Throws
- * `InvalidValueError`.
+ * Looks up `key` with each of the `prefixes` in turn and returns the first value that is set, falling back to the
+ * unprefixed key. Throws `InvalidValueError` if the value is invalid.
  */
 export function prefixedValue(settings: Settings, key: string, prefixes: readonly string[]): ConfigValue {
   const own = prefixes.find((prefix) => settings.originals.has(prefix + key));

@@ -63,7 +63,7 @@ function areTwoFamilies(a: Endpoint, b: Endpoint): boolean {
   return families.includes(4) && families.includes(6);
 }
 
-/** Parses `NAME:PROTOCOL,…`. Throws `ConfigError`. */
+/** Parses a list of the form `NAME:PROTOCOL,…`. Throws `ConfigError` if an entry is invalid. */
 export function parseProtocolMap(key: string, text: string): Map<string, SecurityProtocol> {
   const map = new Map<string, SecurityProtocol>();
   for (const entry of text.split(',').map((part) => part.trim())) {

@@ -13,11 +13,11 @@ export const MIRROR_TOPIC_KEYS = {
    * removed.
    */
   name: `${PREFIX}name`,
-  /** Identifies what is being copied, such as the source's topic ID. */
+  /** Identifies the source that the topic is copied from, for example by its topic ID. */
   source: `${PREFIX}source`,
-  /** Set once promotion has begun. Nothing is copied from then on. */
+  /** Set once promotion of the mirror has begun. From then on, no more records are copied. */
   stopping: `${PREFIX}stopping`,
-  /** The error that permanently stopped the copying. */
+  /** The error that caused mirroring of this topic to stop permanently. */
   error: `${PREFIX}error`,
 } as const;
 
@@ -29,7 +29,10 @@ export const mirrorTopicCatalogue: readonly (readonly [name: string, key: Config
   MIRROR_TOPIC_KEYS,
 ).map((name) => [name, { type: 'STRING', default: null, importance: 'LOW', internal: true }]);
 
-/** Whether a topic or broker config belongs to a mirror. Changing it requires ALTER on the cluster. */
+/**
+ * Whether a topic or broker config is one of the mirror configs. Changing such a config requires the ALTER permission
+ * on the cluster.
+ */
 export function isMirrorKey(name: string): boolean {
   return name.startsWith(PREFIX);
 }

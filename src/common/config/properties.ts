@@ -10,7 +10,10 @@ export function parseProperties(text: string): Map<string, string> {
   return entries;
 }
 
-/** Yields logical lines, skipping comments and blank lines. An odd number of trailing backslashes continues a line. */
+/**
+ * Yields logical lines, skipping comments and blank lines. A line that ends in an odd number of backslashes continues
+ * on the next line.
+ */
 function* logicalLines(text: string): Generator<string> {
   let pending: string | undefined;
   for (const raw of text.split(/\r\n|\r|\n/)) {

@@ -48,7 +48,7 @@ export class Settings {
     for (const name of originals.keys()) this.#parse(name);
   }
 
-  /** The typed value of a known key; undefined for other names. */
+  /** Returns the parsed value of a key, or undefined if the key is unknown. */
   value(name: string): ConfigValue | undefined {
     return this.#parse(name)?.value;
   }

@@ -17,7 +17,10 @@ interface SystemTopic {
   readonly content: string;
   /** The configs that must not change, because retention or compaction would then delete needed records. */
   readonly requiredConfigs: Readonly<Record<string, string>>;
-  /** Kafka's `Topic.isInternal`: flagged in Metadata responses and not writable by producers. */
+  /**
+   * Whether Kafka treats the topic as internal (`Topic.isInternal`). Internal topics are flagged in Metadata responses,
+   * and producers cannot write to them.
+   */
   readonly isInternal?: true;
   /** Whether a test broker's `reset()` keeps the topic. All other topics are deleted. */
   readonly survivesReset?: true;
@@ -31,7 +34,8 @@ const SYSTEM_TOPICS: ReadonlyMap<string, SystemTopic> = new Map<string, SystemTo
   [TRANSACTION_STATE_TOPIC, { content: 'transactions', requiredConfigs: COMPACTED, isInternal: true }],
   [SHARE_GROUP_STATE_TOPIC, { content: 'the state of queues', requiredConfigs: RETAINED, isInternal: true }],
   [SCHEDULED_MESSAGES_TOPIC, { content: 'delayed messages and retries', requiredConfigs: COMPACTED, isInternal: true }],
-  // Without this index, the remote segments of topics deleted by a reset would never be cleaned up.
+  // This topic must survive a reset. Without it, the remote segments of the topics that the reset deletes would never
+  // be cleaned up.
   [REMOTE_METADATA_TOPIC, { content: 'the index of tiered records', requiredConfigs: RETAINED, survivesReset: true }],
   [SCHEMAS_TOPIC, { content: 'the schemas that records refer to', requiredConfigs: COMPACTED }],
 ]);
@@ -49,8 +53,8 @@ export class SystemTopics {
   readonly #advice: string;
 
   /**
-   * @param schemasTopic the cluster's `schema.registry.topic`
-   * @param advice appended to each error message: how to force the change
+   * @param schemasTopic the value of the cluster's `schema.registry.topic` config
+   * @param advice a sentence that explains how to force the change; it is appended to each error message
    */
   constructor(schemasTopic: string, advice = 'If you are sure, use `samsa topic` or `samsa config` with --force') {
     this.#schemasTopic = schemasTopic;

@@ -45,8 +45,8 @@ export function withoutUnit(text: string, unit: Unit | null): string {
 const MS_PER_SUFFIX: Readonly<Record<string, number>> = { seconds: 1000, minutes: 60_000, hours: 3_600_000 };
 
 /**
- * Converts a duration or size to the plain number that the config `name` takes: `7d` is `604800000` for `retention.ms`
- * and `168` for `log.retention.hours`. Any other input is returned unchanged.
+ * Converts a duration or size to a plain number in the unit of the named config. For example, `7d` becomes `604800000`
+ * for `retention.ms` and `168` for `log.retention.hours`. Any other input is returned unchanged.
  */
 export function plainValue(name: string, text: string): string {
   const factor = MS_PER_SUFFIX[/\.(seconds|minutes|hours)$/.exec(name)?.[1] ?? ''];
@@ -60,7 +60,9 @@ export function plainValue(name: string, text: string): string {
   return ms !== text && Number(ms) % factor === 0 ? String(Number(ms) / factor) : text;
 }
 
-/** Converts `1KB` or `1KB/s` to `1024`; undefined unless the input is a positive size. */
+/**
+ * Parses a rate such as `1KB` or `1KB/s` into bytes per second. Returns undefined if the input is not a positive size.
+ */
 export function bytesPerSecondOf(text: string): number | undefined {
   const rate = withoutUnit(text.replace(/\/s$/, ''), 'bytes');
   return /^[1-9]\d{0,14}$/.test(rate) ? Number(rate) : undefined;
@@ -74,7 +76,7 @@ export function withUnit(text: string, unit: Unit | null): string {
   return `${value / factor} ${value !== factor && plural === `${name}s` ? plural : name}`;
 }
 
-/** Rounds to the largest unit that fits, for display: `1.5 GB`, `3 minutes`. */
+/** Formats a value for display, rounded and in the largest suitable unit, such as `1.5 GB` or `3 minutes`. */
 export function roughly(value: number, unit: Unit): string {
   const [factor, name, plural] = UNITS[unit].find(([each]) => value >= each) ?? UNITS[unit].at(-1)!;
   const amount = Number((value / factor).toFixed(value < 10 * factor && factor > 1 ? 1 : 0));

@@ -5,7 +5,7 @@
 import type { ConfigKey } from './catalogue/key.ts';
 
 export interface Rule {
-  /** Describes the valid values in error messages and documentation. */
+  /** A description of the valid values, for use in error messages and documentation. */
   readonly allowed: string;
   /** Checks a number. Returns an error message or null. */
   checkNumber?(value: number): string | null;

@@ -25,7 +25,9 @@ export type ValueOf<T extends ConfigType> = T extends 'BOOLEAN'
 const INTEGER_BITS: Readonly<Partial<Record<ConfigType, bigint>>> = { SHORT: 15n, INT: 31n, LONG: 63n };
 const JAVA_DOUBLE = /^[+-]?(?:NaN|Infinity|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[dDfF]?)$/;
 
-/** Throws `InvalidValueError` if the key's type or limits do not allow `text`. */
+/**
+ * Parses a config value. Throws `InvalidValueError` if `text` does not match the key's type or is outside its limits.
+ */
 export function parseValue(name: string, key: ConfigKey, text: string): ParsedValue {
   const trimmed = text.trim();
   switch (key.type) {

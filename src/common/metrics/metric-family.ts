@@ -3,7 +3,10 @@
 export interface Sample {
   readonly value: number;
   readonly labels?: Readonly<Record<string, string | number>>;
-  /** Appended to the name in histograms and summaries: `_bucket`, `_sum`, `_count`. */
+  /**
+   * The suffix that is appended to the metric name for samples of histograms and summaries: `_bucket`, `_sum` or
+   * `_count`.
+   */
   readonly suffix?: string;
 }
 

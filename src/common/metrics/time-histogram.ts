@@ -1,6 +1,6 @@
 import type { Sample } from './metric-family.ts';
 
-/** Bucket upper bounds in milliseconds. An overflow bucket follows the last. */
+/** The upper bounds of the buckets, in milliseconds. Longer durations are counted in an additional overflow bucket. */
 const BUCKETS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000] as const;
 
 /** The quantiles that the usual JMX exporter rules export from Kafka's histograms. */
@@ -10,7 +10,7 @@ export class TimeHistogram {
   /** Non-cumulative counts for each of `BUCKETS_MS`, plus the overflow bucket. */
   readonly #counts = new Array<number>(BUCKETS_MS.length + 1).fill(0);
   #totalMs = 0;
-  /** The counts at the last call to `recentQuantiles`. */
+  /** The bucket counts at the time of the last call to `recentQuantiles`. */
   #told: readonly number[] = this.snapshot();
 
   took(ms: number): void {

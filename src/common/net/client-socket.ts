@@ -4,7 +4,10 @@ import type { Clock } from '../platform/clock.ts';
 import type { ClientTls, Network, Receiver, Socket } from '../platform/network/network.ts';
 import { hostAndPort } from './address.ts';
 
-/** Receive buffers for high-throughput broker connections. Other connections let Node allocate a buffer per read. */
+/**
+ * Reusable receive buffers for high-throughput broker connections. On other connections, Node allocates a new buffer
+ * for each read.
+ */
 export interface ReceivingMemory {
   /** The read buffer shared by all connections. Its contents are copied out before the next read. */
   readonly readBuffer: Buffer;
@@ -19,7 +22,9 @@ export interface ClientSocketOptions {
   readonly tls?: ClientTls | undefined;
   readonly clock: Clock;
   readonly network: Network;
-  /** `socket.connection.setup.timeout.ms`, including the TLS handshake. */
+  /**
+   * The timeout for establishing the connection, including the TLS handshake (`socket.connection.setup.timeout.ms`).
+   */
   readonly connectTimeoutMs: number;
   /** The maximum response size. Receiving a larger response closes the connection. */
   readonly maxFrameBytes: number;
@@ -29,7 +34,7 @@ export interface ClientSocketOptions {
 /** Thrown if the connection failed or was closed. `cause` is the socket error, including its code. */
 export class ConnectionError extends Error {
   override readonly name = 'ConnectionError';
-  /** The first bytes received, if the server does not speak the Kafka protocol. */
+  /** The first bytes that the server sent. Set only if the server does not speak the Kafka protocol. */
   readonly received: Buffer | undefined;
   /** Whether the server accepted the connection but a request timed out. */
   readonly isWithoutResponse: boolean;

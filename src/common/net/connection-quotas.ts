@@ -13,7 +13,7 @@ import { type ConnectionLimits, defaultNetLimits } from './limits.ts';
 export interface NewConnection {
   /** The client's IP address, in the same format as `Connection.clientHost`. */
   readonly ip: string;
-  /** Serves the connection. Call `release` once it has closed. */
+  /** Starts serving the connection. The implementation must call `release` once the connection has closed. */
   admit(release: () => void): void;
   refuse(reason: string): void;
 }
@@ -47,7 +47,7 @@ interface Listener {
    * to expire.
    */
   readonly line: NewConnection[];
-  /** The wait queue slots held by each network (`networkOf`). */
+  /** Tracks how many wait queue slots each client network (see `networkOf`) occupies. */
   readonly waiting: FairPool;
   /** Open connections per network. */
   readonly open: FairPool;
@@ -123,7 +123,10 @@ export class ConnectionQuotas {
     }
   }
 
-  /** Returns the throttle delay for the broker and listener creation rates, capped at one window. */
+  /**
+   * Records new connections and returns the delay needed to stay within the broker's and the listener's connection
+   * creation rate limits. The delay is capped at the length of one sample window.
+   */
   #record({ config, rate }: Listener, count: number): number {
     const { clock, windows } = this.#options;
     const nowMs = clock.monotonic();

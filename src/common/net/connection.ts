@@ -5,18 +5,24 @@ export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SS
 
 export interface ListenerConfig {
   readonly name: string;
-  /** A name or address. Null or empty means all addresses, including IPv6. */
+  /**
+   * The host name or IP address to bind to. If it is null or empty, the listener binds to all addresses, including IPv6
+   * addresses.
+   */
   readonly host: string | null;
-  /** 0 picks a free port. */
+  /** The port to bind to, or 0 to pick a free port. */
   readonly port: number;
   readonly securityProtocol: SecurityProtocol;
   /** Whether brokers and controllers use this listener. They can connect even after `max.connections` is reached. */
   readonly isPrivileged?: boolean;
   /** Whether this is a dedicated inter-broker listener, which is exempt from `max.connections`. */
   readonly isOnlyForBrokers?: boolean;
-  /** Default: plaintext. */
+  /** The listener's TLS settings. If omitted, the listener uses plaintext. */
   readonly tls?: ListenerTls;
-  /** The maximum frame size before `Connection.admit` is called, on listeners that require authentication. */
+  /**
+   * On listeners that require authentication, the maximum frame size for a client that has not authenticated yet (see
+   * `Connection.admit`).
+   */
   readonly unauthenticatedFrameMaxBytes?: number;
 }
 
@@ -35,7 +41,7 @@ export interface BoundListener extends ListenerConfig {
 
 /** Connection details available to request handlers. */
 export interface Connection {
-  /** In Kafka's form: `localHost:localPort-remoteHost:remotePort-0-n`. */
+  /** The connection ID, in Kafka's format: `localHost:localPort-remoteHost:remotePort-0-n`. */
   readonly id: string;
   readonly listenerName: string;
   readonly securityProtocol: SecurityProtocol;
@@ -45,13 +51,13 @@ export interface Connection {
   readonly clientPort: number;
   readonly localHost: string;
   readonly localPort: number;
-  /** The client's trusted certificate in DER, if it sent one. */
+  /** The client's certificate in DER format, if the client sent one and it is trusted. */
   readonly peerCertificate?: Buffer | undefined;
   /** Whether the connection was closed by either side. Earlier requests may still be in progress. */
   readonly isClosed: boolean;
   /**
-   * Calls back once when the connection closes, or asynchronously if it is already closed. Returns an unsubscribe
-   * function.
+   * Registers a callback that runs once when the connection closes. If it is already closed, the callback runs
+   * asynchronously. Returns a function that unregisters the callback.
    */
   onClose(callback: () => void): () => void;
   /**
@@ -59,7 +65,7 @@ export interface Connection {
    * is charged to `principal` instead of the client's address.
    */
   admit(principal?: string): void;
-  /** Sends completed responses, drops the rest, and closes the connection. */
+  /** Sends the responses that are ready, discards those that are not, and closes the connection. */
   close(reason: string): void;
 }
 
@@ -75,7 +81,7 @@ export interface ResponseTurn {
   comes(): boolean | Promise<boolean>;
   /** Whether the response may contain file regions, which the operating system sends directly to the socket. */
   readonly acceptsFileRegions: boolean;
-  /** Calls back once when the response has been handed to the operating system or dropped. */
+  /** Registers a callback that runs once, when the response has been handed to the operating system or discarded. */
   onSent(callback: () => void): void;
   /**
    * Delays the connection's next request until this one completes. A request that is processed in slices calls this so

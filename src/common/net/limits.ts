@@ -2,7 +2,7 @@ import type { Windows } from '../collections/sampled-rate.ts';
 
 /** Network layer limits: Kafka's configs, plus our own where Kafka has no limit. */
 export interface NetLimits {
-  /** `socket.request.max.bytes`: a larger request closes its connection. */
+  /** `socket.request.max.bytes`: the broker closes any connection that sends a request larger than this. */
   readonly socketRequestMaxBytes: number;
   /**
    * `queued.max.request.bytes`: the memory limit for requests that have been received but not completed. Once the limit
@@ -21,7 +21,10 @@ export interface NetLimits {
   readonly maxConnectionsPerIp: number;
   /** `max.connections.per.ip.overrides`: per-address limits, keyed like `Connection.clientHost`. */
   readonly maxConnectionsPerIpOverrides?: ReadonlyMap<string, number>;
-  /** `max.connection.creation.rate`, per second: excess connections are delayed, except on inter-node listeners. */
+  /**
+   * `max.connection.creation.rate`: the maximum number of new connections per second. Excess connections are delayed,
+   * except on inter-node listeners.
+   */
   readonly maxCreationRate?: number;
   /** Per-listener overrides of `max.connections` and `max.connection.creation.rate`. */
   readonly ofListeners?: ReadonlyMap<
@@ -30,7 +33,10 @@ export interface NetLimits {
   >;
   /** The sample windows for measuring connection creation rates. */
   readonly rateWindows: Windows;
-  /** Backpressure limit: no new request starts while more response bytes than this are unsent. */
+  /**
+   * The backpressure threshold. The broker starts no new request on a connection while the connection's unsent response
+   * data exceeds this many bytes.
+   */
   readonly writeHighWaterBytes: number;
 }
 
@@ -40,7 +46,10 @@ export type ConnectionLimits = Pick<
   'maxConnections' | 'maxConnectionsPerIp' | 'maxConnectionsPerIpOverrides' | 'maxCreationRate' | 'ofListeners'
 >;
 
-/** Used for `queued.max.request.bytes=-1`. Slightly larger than the default maximum request size. */
+/**
+ * The limit that applies when `queued.max.request.bytes` is -1. It is slightly larger than the default maximum request
+ * size.
+ */
 export const DEFAULT_QUEUED_REQUEST_BYTES = 128 * 1024 * 1024;
 
 /** Request memory that each connection may use even when the pool is exhausted. Enough for small requests. */
@@ -54,7 +63,7 @@ export const ALWAYS_BYTES = 32 * 1024;
 export const UNAUTHENTICATED_REQUEST_BYTES = 16 * 1024 * 1024;
 export const UNAUTHENTICATED_ALWAYS_BYTES = 16 * 1024;
 
-/** Kafka's defaults, and our own for the other limits. */
+/** The default limits. They match Kafka's defaults wherever Kafka has an equivalent config. */
 export const defaultNetLimits: NetLimits = {
   socketRequestMaxBytes: 104_857_600,
   queuedMaxRequestBytes: -1,

@@ -55,7 +55,10 @@ export function mismatch(
   }
 }
 
-/** An error response in the client's own protocol; null if there is none. */
+/**
+ * Builds an error response in the protocol that the client speaks. Returns null if no response is defined for that
+ * protocol.
+ */
 export function refusalFor(protocol: OtherProtocol, whereHttpIs: string): Buffer | null {
   if (protocol !== 'HTTP') return null;
   const body = `This port speaks Kafka's protocol, not HTTP. ${whereHttpIs}\n`;

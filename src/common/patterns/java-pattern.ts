@@ -175,7 +175,10 @@ function translated(pattern: string, { classes, kept, codeUnit }: Dialect): stri
 
 const escaped = (text: string): string => text.replace(/[!-/:-@[-^`{-~]/g, '\\$&');
 
-/** Like `Matcher.appendReplacement`: a group reference uses the longest digit prefix that is a valid group number. */
+/**
+ * Expands the group references in a replacement string. As in Java's `Matcher.appendReplacement`, a reference consumes
+ * as many digits as still form a valid group number.
+ */
 function expand(replacement: string, groups: Found['groups'], names: Engine['groupNames']): string {
   return replacement.replace(
     /\\([\s\S]?)|\$(?:\{(\w*)\}|(\d+)|)/g,

@@ -1,4 +1,7 @@
-/** Compiles and matches clients' regular expressions in the sandbox, never on the event loop (ADR 0076). */
+/**
+ * Compiles and matches client-supplied regular expressions in the sandbox, so that they never run on the event loop
+ * (ADR 0076).
+ */
 import { type Sandbox, SandboxError } from '../platform/workers/sandbox.ts';
 import { matchTexts, type PatternSyntax } from './pattern-tasks.ts';
 import { Re2Error } from './re2.ts';
@@ -23,8 +26,8 @@ export class PatternError extends Error {
 }
 
 /**
- * Returns the strings that fully match the pattern. With no strings, it only validates the pattern. Rejects with
- * `PatternError`.
+ * Returns the strings that fully match the pattern. If no strings are given, it only validates the pattern. Rejects
+ * with a `PatternError` on failure.
  */
 export type PatternMatcher = (pattern: string, texts: Iterable<string>) => Promise<string[]>;
 

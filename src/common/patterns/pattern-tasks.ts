@@ -12,7 +12,7 @@ interface PatternAndTexts {
   readonly texts: readonly string[];
 }
 
-/** For each string, whether it fully matches the pattern. Throws `SyntaxError`. */
+/** Reports, for each string, whether it fully matches the pattern. Throws `SyntaxError` if the pattern is invalid. */
 export const matchTexts: Task<PatternAndTexts, boolean[]> = {
   name: 'patterns/match',
   errors: [Re2Error],

@@ -12,8 +12,9 @@ interface AdjustableTimer {
 }
 
 /**
- * The number of deadline timers that `advance` fires at their exact due time. Each takes one event loop turn (25 µs).
- * After that, `advance` covers the remaining time in larger steps, using at most the same number of turns again.
+ * The maximum number of deadline timers that one `advance` call fires at their exact due times. Each takes one event
+ * loop turn (25 µs). Once this limit is reached, `advance` covers the remaining time in larger steps, using at most
+ * this many additional turns.
  */
 const EXACT_TURNS = 5_000;
 /**
@@ -24,7 +25,10 @@ const EXACT_TURNS = 5_000;
  */
 const ROUND_FACTOR = 8;
 const FIRST_ROUND_MS = 5_000;
-/** Event loop turns allowed for work started by an upkeep round, such as deleting segments. */
+/**
+ * The number of event loop turns that `advance` waits after a round of upkeep timers, so that the work they started,
+ * such as deleting segments, can finish.
+ */
 const ROUND_TURNS = 20;
 /**
  * The minimum timer delay during `advance`. Without it, a chain of zero-delay timers would keep `advance` from
@@ -89,8 +93,8 @@ export class AdjustableClock implements Clock {
   }
 
   /**
-   * Returns `now` to real time, once pending advances have completed. Like a step of the system clock, this affects
-   * neither monotonic time nor timers.
+   * Resets `now` to the real time once all pending `advance` calls have completed. As when the system clock is set
+   * back, monotonic time and timers are not affected.
    */
   rewind(): Promise<void> {
     return this.#advances.run(async () => {
@@ -156,7 +160,7 @@ export class AdjustableClock implements Clock {
   }
 }
 
-/** The elapsed times at which upkeep runs when advancing by `ms`. */
+/** Returns the times, relative to the start of an `advance(ms)` call, at which upkeep timers are run. */
 function roundsOf(ms: number): number[] {
   const earlierMs = ms / ROUND_FACTOR;
   return earlierMs < FIRST_ROUND_MS ? [ms] : [...roundsOf(earlierMs), ms];

@@ -1,4 +1,7 @@
-/** Abstracts time and event loop turns: real in production, simulated in tests. */
+/**
+ * An abstraction over time and event loop scheduling. Production code uses the system clock, and tests use a simulated
+ * one.
+ */
 import { uptime } from 'node:os';
 import { clearTimeout, monotonic, now, setImmediate, setTimeout } from './real-time.ts';
 
@@ -16,7 +19,7 @@ export type TimerKind = 'deadline' | 'upkeep';
 export interface Clock {
   /** Wall-clock time, milliseconds since the epoch. */
   now(): number;
-  /** Milliseconds since a fixed moment; never decreases. */
+  /** The number of milliseconds since an arbitrary starting point. The value never decreases. */
   monotonic(): number;
   /**
    * A counter of the milliseconds that the machine has spent suspended and that `monotonic` did not count. The method

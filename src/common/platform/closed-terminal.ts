@@ -1,4 +1,4 @@
-/** Handles terminals that were closed while this process used them. */
+/** Handles the case in which the terminal is closed while this process is still attached to it. */
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
 

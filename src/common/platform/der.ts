@@ -3,7 +3,7 @@
 export interface Element {
   readonly tag: number;
   readonly value: Buffer;
-  /** The element with its tag and length. */
+  /** The complete encoded element, including its tag and length. */
   readonly whole: Buffer;
 }
 
@@ -23,7 +23,7 @@ export function objectIdentifier(bytes: Buffer): string {
   return [root, first - root * 40, ...rest].join('.');
 }
 
-/** The consecutive elements in `bytes`. Throws `RangeError` for invalid lengths. */
+/** Parses a sequence of DER elements. Throws `RangeError` if an element has an invalid length. */
 export function elements(bytes: Buffer): Element[] {
   const found: Element[] = [];
   for (let at = 0; at < bytes.length; ) {

@@ -7,8 +7,8 @@ import { createRequire } from 'node:module';
 const require = createRequire(import.meta.url);
 
 /**
- * Loads the platform binary package directly: the `koffi` package has an install script, and its JavaScript would take
- * another 6 ms. Throws if there is no binary for this platform.
+ * Loads koffi's platform-specific binary package directly. The `koffi` wrapper package is avoided because it has an
+ * install script and would take another 6 ms to load. Throws if there is no binary for this platform.
  */
 export function loadKoffi() {
   return require(`@koromix/koffi-${process.platform}-${process.arch}`);

@@ -10,7 +10,10 @@ const POLL_INTERVAL_MS = 100;
 /** The layout of `struct pollfd`: int fd, short events, short revents. It is the same on Linux and macOS. */
 const POLLFD_BYTES = 8;
 const REVENTS_AT = 6;
-/** POLLERR means a pipe without readers. POLLHUP means a closed socket, and a closed pipe on macOS. */
+/**
+ * POLLERR means that the pipe has no readers. POLLHUP means that the socket is closed; macOS also reports it for a
+ * closed pipe.
+ */
 const POLLERR = 0x08;
 const POLLHUP = 0x10;
 
@@ -32,7 +35,10 @@ export function watchOutputReader(descriptor: number, onGone: () => void): () =>
   return () => clearTimeout(timer);
 }
 
-/** Returns undefined on systems without `poll`, or if koffi's binary is missing. */
+/**
+ * Returns a function that polls whether the reader has closed its end. Returns undefined on systems without `poll`, or
+ * if koffi's binary is missing.
+ */
 function loadPoll(descriptor: number): (() => boolean) | undefined {
   if (process.platform !== 'linux' && process.platform !== 'darwin') return undefined;
   try {

@@ -24,7 +24,10 @@ export class PacedClock implements Clock {
    * process alive. An idle clock does not lag behind real time.
    */
   #tick: Timer | undefined;
-  /** The inner clock's monotonic time at the last tick, and how far this clock was behind it. */
+  /**
+   * The inner clock's monotonic time at the last tick, and how far this clock lagged behind the inner clock at that
+   * moment.
+   */
   #tickMs = 0;
   #tickLagMs = 0;
 

@@ -1,7 +1,7 @@
 /**
- * Escapes control characters in text from other clients, such as group IDs, client IDs, configs and records. On a
- * terminal they could hide or forge output, or set the clipboard. JSON escapes are used, so JSON output keeps its
- * meaning.
+ * Escapes control characters in client-supplied text, such as group IDs, client IDs, configs and records. On a
+ * terminal, these characters could hide or forge output, or overwrite the clipboard. They are replaced with JSON escape
+ * sequences, so JSON output keeps its meaning.
  */
 
 /** C0 and C1 controls, DEL, and bidirectional text controls. */

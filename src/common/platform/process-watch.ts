@@ -64,7 +64,7 @@ export class ProcessWatch {
     return 1 - performance.eventLoopUtilization(this.#utilization, before).utilization;
   }
 
-  /** The delays since the previous call. */
+  /** Returns the event loop delay statistics for the period since the previous call. */
   takeLoopDelays(): LoopDelays {
     const { min, max, mean, stddev } = this.#delays;
     const [p50, p90, p99] = [50, 90, 99].map((percent) => this.#delays.percentile(percent));
@@ -96,7 +96,7 @@ export function cpuTimeMs(): number {
   return (user + system) / 1000;
 }
 
-/** Measures the current delay until the next event loop turn. */
+/** Measures the current event loop delay by timing how long it takes for the next turn to start. */
 export async function loopDelayMs(): Promise<number> {
   const startedMs = monotonic();
   await nextTurn();

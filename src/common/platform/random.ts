@@ -12,7 +12,7 @@ export const systemRandom: Random = {
   float: () => Math.random(),
 };
 
-/** Returns the same sequence for the same seed (mulberry32). */
+/** Creates a pseudorandom generator (mulberry32) that always produces the same sequence for a given seed. */
 export function seededRandom(seed: number): Random {
   let state = seed >>> 0;
   const next = (): number => {

@@ -7,10 +7,12 @@ export type SpanKind = 'server' | 'client' | 'producer';
 export type Attributes = Readonly<Record<string, string | number>>;
 
 export interface Span {
-  /** Spans started inside `work`, even asynchronously, become children of this span. */
+  /**
+   * Runs `work` with this span active. Spans started inside `work`, even asynchronously, become children of this span.
+   */
   run<T>(work: () => T): T;
   set(attributes: Attributes): void;
-  /** Call it once. Passing a failure marks the span as failed. */
+  /** Ends the span, and must be called only once. If `failure` is given, the span is marked as failed. */
   end(failure?: unknown): void;
 }
 

@@ -12,8 +12,8 @@ const VERSIONS: readonly TlsVersion[] = ['TLSv1.2', 'TLSv1.3'];
 
 /**
  * Returns the TLS settings for connecting to another node. As in Kafka, a node presents the certificate of its own
- * listener and uses that listener's truststore. Without a keystore it presents no certificate, which works unless the
- * peer has `ssl.client.auth=required`. Rejects with `ConfigError` if the settings are invalid.
+ * listener and uses that listener's truststore. A node without a keystore presents no certificate, which the peer
+ * accepts unless it has `ssl.client.auth=required`. Rejects with `ConfigError` if the settings are invalid.
  */
 export async function nodeTls(settings: Settings, listener: string): Promise<ClientTls> {
   return clientTls(sslConfig(settings, listener));
@@ -71,7 +71,7 @@ function versions({ enabledProtocols, protocol, prefix }: SslConfig): Pick<Liste
   return { minVersion: enabled[0]!, maxVersion: enabled.at(-1)! };
 }
 
-/** A Java (IANA) cipher suite name, as in `ssl.cipher.suites`. */
+/** Matches a Java (IANA) cipher suite name, as used in `ssl.cipher.suites`. */
 const CIPHER_SUITE = /^(?:TLS|SSL)_(.+)_WITH_(.+)$/;
 
 /**

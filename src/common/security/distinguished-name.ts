@@ -4,7 +4,10 @@
  */
 import { type Element, elements, objectIdentifier } from '../platform/der.ts';
 
-/** Java's keywords for RFC 2253. Other attributes are written with their object identifier and a value in hex. */
+/**
+ * The attribute keywords that Java uses in RFC 2253 names, keyed by OID. Any other attribute is written as its OID and
+ * a hex-encoded value.
+ */
 const KEYWORDS: Readonly<Record<string, string>> = {
   '2.5.4.3': 'CN',
   '2.5.4.6': 'C',
@@ -19,7 +22,10 @@ const KEYWORDS: Readonly<Record<string, string>> = {
 const CONTEXT_0 = 0xa0;
 const BMP_STRING = 0x1e;
 const UNIVERSAL_STRING = 0x1c;
-/** Types that Java reads as Latin-1: T61String, GeneralString, and the ASCII types PrintableString and IA5String. */
+/**
+ * The ASN.1 string types that Java decodes as Latin-1: T61String, GeneralString, and the ASCII types PrintableString
+ * and IA5String.
+ */
 const LATIN_STRINGS: ReadonlySet<number> = new Set([0x13, 0x14, 0x16, 0x1b]);
 const UTF8_STRING = 0x0c;
 

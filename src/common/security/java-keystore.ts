@@ -11,7 +11,10 @@ import { ConfigError } from '../config/config-error.ts';
 export interface StoreEntries {
   /** The store's first private key and its certificate chain, leaf first. */
   readonly identity: { readonly key: string; readonly cert: string } | null;
-  /** All certificates: trusted entries and the chains of key entries. */
+  /**
+   * All certificates in the store: the trusted certificate entries, and the certificate chains of the private key
+   * entries.
+   */
   readonly certificates: readonly string[];
 }
 

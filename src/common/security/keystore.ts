@@ -16,8 +16,8 @@ export interface TlsIdentity {
 export const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g;
 
 /**
- * The broker's certificate and key. Rejects with `ConfigError` if one is missing or cannot be decrypted. Follows the
- * rules of Kafka's `DefaultSslEngineFactory`.
+ * Loads the broker's certificate and private key, following the rules of Kafka's `DefaultSslEngineFactory`. Rejects
+ * with `ConfigError` if either is missing or cannot be decrypted.
  */
 export async function tlsIdentity({ keystore, prefix }: Pick<SslConfig, 'keystore' | 'prefix'>): Promise<TlsIdentity> {
   const key = `${prefix}ssl.keystore`;
@@ -34,8 +34,8 @@ export async function tlsIdentity({ keystore, prefix }: Pick<SslConfig, 'keystor
 }
 
 /**
- * The trusted certificates as PEM; null if no truststore is set, in which case Node's default CAs apply. Rejects with
- * `ConfigError`.
+ * Loads the trusted certificates in PEM format. Returns null if no truststore is configured, in which case Node's
+ * default CAs apply. Rejects with `ConfigError` if the truststore is invalid.
  */
 export async function trustedCertificates({
   truststore,

@@ -19,7 +19,7 @@ const PRINCIPAL_VERSION = 0;
 /** The principal of all clients on listeners without authentication. */
 export const ANONYMOUS: Principal = { type: USER, name: 'ANONYMOUS', tokenAuthenticated: false };
 
-/** The form used in ACLs and `super.users`: `User:alice`. */
+/** Formats a principal as it appears in ACLs and `super.users`, for example `User:alice`. */
 export function principalName({ type, name }: Pick<Principal, 'type' | 'name'>): string {
   return `${type}:${name}`;
 }
@@ -38,7 +38,7 @@ export function encodePrincipal({ type, name, tokenAuthenticated }: Principal): 
   return writer.toBuffer();
 }
 
-/** Decodes a principal from another broker. Throws `DecodeError`. */
+/** Decodes a principal that another broker has encoded. Throws `DecodeError` if the bytes are invalid. */
 export function decodePrincipal(bytes: Buffer): Principal {
   const reader = new Reader(bytes);
   const version = reader.int16();

@@ -5,8 +5,8 @@
 import type { Principal } from './principal.ts';
 
 /**
- * The maximum number of authentication attempts from one client network that may be in progress or waiting out the
- * delay after a failure. The credentials of any further attempts are not verified.
+ * The maximum number of pending authentication attempts from one client network. An attempt is pending while it is in
+ * progress, and during the delay that follows a failure. The credentials of any further attempts are not verified.
  */
 export const MAX_PENDING_LOGINS_PER_NETWORK = 64;
 
@@ -19,7 +19,7 @@ export interface SaslIdentity {
 export interface SaslStep {
   /** The bytes to send to the client. */
   readonly challenge: Buffer;
-  /** Null until the exchange is complete. */
+  /** The client's authenticated identity, or null until the exchange is complete. */
   readonly identity: SaslIdentity | null;
   /**
    * The reason for a rejection, to be logged. It is set when the challenge itself tells the client that it was
@@ -46,12 +46,9 @@ export interface HttpLogins {
   readonly scheme: string;
   /** The challenge to send in the `WWW-Authenticate` response header. */
   readonly challenge: string;
-  /**
-   * Returns the login if the credentials can be verified synchronously. Returns undefined if they cannot be, or if they
-   * are invalid.
-   */
+  /** Returns the login if the credentials can be verified synchronously and are valid. Otherwise, returns undefined. */
   known(credentials: string): Login | undefined;
-  /** Verifies the credentials off the event loop. Rejects with `SaslFailure`. */
+  /** Verifies the credentials without blocking the event loop. Rejects with `SaslFailure` if they are invalid. */
   verify(credentials: string): Promise<Login>;
 }
 

@@ -10,7 +10,7 @@ import { PEM_CERTIFICATE, tlsIdentity, trustedCertificates } from './keystore.ts
 import type { SslConfig } from './ssl-config.ts';
 import { SslPrincipalMapper } from './ssl-principal-mapper.ts';
 
-/** Rejects with `ConfigError` if the TLS settings are unusable. */
+/** Loads a listener's TLS settings. Rejects with `ConfigError` if they are invalid. */
 export async function listenerTls(name: string, ssl: SslConfig): Promise<ListenerTls> {
   const ca = await trustedCertificates(ssl);
   const prefix = listenerPrefix(name);

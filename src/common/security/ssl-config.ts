@@ -30,7 +30,7 @@ export interface SslConfig {
   readonly clientAuth: ClientAuth;
   readonly protocol: string;
   readonly enabledProtocols: readonly string[];
-  /** Java cipher suite names. Empty means Node's default. */
+  /** The enabled cipher suites, by their Java names. If the list is empty, Node's default suites are used. */
   readonly cipherSuites: readonly string[];
   readonly principalMappingRules: string;
   readonly allowDnChanges: boolean;

@@ -25,7 +25,10 @@ export class SslPrincipalMapper {
     this.#rules = rules.filter((rule) => rule !== '').map(parseRule);
   }
 
-  /** Applies the first matching rule. Throws `NoMatchingRuleError`. */
+  /**
+   * Returns the principal name produced by the first matching rule. Throws `NoMatchingRuleError` if no rule matches or
+   * the rule cannot be applied.
+   */
   principalOf(distinguishedName: string): string {
     try {
       for (const rule of this.#rules) {

@@ -10,7 +10,10 @@ import { type ByteRange, StoreError } from './store.ts';
 export const INDEX_TYPES = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const;
 export type IndexType = (typeof INDEX_TYPES)[number];
 
-/** The bytes of Kafka's index files. `transaction` is null if no transaction was aborted. */
+/**
+ * The contents of a segment's index files, in Kafka's format. `transaction` is null if the segment has no aborted
+ * transactions.
+ */
 export type SegmentIndexes = Readonly<Record<Exclude<IndexType, 'transaction'>, Buffer>> & {
   readonly transaction: Buffer | null;
 };
@@ -30,10 +33,7 @@ export interface SegmentDescription extends SegmentName {
   readonly maxTimestampMs: number;
   /** The first offset of each leader epoch within this segment, ascending. */
   readonly leaderEpochs: readonly { readonly leaderEpoch: number; readonly offset: number }[];
-  /**
-   * True if no transaction was aborted in this segment. False means either that one was aborted or that this is
-   * unknown.
-   */
+  /** True if the segment is known to have no aborted transactions. If false, it may or may not have any. */
   readonly txnIndexEmpty: boolean;
   readonly brokerId: number;
   readonly eventTimestampMs: number;
@@ -43,8 +43,8 @@ export interface Manifest {
   /** The byte range of each index in the `.indexes` object. */
   readonly indexes: ReadonlyMap<IndexType, ByteRange>;
   /**
-   * Set if the plugin compressed the log, which it does in chunks of `chunkBytes`. `positions` has the start of each
-   * chunk, followed by the end of the object.
+   * Set if Aiven's plugin compressed the log. The plugin compresses in chunks of `chunkBytes`. `positions` lists the
+   * byte position at which each chunk starts, followed by the position of the end of the object.
    */
   readonly compressed: { readonly chunkBytes: number; readonly positions: readonly number[] } | undefined;
 }
@@ -62,7 +62,10 @@ export function keyOf(segment: SegmentName, suffix: (typeof SUFFIXES)[number]): 
   return `${folderOf(segment)}${String(segment.startOffset).padStart(20, '0')}-${segment.id}.${suffix}`;
 }
 
-/** The segment that an object in a partition's folder belongs to. Undefined for other objects. */
+/**
+ * Returns the segment that an object in the partition's folder belongs to, or undefined if the object is not part of a
+ * segment.
+ */
 export function segmentOfKey({ topic, topicId, partition }: TopicIdPartition, key: string): SegmentName | undefined {
   const [, offset, id] = /\/(\d{20})-([\w-]{22})\.(?:log|indexes|rsm-manifest)$/.exec(key) ?? [];
   return id === undefined ? undefined : { topic, topicId, partition, id, startOffset: Number(offset) };

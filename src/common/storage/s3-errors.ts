@@ -2,7 +2,7 @@
 import { HttpFailure } from '../platform/network/http-client.ts';
 import { StoreError, type StoreErrorKind } from './store.ts';
 
-/** The fields that the SDK adds to the error of a request that got a response. */
+/** The fields that the AWS SDK adds to an error when the server responded to the request. */
 interface SdkError extends Error {
   readonly Code?: string;
   readonly $response?: { readonly statusCode: number; readonly headers: Readonly<Record<string, string>> };
@@ -29,7 +29,7 @@ const FAILURES: Readonly<Record<string, readonly [StoreErrorKind, advice: string
   507: FULL,
 };
 
-/** The HTTP status and S3's error code, if the request got a response. */
+/** Extracts the HTTP status and the S3 error code from an SDK error, if the server responded. */
 export function responseOf(error: unknown): {
   readonly status?: number | undefined;
   readonly code?: string | undefined;
@@ -61,7 +61,7 @@ export function requestFailure(what: string, error: unknown): StoreError {
 
 export function credentialsFailure(error: unknown): StoreError {
   const message = error instanceof Error ? error.message : String(error);
-  // The message of a JSON syntax error quotes the text, which may contain a secret.
+  // Do not pass on the message of a JSON syntax error, because it quotes the invalid input, which may contain a secret.
   const reason = message.includes('JSON') ? 'a credential provider returned invalid JSON' : message;
   return new StoreError(
     'denied',

@@ -41,13 +41,13 @@ import {
 export interface S3StoreOptions {
   readonly name: string;
   readonly bucket: string;
-  /** Prepended to each key. */
+  /** A prefix that is added to every object key. */
   readonly prefix: string;
-  /** Default: the region of `AWS_PROFILE`, or us-east-1. */
+  /** The bucket's region. Defaults to the region of `AWS_PROFILE`, or to us-east-1. */
   readonly region: string | undefined;
   readonly endpoint: string | undefined;
   readonly isPathStyle: boolean;
-  /** Default: the SDK's credential chain. */
+  /** The access key. If it is undefined, the SDK's default credential provider chain is used. */
   readonly credentials: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined;
   readonly timeoutMs: number;
   readonly clock: Clock;
@@ -72,7 +72,7 @@ interface Upload {
   readonly signal: AbortSignal | undefined;
   readonly parts: AsyncIterable<Part>;
   readonly written: WrittenContent;
-  /** Whether the response to each part has shown that the server received it intact. */
+  /** Whether the server's responses have confirmed that every part uploaded so far arrived intact. */
   isVerified: boolean;
 }
 
@@ -163,7 +163,8 @@ export class S3Store implements Store {
           if (Key === object.Key) await client.send(new AbortMultipartUploadCommand({ ...object, UploadId }), sending);
         }
       } catch (error) {
-        // Retention must work even if the server or the credentials do not allow this cleanup.
+        // Ignore the error if the server does not support this cleanup or the credentials do not permit it, so that
+        // retention can still delete segments.
         const { status = 500 } = responseOf(error);
         if (status >= 500 && status !== 501) throw error;
       }
@@ -188,7 +189,7 @@ export class S3Store implements Store {
     this.#http.close();
   }
 
-  /** Uploads an object in multiple parts and returns its ETag. */
+  /** Uploads an object in a single request and returns its ETag. */
   async #putWhole(upload: Upload): Promise<string | undefined> {
     let etag: string | undefined;
     for await (const part of upload.parts) {
@@ -199,7 +200,7 @@ export class S3Store implements Store {
     return etag;
   }
 
-  /** Uploads an object in multiple parts and returns its ETag. */
+  /** Uploads an object in a single request and returns its ETag. */
   async #putInParts(upload: Upload): Promise<string | undefined> {
     const { key, signal } = upload;
     const object = this.#objectOf(key);
@@ -324,7 +325,10 @@ function ensureHome(): void {
   }
 }
 
-/** Yields at least one part. The parts share a buffer, so each is valid only until the next is read. */
+/**
+ * Splits the source into upload parts, and always yields at least one. The parts share a buffer, so each is valid only
+ * until the next is read.
+ */
 async function* partsOf(source: Source, options: PutOptions): AsyncGenerator<Part> {
   const memory = Buffer.allocUnsafe(Math.min(source.sizeBytes, PART_BYTES));
   let hash = createHash('md5');

@@ -18,7 +18,7 @@ interface SdkRequest {
   readonly body?: Buffer | string;
 }
 
-/** The SDK passes the options of `send` on to its handler. */
+/** Options for the SDK client's `send` method, which the SDK passes on to this HTTP handler. */
 export interface SendOptions {
   readonly abortSignal?: AbortSignal;
   /** A buffer to receive the response body. */
@@ -61,7 +61,10 @@ function urlOf({ protocol, hostname, port, path, query = {} }: SdkRequest): URL 
   return url;
 }
 
-/** Splits a request body, so that the inactivity timeout applies to each piece. */
+/**
+ * Splits a request body into pieces, so that the inactivity timeout applies to each piece rather than to the whole
+ * body.
+ */
 function* piecesOf(body: Buffer | string = ''): Generator<Buffer> {
   const bytes = typeof body === 'string' ? Buffer.from(body) : body;
   for (let at = 0; at < bytes.length; at += PIECE_BYTES) yield bytes.subarray(at, at + PIECE_BYTES);

@@ -15,7 +15,9 @@ export interface Source {
 
 export interface PutOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Awaited before each chunk of at most 1 MiB, to limit bandwidth. */
+  /**
+   * A throttling callback that limits bandwidth. It is awaited before each chunk is written. Chunks are at most 1 MiB.
+   */
   readonly pace?: ((bytes: number) => Promise<void>) | undefined;
   /**
    * Set this for a small object that several processes may write concurrently. Such an object is not read back for
@@ -86,7 +88,10 @@ export function bytesSource(bytes: Buffer): Source {
   return { sizeBytes: bytes.length, read: async (position, length) => bytes.subarray(position, position + length) };
 }
 
-/** Fills `bytes` from a file position, and returns the buffer. Throws on a premature end of file. */
+/**
+ * Fills `bytes` with the file's content starting at `position`, and returns the buffer. Throws if the file ends before
+ * the buffer is full.
+ */
 export async function fill(bytes: Buffer, file: File, position: number): Promise<Buffer> {
   for (let filled = 0; filled < bytes.length; ) {
     const count = await file.read(bytes, filled, bytes.length - filled, position + filled);
@@ -107,7 +112,10 @@ export async function* piecesOf(source: Source, { signal, pace }: PutOptions = {
   }
 }
 
-/** Records what a `put` has written, to compare it with what the store returns. */
+/**
+ * Records the lengths and checksums of the data that a `put` has written, so that the object can be verified by reading
+ * it back.
+ */
 export class WrittenContent {
   readonly #parts: { readonly length: number; readonly crc: number }[] = [];
 

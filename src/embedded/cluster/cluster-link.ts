@@ -24,7 +24,7 @@ import type { EmbeddedLink } from '../link.ts';
  */
 export class ClusterLink implements EmbeddedLink {
   readonly cluster: Cluster;
-  /** Uses separate connections, so that long-polling fetches do not block other requests. */
+  /** The fetcher has its own connections, so that long-polling fetches do not block other requests. */
   readonly #fetcher: Fetcher;
   /** A pool of idle producers. Several are needed, because each producer handles only one delivery at a time. */
   readonly #idleProducers: IdempotentProducer[] = [];

@@ -12,7 +12,7 @@ import type {
 import { nodeNetwork } from '../../common/platform/network/node-network.ts';
 import type { SimulatedHost, SimulatedNetwork } from '../../common/platform/simulation/simulated-network.ts';
 
-/** The simulated host of all real clients. */
+/** The name of the simulated host that represents all real clients. */
 export const CLIENTS = 'clients';
 const THIS_MACHINE: ReadonlySet<string> = new Set(['localhost', '127.0.0.1', '::1']);
 
@@ -26,7 +26,7 @@ export class ClusterNetwork {
     links.host(CLIENTS, '127.0.0.1');
   }
 
-  /** The named broker's view of the network. */
+  /** Returns the network interface for the broker with the given name. */
   of(name: string): BrokerNetwork {
     return new BrokerNetwork(this, this.links.host(name));
   }
@@ -76,7 +76,7 @@ export class BrokerNetwork implements Network {
         socket.once('finish', () => socket.destroy());
       },
     });
-    // A port can be bound on several addresses, as with `localhost`.
+    // The same port may be bound on several addresses, for example when the host is `localhost`.
     const isFirst = ![...this.#ports].some((each) => each.port === outside.port);
     this.#ports.add(outside);
     owners.set(outside.port, this.#host.name);

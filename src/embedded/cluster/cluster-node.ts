@@ -107,7 +107,9 @@ export class ClusterNode implements ClusterBroker {
   readonly #parts: ClusterParts;
   readonly #machine: SimulatedMachine;
   #network: BrokerNetwork | undefined;
-  /** The running process's view of `nodeClock`. */
+  /**
+   * A wrapper around `nodeClock` for the current simulated process. Its timers are cancelled when that process stops.
+   */
   #livenessClock: ProcessClock | undefined;
   #launched: LaunchedBroker | undefined;
   readonly #connections: Cluster[] = [];
@@ -163,7 +165,7 @@ export class ClusterNode implements ClusterBroker {
     return this.#running.httpUrl();
   }
 
-  /** Throws a `ConnectionError` if the broker is not running. */
+  /** The running broker. Accessing it throws a `ConnectionError` if the broker is not running. */
   get broker(): Broker {
     return this.#running.broker;
   }
@@ -250,8 +252,8 @@ export class ClusterNode implements ClusterBroker {
   }
 
   /**
-   * Applies the init state through this broker: either all of it (`apply`) or only its topics (`createTopics`). Rejects
-   * if the broker is killed.
+   * Applies the initial state (the `init` option) through this broker. `apply` applies all of it, and `createTopics`
+   * creates only its topics. Rejects if the broker is killed.
    */
   async runInit(init: Init | undefined, part: 'apply' | 'createTopics'): Promise<void> {
     if (init !== undefined) await Promise.race([init[part](this.broker, this.#running.initOptions), this.#killed]);

@@ -340,7 +340,7 @@ export class EmbeddedCluster extends EmbeddedClient implements AsyncDisposable {
     return newest;
   }
 
-  /** Connects the built-in client to a broker. Fails for an isolated broker, which might never respond. */
+  /** Connects the built-in client to a broker. Rejects if the broker is isolated, because it might never respond. */
   async #connect(address: string): Promise<BrokerLink> {
     const node = this.#parts.nodes.find((each) => each.address === address);
     if (node !== undefined && !this.#isolated.has(node)) return node.connect();

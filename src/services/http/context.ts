@@ -35,7 +35,10 @@ export interface HttpContext {
    * user, the client's network.
    */
   poolClientOf(request: FastifyRequest): string;
-  /** The local client for the request's user. It is closed when the connection closes. */
+  /**
+   * Returns an in-process Kafka client that acts as the request's user. The client is closed when the HTTP connection
+   * closes.
+   */
   clientOf(request: FastifyRequest): LocalClient;
   /** Creates an additional local client, which the caller must close. */
   newClientOf(request: FastifyRequest): LocalClient;
@@ -46,7 +49,7 @@ export interface HttpContext {
   outliving<T>(request: FastifyRequest, serve: (client: LocalClient) => Promise<T>): Promise<T>;
   /** Admits the request under the in-flight limits. Throws BROKER_NOT_AVAILABLE if a limit is reached. */
   admit(request: FastifyRequest, bytes: number): Admitted;
-  /** The request's share of the in-flight limits. */
+  /** Returns the reservation that the request holds against the in-flight limits. */
   admitted(request: FastifyRequest): Admitted;
   /** Cached responses to requests with an `Idempotency-Key`. */
   readonly idempotence: Idempotence<UnfinishedProduce>;
@@ -57,7 +60,10 @@ export interface HttpContext {
    * without an active controller.
    */
   checkClusterAccess(request: FastifyRequest, operation: 'DESCRIBE' | 'ALTER'): void;
-  /** Throws TOPIC_AUTHORIZATION_FAILED if writing is denied. Lets a route fail before doing expensive work. */
+  /**
+   * Throws TOPIC_AUTHORIZATION_FAILED if the user may not write to the topic. This lets a route fail before it does
+   * expensive work.
+   */
   checkMayWrite(request: FastifyRequest, topic: string): void;
   /**
    * Throws TOPIC_AUTHORIZATION_FAILED or GROUP_AUTHORIZATION_FAILED if the user may not read the resource. Call this

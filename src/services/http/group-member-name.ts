@@ -9,7 +9,7 @@ export function formatMember({ generationId, memberId }: Committer): string {
   return `${generationId}:${memberId}`;
 }
 
-/** Throws INVALID_REQUEST if the token is malformed. */
+/** Parses a group member token. Throws INVALID_REQUEST if the token is malformed. */
 export function parseMember(text: string): Committer {
   const match = /^(\d{1,9}):(.+)$/s.exec(text);
   if (match !== null) return { generationId: Number(match[1]), memberId: match[2]! };

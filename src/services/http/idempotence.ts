@@ -37,7 +37,10 @@ interface Entry<Unfinished> {
   endsMs: number;
 }
 
-/** The key was already used for another request. The draft prescribes status 422. */
+/**
+ * Thrown if the idempotency key was already used for a different request. The IETF draft prescribes status 422 for this
+ * case.
+ */
 export class IdempotencyConflictError extends Error {
   override readonly name = 'OtherRequestError';
   readonly statusCode = 422;
@@ -49,7 +52,7 @@ const ENTRY_BYTES = 400;
 export class Idempotence<Unfinished = never> {
   readonly #limits: IdempotenceLimits;
   readonly #clock: Clock;
-  /** Ordered oldest first. */
+  /** The cache entries, ordered from oldest to newest. */
   readonly #entries = new Map<string, Entry<Unfinished>>();
   /**
    * Keys of completed requests. Eviction is fair, so a client that floods the cache cannot turn other clients' retries

@@ -23,7 +23,8 @@ export const idempotencyHeaders = {
 } as const;
 
 /**
- * Handles a request with an idempotency key. `work` receives the state of any earlier attempt whose result is unknown.
+ * Handles a request that has an idempotency key. If an earlier attempt ended with an unknown result, `work` receives
+ * that attempt's state so that it can resume.
  */
 export async function respondOnce(
   context: HttpContext,

@@ -14,9 +14,9 @@ interface Schema {
 const MAX_SHOWN = 60;
 
 /**
- * Builds an INVALID_REQUEST error from Ajv's errors. Ajv must run with `verbose`.
- * @param whole name of the validated input, such as `the body`
- * @param member term for its members, such as `property`
+ * Builds an INVALID_REQUEST error from Ajv's errors. Ajv must run with the `verbose` option.
+ * @param whole what the message calls the validated input, such as `the body`
+ * @param member what the message calls a field of that input, such as `property`
  */
 export function invalid(
   errors: readonly ErrorObject[] | null | undefined,
@@ -62,7 +62,7 @@ function exampleIn({ examples: [example] = [] }: Schema): string {
   return example === undefined ? '' : `; for example ${JSON.stringify(example)}`;
 }
 
-/** For example, `/records/0/key` becomes `records[0].key`. */
+/** Converts a JSON pointer to a readable property path. For example, `/records/0/key` becomes `records[0].key`. */
 function placeOf(pointer: string, whole: string): string {
   if (pointer === '') return whole;
   const names = pointer.slice(1).split('/');

@@ -19,13 +19,17 @@ const BODY_ERRORS: Readonly<Record<string, string>> = {
 };
 
 export function registerJsonParser(app: FastifyInstance, scheduler: Scheduler): void {
-  // Fastify's default parsers accept plain text, and reject an empty body with a JSON content type.
+  // Remove Fastify's default parsers, because they accept plain text and reject an empty body that has a JSON content
+  // type.
   app.removeContentTypeParser(['application/json', 'text/plain']);
   const types = ['application/json', 'application/x-www-form-urlencoded'];
   app.addContentTypeParser(types, { parseAs: 'buffer' }, jsonParser(scheduler, isJsonValue));
 }
 
-/** Rejects invalid UTF-8, which Fastify's parser would replace with U+FFFD. An empty body parses as undefined. */
+/**
+ * Creates a JSON body parser. It rejects invalid UTF-8, which Fastify's own parser would replace with U+FFFD. An empty
+ * body is parsed as undefined.
+ */
 export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyParser<Buffer> {
   return (request, bytes, done) => {
     parseBody(bytes, isKept, slicesOf(request, scheduler)).then(

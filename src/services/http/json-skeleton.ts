@@ -15,8 +15,9 @@ export interface JsonLimits {
 }
 
 /**
- * Returns the JSON with `0` in place of each object or array that is kept as text. Returns undefined as soon as a limit
- * is exceeded. Within the limits, it throws `SyntaxError` for exactly the inputs that `JSON.parse` rejects.
+ * Returns a copy of the JSON in which each object or array that is kept as raw text is replaced by `0`. Returns
+ * undefined as soon as a limit is exceeded. As long as no limit is exceeded, it throws `SyntaxError` for exactly the
+ * inputs that `JSON.parse` rejects.
  */
 export function* skeletonOf(json: string, isKept: IsKept, limits: JsonLimits): Steps<string | undefined> {
   /** The closing character of each open object or array. */

@@ -1,6 +1,7 @@
 /**
- * JSON in keys, values and headers passes through as text. `JSON.parse` and `JSON.stringify` would round numbers, turn
- * 1e999 into null, reorder numeric property names and drop duplicate properties (ADR 0074).
+ * Helpers that keep JSON in record keys, values and headers as raw text. A round trip through `JSON.parse` and
+ * `JSON.stringify` would round numbers, turn 1e999 into null, reorder numeric property names and drop duplicate
+ * properties (ADR 0074).
  */
 import { closingQuote } from '../../common/collections/untrusted-json.ts';
 
@@ -8,7 +9,7 @@ import { closingQuote } from '../../common/collections/untrusted-json.ts';
 export class JsonText {
   readonly text: string;
 
-  /** @param json valid JSON */
+  /** @param json the JSON text, which the caller must already have validated */
   constructor(json: string) {
     this.text = withoutSpace(json);
   }

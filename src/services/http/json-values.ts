@@ -14,7 +14,10 @@ import type { bytes as bytesSchema, valueFormat } from './open-api/schemas.ts';
 
 export type JsonValue = FromSchema<typeof bytesSchema>;
 
-/** How bytes are rendered: as text, JSON or base64. Text and JSON apply only if the bytes are valid in that format. */
+/**
+ * How bytes are rendered: as text, JSON or base64. The text and JSON formats are used only if the bytes are valid UTF-8
+ * or valid JSON, respectively.
+ */
 export type ValueFormat = FromSchema<typeof valueFormat>;
 
 export type JsonHeaders = HeadersOf<JsonValue>;
@@ -37,7 +40,10 @@ export function isJsonValue(path: JsonPath): boolean {
   return path.at(-2) === 'key' || path.at(-2) === 'value' || path.slice(0, -2).includes('headers');
 }
 
-/** Throws INVALID_REQUEST for text that UTF-8 cannot represent, and for invalid base64. */
+/**
+ * Converts a key or value from its JSON representation to bytes. Throws INVALID_REQUEST for text that UTF-8 cannot
+ * represent, and for invalid base64.
+ */
 export function toBytes(value: JsonValue | undefined, what: string): Buffer | null {
   if (value === undefined || value === null) return null;
   if (typeof value === 'string') return textBytes(value, what);
@@ -56,7 +62,7 @@ export function fromBase64(text: string): Buffer | null {
   return Buffer.from(text, 'base64');
 }
 
-/** Throws INVALID_REQUEST if the value is nested too deeply. */
+/** Serializes a value to JSON text. Throws INVALID_REQUEST if the value is nested too deeply. */
 export function jsonText(value: unknown, what: string): string {
   let text: string | undefined;
   try {
@@ -88,7 +94,10 @@ export function fromBytes(bytes: Buffer | null, format: ValueFormat): JsonValue 
   return json instanceof JsonText ? { json } : text;
 }
 
-/** Undefined if the text is not JSON. JSON that is nested too deeply for client parsers is returned as a string. */
+/**
+ * Prepares JSON text for embedding in a response. Returns undefined if the text is not valid JSON. If it is nested too
+ * deeply for clients' parsers, it is returned as a plain string.
+ */
 export function shownJson(text: string): JsonText | string | undefined {
   try {
     parseUntrustedJson(text);

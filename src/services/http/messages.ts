@@ -17,8 +17,8 @@ export const MANY_RECORDS = 1000;
 export type JsonRecord = FromSchema<typeof record>;
 
 /**
- * Throws INVALID_REQUEST for invalid text or base64.
- * @param where prefix for property names in errors, such as `records[0].`
+ * Converts a JSON record to a message. Throws INVALID_REQUEST for invalid text or base64.
+ * @param where the prefix for property names in error messages, such as `records[0].`
  */
 export function toMessage({ key, value, headers, partition, timestamp, delayMs, at }: JsonRecord, where = '') {
   if (delayMs !== undefined && at !== undefined) {
@@ -42,8 +42,9 @@ export async function toMessages(records: readonly JsonRecord[], scheduler: Sche
 }
 
 /**
- * @param format how keys, values and headers are shown
- * @param before properties to write first
+ * Serializes a message to JSON.
+ * @param format how keys, values and headers are rendered
+ * @param before additional properties to put at the start of the JSON object
  */
 export function toJsonMessage(message: DecodedMessage, format: ValueFormat, before?: object): string {
   const { topic, partition, offset, timestamp, key, value, headers, keySchema, valueSchema } = message;

@@ -31,7 +31,7 @@ interface Tail {
   end: number;
   /** The window size: how many offsets the next fetch covers. 0 before the first fetch. */
   span: number;
-  /** Fetched but not yet returned, in offset order. */
+  /** The messages that have been fetched but not yet returned, in offset order. */
   messages: ConsumedMessage[];
 }
 
@@ -42,7 +42,10 @@ interface Tail {
 const MAX_READ_MS = 5000;
 /** The minimum fetch size per partition. Most batches are smaller; larger batches are fetched one at a time. */
 const MIN_PARTITION_BYTES = 65_536;
-/** Half the number of records and headers at which a local fetch is cut short (ADR 0064). */
+/**
+ * The header count above which a fetch may have been truncated. It is half of the limit on records and headers in an
+ * in-process fetch (ADR 0064).
+ */
 const MANY_HEADERS = 10_000;
 
 /**
@@ -129,7 +132,7 @@ export class NewestReader implements MessageReader {
     return taken;
   }
 
-  /** Returns the partition whose next message is the newest. */
+  /** Returns the partition whose next buffered message has the latest timestamp. */
   #newest(): Tail | undefined {
     let newest: Tail | undefined;
     let newestMs = Number.NEGATIVE_INFINITY;
@@ -198,7 +201,7 @@ export class NewestReader implements MessageReader {
   }
 }
 
-/** Whether the partition has messages left but none buffered. */
+/** Whether the partition has unread messages but none of them are buffered, so that its next message is not known. */
 function isUnknown({ start, end, messages }: Tail): boolean {
   return messages.length === 0 && end > start;
 }

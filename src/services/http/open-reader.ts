@@ -20,7 +20,10 @@ export interface ReaderPorts {
   readonly memory: Admitted;
 }
 
-/** Rejects with INVALID_REQUEST for conflicting parameters, or with UNKNOWN_TOPIC_OR_PARTITION. */
+/**
+ * Opens a message reader for a consume query. Rejects with INVALID_REQUEST if the parameters conflict, or with
+ * UNKNOWN_TOPIC_OR_PARTITION if the topic or partition does not exist.
+ */
 export async function openReader(wanted: ConsumeQuery, ports: ReaderPorts): Promise<MessageReader> {
   rejectConflictingParameters(wanted);
   return wanted.order === 'newest' ? newestReader(wanted, ports) : oldestReader(wanted, ports);

@@ -83,7 +83,9 @@ export class OperationRunner {
     return this.#last;
   }
 
-  /** Resolves once the operation has cancelled its reassignments and removed its throttles. */
+  /**
+   * Stops the running operation. Resolves once the operation has cancelled its reassignments and removed its throttles.
+   */
   async stop(why: string): Promise<void> {
     if (this.#running === undefined) return;
     this.#update({ state: 'stopping' });

@@ -11,10 +11,10 @@ export const PROBLEM_TYPE = 'application/problem+json';
 /** The value of `Retry-After` when a limit is reached. */
 export const RETRY_AFTER_S = '1';
 
-/** The problem `type` is `urn:kafka:error:` followed by the error name. */
+/** A problem details object. Its `type` is `urn:kafka:error:` followed by the Kafka error name. */
 export type Problem = FromSchema<typeof problemSchema> & { readonly error: ErrorName };
 
-/** HTTP status by Kafka error. The default is 500. */
+/** Maps Kafka errors to HTTP status codes. Errors that are not listed map to 500. */
 const STATUS: Readonly<Partial<Record<ErrorName, number>>> = {
   UNKNOWN_TOPIC_OR_PARTITION: 404,
   UNKNOWN_TOPIC_ID: 404,
@@ -73,7 +73,10 @@ const STATUS: Readonly<Partial<Record<ErrorName, number>>> = {
   NOT_ENOUGH_REPLICAS_AFTER_APPEND: 503,
 };
 
-/** Kafka error by HTTP status. Other 4xx statuses map to INVALID_REQUEST, and other 5xx to UNKNOWN_SERVER_ERROR. */
+/**
+ * Maps HTTP status codes to Kafka errors. Other 4xx statuses map to INVALID_REQUEST, and other 5xx statuses to
+ * UNKNOWN_SERVER_ERROR.
+ */
 const NAME_OF_STATUS: Readonly<Record<number, ErrorName>> = {
   404: 'RESOURCE_NOT_FOUND',
   413: 'MESSAGE_TOO_LARGE',
@@ -101,7 +104,10 @@ export function problem(error: KafkaError, status: number): Problem {
   };
 }
 
-/** For example, UNKNOWN_TOPIC_OR_PARTITION becomes "Unknown topic or partition". */
+/**
+ * Converts an error name to a readable title. For example, UNKNOWN_TOPIC_OR_PARTITION becomes "Unknown topic or
+ * partition".
+ */
 function title(name: ErrorName): string {
   return name.charAt(0) + name.slice(1).toLowerCase().replaceAll('_', ' ');
 }

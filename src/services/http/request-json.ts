@@ -1,6 +1,6 @@
 /**
- * Parses the JSON in request bodies and WebSocket messages. Rejects names that are long enough to cause hash collisions
- * (ADR 0075).
+ * Parses the JSON in request bodies and WebSocket messages. Rejects property names and identifiers that are long enough
+ * to cause hash collisions (ADR 0075).
  */
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Slices } from '../../common/async/scheduler.ts';
@@ -9,9 +9,12 @@ import { checkPropertyNames, PropertyNameTooLong } from '../../common/collection
 import { skeletonOf } from './json-skeleton.ts';
 import { type IsKept, JsonText, keepTextSteps, runSteps, type Steps } from './json-text.ts';
 
-/** Shorter JSON always parses quickly, so it is not checked against the limits first. */
+/** JSON shorter than this always parses quickly, so it is not checked against the limits before parsing. */
 const MIN_SCANNED_LENGTH = 128 * 1024;
-/** These limits exclude record data. They allow 10,000 records with 20 values and two unique property names each. */
+/**
+ * The maximum number of values and of distinct property names in a request, not counting record data. They are enough
+ * for 10,000 records that each have 20 values and two unique property names.
+ */
 const MAX_VALUES = 200_000;
 const MAX_NAMES = 20_000;
 /**
@@ -33,7 +36,10 @@ export class InvalidJsonRequest extends KafkaError {
   }
 }
 
-/** Throws `SyntaxError` if the text is not JSON, and `InvalidJsonRequest` if it exceeds a limit. */
+/**
+ * Parses the JSON of a request. Throws `SyntaxError` if the text is not valid JSON, and `InvalidJsonRequest` if it
+ * exceeds a limit.
+ */
 export function parseRequestJson(text: string, isKept?: IsKept): unknown {
   return runSteps(parseSteps(text, isKept));
 }
@@ -69,7 +75,10 @@ function* checkedSkeleton(json: string, isKept: IsKept = () => false): Steps<str
   throw new InvalidJsonRequest(`the JSON has more than ${excess} outside of record data; send smaller requests`);
 }
 
-/** Iterative, because deeply nested JSON would overflow the stack. */
+/**
+ * Checks the length of every string that is used as a name. The traversal is iterative, because recursing into deeply
+ * nested JSON would overflow the stack.
+ */
 function checkNames(root: unknown): void {
   const open = [{ node: root, property: '', parent: '' }];
   const visit = (node: unknown, property: string, parent: string): void => {

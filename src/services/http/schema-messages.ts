@@ -61,8 +61,9 @@ function hasSchemas(bytes: Buffer): boolean {
 }
 
 /**
- * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED (checked first),
- * INVALID_REQUEST, or MESSAGE_TOO_LARGE if the result would exceed the request size limit.
+ * Encodes JSON keys and values with the selected schemas. Rejects with TOPIC_AUTHORIZATION_FAILED if the user may not
+ * write to the topic, which is checked first. Rejects with INVALID_REQUEST for an invalid schema or message, and with
+ * MESSAGE_TOO_LARGE if the result would exceed the request size limit.
  */
 export async function encoded(
   messages: readonly Message[],

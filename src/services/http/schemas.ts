@@ -1,6 +1,6 @@
 /**
- * Validates client JSON against our schemas, which are compiled lazily to keep startup fast. The schemas themselves are
- * not validated, because Ajv's meta-schema is slow to compile.
+ * Validates client-supplied JSON against Samsa's JSON Schemas, which are compiled lazily to keep startup fast. The
+ * schemas themselves are not validated, because Ajv's meta-schema is slow to compile.
  */
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { invalid } from './invalid.ts';

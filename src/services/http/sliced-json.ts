@@ -1,6 +1,6 @@
 import type { Scheduler } from '../../common/async/scheduler.ts';
 
-/** Converts the items sequentially, in time slices. */
+/** Maps the items one at a time, yielding to the event loop between time slices. */
 export async function mapInSlices<T, R>(
   items: readonly T[],
   convert: (item: T, index: number) => R | Promise<R>,

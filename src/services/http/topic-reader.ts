@@ -19,7 +19,7 @@ export interface TopicReaderOptions {
   /** The exclusive end offset of each partition. */
   readonly until?: ReadonlyMap<number, number> | undefined;
   readonly isolation?: Isolation | undefined;
-  /** Whether to read partitions that are added later, from their start. */
+  /** Whether to also read partitions that are added to the topic later. They are read from the beginning. */
   readonly followsPartitions?: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface ReadLimits {
   /** A rotating counter that determines which partition is read first. */
   readonly turn: number;
   readonly signal?: AbortSignal | undefined;
-  /** See `FetchOptions.wants`. */
+  /** A filter that lets the reader skip batches that are not of interest. See `FetchOptions.wants`. */
   readonly wants?: FetchOptions['wants'];
 }
 
@@ -42,9 +42,11 @@ export interface MessageReader {
   /** The number of messages filtered out by `ReadLimits.wants`. */
   readonly leftOut: number;
   read(limits: ReadLimits): Promise<ConsumedMessage[]>;
-  /** Rewinds to just before `messages`, which must be the last ones that `read` returned. */
+  /**
+   * Moves the reader back so that `messages` will be read again. They must be the last messages that `read` returned.
+   */
   unread(messages: readonly ConsumedMessage[]): void;
-  /** Whether there are more messages now. */
+  /** Whether more messages are available to read right now. */
   hasMore(): Promise<boolean>;
 }
 
@@ -71,8 +73,9 @@ export class TopicReader implements MessageReader {
   }
 
   /**
-   * Opens a reader at `offset`; see `startingOffsets`.
-   * @param partition comma-separated partition numbers. If omitted, partitions that are added later are read as well.
+   * Opens a reader at `offset`, which is interpreted as in `startingOffsets`.
+   * @param partition a comma-separated list of the partitions to read. If it is omitted, all partitions are read,
+   * including any that are added later.
    */
   static async open(
     { client, clock }: Pick<TopicReaderOptions, 'client' | 'clock'>,
@@ -150,7 +153,7 @@ export class TopicReader implements MessageReader {
     }
   }
 
-  /** The next offsets of the partitions that have not reached `until`. */
+  /** Returns the next offset of each partition that has not yet been read up to its `until` offset. */
   #unfinished(): [partition: number, offset: number][] {
     const { until } = this.#options;
     return [...this.offsets].filter(([partition, offset]) => offset < (until?.get(partition) ?? Infinity));
@@ -174,8 +177,9 @@ export class TopicReader implements MessageReader {
 }
 
 /**
- * Resolves a starting position: `earliest`, `latest`, a number for a single partition, or an offset vector. Partitions
- * missing from a vector are assumed to be new and are read from the start. Rejects with UNKNOWN_TOPIC_OR_PARTITION.
+ * Resolves a starting position to an offset for each partition. The position is `earliest`, `latest`, a number (if only
+ * one partition is read), or an offset vector. Partitions that are missing from a vector are assumed to be new and are
+ * read from the beginning. Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic or a partition does not exist.
  */
 export async function startingOffsets(
   client: LocalClient,

@@ -56,7 +56,10 @@ export interface Declarations {
   readonly acls: readonly (Declared & { readonly creations: Parameters<typeof createAcls>[1] })[];
 }
 
-/** Rejects with an `InitError` that gives the location of the first error. */
+/**
+ * Validates the declared state and converts it to declarations. Rejects with an `InitError` that gives the location of
+ * the first error.
+ */
 export async function declarationsOf(source: Source): Promise<Declarations> {
   const { topics = [], configs = {}, schemas = [], users = [], acls = [] } = validated(source);
   const placeAt =
@@ -162,7 +165,7 @@ function declaredAcl(acl: InitAcl, place: Declared['place']): Declarations['acls
   const { principal, operations, patternType = 'LITERAL', permission = 'ALLOW', host = WILDCARD } = acl;
   const { resourceType, resourceName = resourceType === 'CLUSTER' ? CLUSTER_NAME : undefined } = acl;
   if (resourceName === undefined) throw new InitError(`${place()} needs a resourceName; use "*" for all`);
-  // The JSON Schema allows only known names.
+  // The lookup cannot fail, because the JSON Schema allows only known names.
   const codeOf = (codes: Readonly<Record<string, number>>, name: string): number => codes[name]!;
   const creations = operations.map((operation) => ({
     resourceType: codeOf(ResourceType, resourceType),

@@ -169,7 +169,10 @@ class InitRun {
     this.#logger = broker.loggerNamed('samsa.broker');
   }
 
-  /** ACLs are created first, so that seed records are never readable without them. */
+  /**
+   * Applies all declarations. ACLs are created before the seed records are written, so that the records are never
+   * readable without access control.
+   */
   async all(): Promise<void> {
     const { topics, acls } = this.#declared;
     await this.createTopics();

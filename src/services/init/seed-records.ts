@@ -54,7 +54,7 @@ export async function seedRecords(
   await Promise.all(missing.map((each) => appendOnce(cluster, each, 0, batches[each.partition]!)));
 }
 
-/** Whether the partition still starts with these keys and values. */
+/** Whether the first records of the partition have the same keys and values as `batch`. */
 async function startsWith(cluster: Cluster, place: TopicPartition, batch: readonly NewRecord[]): Promise<boolean> {
   const [fetched] = await new Fetcher(cluster).fetch({
     partitions: [{ ...place, offset: 0 }],

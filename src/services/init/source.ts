@@ -53,7 +53,7 @@ export async function fileSource(file: string): Promise<Source> {
   try {
     return { content: document.toJS() ?? {}, directory: dirname(file), locate: (path) => at(offsetOf(path)) };
   } catch (cause) {
-    // A YAML alias is undefined, or expands to too many nodes.
+    // Conversion fails if a YAML alias refers to an unknown anchor or expands to too many nodes.
     throw new InitError(`${file}: ${withoutSource(cause instanceof Error ? cause.message : String(cause))}`);
   }
 }
@@ -64,8 +64,8 @@ function withoutSource(message: string): string {
 }
 
 /**
- * Parses `KAFKA_CREATE_TOPICS` as the wurstmeister/kafka image does. That image uses the separator as the shell's `IFS`,
- * so each of its characters separates topics.
+ * Parses `KAFKA_CREATE_TOPICS` the way the wurstmeister/kafka Docker image does. That image uses
+ * `KAFKA_CREATE_TOPICS_SEPARATOR` as the shell's `IFS`, so each character of that variable acts as a separator.
  */
 export function environmentSource(env: NodeJS.ProcessEnv): Source {
   const separators = [...(env.KAFKA_CREATE_TOPICS_SEPARATOR?.replace(/\r$/, '') || ',')];

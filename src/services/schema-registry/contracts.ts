@@ -1,6 +1,7 @@
 /**
- * A schema's metadata and rule set, which Confluent calls its data contract. Clients interpret them. Both are part of
- * the schema's identity and GUID, so they are stored in canonical form: defaults filled in, empty members removed.
+ * A schema's metadata and rule set, which Confluent calls its data contract. They are interpreted by clients, not by
+ * the registry. Both are part of the schema's identity and GUID, so they are stored in canonical form, with defaults
+ * filled in and empty members removed.
  */
 import { RegistryError } from './errors.ts';
 import { isObject } from './json-objects.ts';
@@ -8,7 +9,7 @@ import { isObject } from './json-objects.ts';
 type Strings = Readonly<Record<string, string>>;
 
 export interface Metadata {
-  /** Keyed by field path. */
+  /** The tags of each field, keyed by field path. */
   readonly tags?: Readonly<Record<string, readonly string[]>> | undefined;
   readonly properties?: Strings | undefined;
   readonly sensitive?: readonly string[] | undefined;
@@ -42,7 +43,7 @@ export type RuleSet = { readonly [Key in Phase]?: readonly Rule[] | undefined } 
 const VERSION = 'confluent:version';
 const RULE_NAME = /^[\p{L}_][\p{L}\p{Nd}_-]{0,63}$/u;
 
-/** Converts a JSON value to a rule set. Returns undefined if the value is not an object. */
+/** Converts a JSON value to schema metadata. Returns undefined if the value is not an object. */
 export function readMetadata(value: unknown): Metadata | undefined {
   if (!isObject(value)) return undefined;
   return {
@@ -52,7 +53,7 @@ export function readMetadata(value: unknown): Metadata | undefined {
   };
 }
 
-/** Converts a JSON value to a rule set. Returns undefined if the value is not an object. */
+/** Converts a JSON value to schema metadata. Returns undefined if the value is not an object. */
 export function readRuleSet(value: unknown): RuleSet | undefined {
   if (!isObject(value)) return undefined;
   const rulesOf = (list: unknown): Rule[] | undefined => (isList(list) ? list.map(readRule) : undefined);
@@ -91,7 +92,7 @@ export function checkedMetadata(value: unknown): Metadata | undefined {
   throw new RegistryError('INVALID_REQUEST', why);
 }
 
-/** Throws INVALID_RULE_SET for rules that clients cannot run. */
+/** Parses a request's rule set. Throws INVALID_RULE_SET if it contains a rule that clients cannot run. */
 export function checkedRuleSet(value: unknown): RuleSet | undefined {
   if (value === undefined) return undefined;
   const isRule = (rule: unknown): boolean => isObject(rule) && isTexts(rule.tags) && isMap(rule.params, isText);
@@ -124,7 +125,7 @@ export function rulesOf(ruleSet: RuleSet | undefined): Rule[] {
   return PHASES.flatMap((phase) => ruleSet?.[phase] ?? []);
 }
 
-/** Merges key by key; later layers take precedence. */
+/** Merges several layers of metadata key by key. Later layers take precedence. */
 export function mergedMetadata(...layers: (Metadata | undefined)[]): Metadata | undefined {
   const given = layers.filter((each) => each !== undefined);
   if (given.length === 0) return undefined;
@@ -156,7 +157,10 @@ export function versionIn(metadata: Metadata | undefined): string | undefined {
   return metadata?.properties?.[VERSION];
 }
 
-/** @param version undefined removes the property */
+/**
+ * Returns a copy of the metadata with the `confluent:version` property set.
+ * @param version the version number, or undefined to remove the property
+ */
 export function withVersion(metadata: Metadata | undefined, version: number | undefined): Metadata | undefined {
   return readMetadata({ ...metadata, properties: { ...metadata?.properties, [VERSION]: version } });
 }

@@ -11,7 +11,7 @@ export interface Candidate extends SchemaContent {
 }
 
 const MAX_MESSAGES = 20;
-/** Longer schemas are omitted from error messages. */
+/** A schema longer than this is not quoted in error messages. */
 const MAX_SHOWN_LENGTH = 10_000;
 
 /**

@@ -20,11 +20,11 @@ export interface GivenSchema {
   readonly source: SchemaSource;
   /** The text to store. */
   readonly text: string;
-  /** A comparison key that is equal for schemas that differ only in formatting. */
+  /** A key for comparing schemas. Two schemas that differ only in formatting have the same key. */
   readonly identity: string;
 }
 
-/** Cached identities of stored versions, so that a lookup does not need a sandbox task for each version. */
+/** Caches the comparison keys of stored versions, so that a lookup does not need a sandbox task for each version. */
 export type Identities = WeakMap<SchemaVersion, Partial<Record<IdentityKind, string>>>;
 
 /** Runs schema tasks on behalf of one client. */

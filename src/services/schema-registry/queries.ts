@@ -38,9 +38,9 @@ export function inAllContexts(state: RegistryState, subject: string): string[] {
 }
 
 /**
- * All versions with an ID, including soft-deleted versions. Empty if there are none.
- * @param subject selects the context. An unqualified subject is also looked up in other contexts, as deserializers
- * expect.
+ * Returns all versions that have the given schema ID, including soft-deleted ones.
+ * @param subject selects the context to search. For an unqualified subject, other contexts are searched too, because
+ * deserializers expect this.
  */
 export function versionsWithId(state: RegistryState, id: number, subject = ''): SchemaVersion[] {
   const { context, name } = splitSubject(subject);

@@ -24,11 +24,14 @@ import { checkSubject, contextOf, DEFAULT_CONTEXT } from './subjects.ts';
 /** A schema as sent by a client. A reference's version may be `LATEST`. */
 export interface SchemaRequest extends SchemaContent {
   readonly subject: string;
-  /** The client on whose behalf sandbox tasks run. */
+  /** Identifies the client that sent the request. Sandbox tasks for the request are attributed to this client. */
   readonly owner: string;
-  /** The schema ID, set only for imports. */
+  /** The ID to give the schema. Set only when a schema is imported. */
   readonly id?: number | undefined;
-  /** The GUID, set only for imports. Default: computed from the content. */
+  /**
+   * The GUID to give the schema. Set only when a schema is imported; otherwise the GUID is computed from the schema's
+   * content.
+   */
   readonly guid?: string | undefined;
   /**
    * Forces a new version even if the subject already has the schema. Must be the next version number, except in
@@ -40,14 +43,14 @@ export interface SchemaRequest extends SchemaContent {
   readonly normalize: boolean;
 }
 
-/** A request whose schema text is in its stored form. */
+/** A request whose schema text has been converted to the form in which the registry stores it. */
 type Prepared = Candidate & SchemaRequest;
 
 /** The wire format stores the ID in 32 bits. */
 const MAX_ID = 2 ** 31 - 1;
 /**
- * The owner under which schema changes run in the sandbox. They have their own owner because changes run one at a time,
- * so a change that was queued behind one client's other tasks would delay all changes.
+ * The sandbox task owner used for all schema changes, instead of the requesting client. Changes run one at a time, so
+ * if one of them had to wait behind its client's other tasks, it would delay every other change.
  */
 const CHANGES_OWNER = 'schema changes';
 
@@ -71,8 +74,9 @@ export class SchemaRegistry {
   }
 
   /**
-   * Adds a version to a subject, unless it already has the schema. Resolves with the version.
-   * @param checkMayWrite authorization check, called before a new schema's compatibility is checked
+   * Registers the schema as a new version of the subject, unless the subject already has that schema. Resolves with the
+   * new or existing version.
+   * @param checkMayWrite an authorization check, which is called before a new schema is checked for compatibility
    */
   async register(cluster: Cluster, request: SchemaRequest, checkMayWrite?: () => void): Promise<SchemaVersion> {
     checkSubject(request.subject);
@@ -282,7 +286,7 @@ function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
   return a.schema === b.schema && hasSameParts(a, b);
 }
 
-/** Compares everything except the schema text. */
+/** Whether two schemas are equal in everything except their text: schema type, references, metadata and rules. */
 function hasSameParts(a: SchemaContent, b: SchemaContent): boolean {
   const parts = ({ schemaType, references, metadata, ruleSet }: SchemaContent): string =>
     sortedJson([schemaType, references.map(sortedJson).sort(), metadata, ruleSet]);

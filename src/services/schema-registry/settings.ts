@@ -57,7 +57,10 @@ const SETTINGS: ReadonlyMap<string, Check> = new Map(
   }),
 );
 
-/** The scopes whose settings apply to `scope`, widest first. */
+/**
+ * Returns the scopes whose settings apply to `scope`, from least to most specific: the global context, the scope's
+ * context, and the scope itself.
+ */
 function scopesOf(scope: string): string[] {
   return [qualified('', GLOBAL_CONTEXT), qualified('', contextOf(scope)), scope];
 }
@@ -166,7 +169,10 @@ export function updateMode(
   return { records: [...permanentDeletion(state, versions), subjectRecord('MODE', scope, { mode })], result: mode };
 }
 
-/** @param isRecursive also deletes the modes of a context's subjects */
+/**
+ * Deletes the mode of a subject or context.
+ * @param isRecursive for a context, whether to also delete the modes of its subjects
+ */
 export function deleteMode(state: RegistryState, scope: string, isRecursive: boolean): Decision<string | undefined> {
   const mode = scope === '' ? modeIn(state, scope) : state.modes.get(scope);
   if (mode === undefined && !isRecursive) throw subjectNotFound(scope);

@@ -38,7 +38,9 @@ export function prefixMatcher(prefix: string): (subject: string) => boolean {
   };
 }
 
-/** Whether a subject is the scope itself, or belongs to the context that the scope names. */
+/**
+ * Returns a predicate that tests whether a subject is in `scope`, which is either a single subject or a whole context.
+ */
 export function scopeMatcher(scope: string): (subject: string) => boolean {
   return scope === qualified('', contextOf(scope)) ? prefixMatcher(scope) : (subject) => subject === scope;
 }
@@ -47,7 +49,8 @@ export function scopeMatcher(scope: string): (subject: string) => boolean {
 export function checkSubject(subject: string): void {
   const { context, name } = splitSubject(subject);
   const isReserved = ['', '__GLOBAL', '__EMPTY'].includes(name) || [ALL_CONTEXTS, GLOBAL_CONTEXT].includes(context);
-  // Reject redundant qualifiers: `:.:orders` would be confused with `orders`.
+  // Also reject an explicit prefix for the default context, because `:.:orders` and `orders` would be two names for the
+  // same subject.
   if (isReserved || qualified(subject) !== subject || /\p{Cc}/u.test(subject)) {
     throw new RegistryError('INVALID_SUBJECT', `The specified subject '${subject}' is not valid.`);
   }

@@ -41,7 +41,7 @@ export type IdentityKind = 'plain' | 'normalized' | 'resolved';
 export interface DecodedValue {
   /** The value as JSON text. */
   readonly text: string;
-  /** The full name of a Protobuf message. */
+  /** Protobuf only: the fully qualified name of the value's message type. */
   readonly message: string | undefined;
 }
 
@@ -63,13 +63,13 @@ interface PrepareInput {
   readonly previous: SchemaSource | undefined;
 }
 
-/** Returns the text to store and its identity. */
+/** Validates a schema, and returns the text to store together with its comparison key. */
 export const prepareSchema = task('prepare', ({ source, normalize, isNew, previous }: PrepareInput, cache) => {
   const tolerated = (): string[] => {
     try {
       return (previous && parsed(previous, cache).flaws?.()) ?? [];
     } catch {
-      // Samsa cannot parse the previous version.
+      // If the previous version cannot be parsed, tolerate no flaws in the new one.
       return [];
     }
   };
@@ -94,7 +94,7 @@ export const formatSchema = task(
   },
 );
 
-/** Returns the subset of `names` that are top-level fields. */
+/** Returns those entries of `names` that are names of top-level fields in the schema. */
 export const findFields = task('fields', (input: { source: SchemaSource; names: readonly string[] }, cache) => {
   const names = new Set(input.names);
   return parsed(input.source, cache)
@@ -117,7 +117,10 @@ interface DecodeInput {
   readonly values: readonly { readonly data: Uint8Array; readonly maxBytes: number }[];
 }
 
-/** Returns undefined for each value that does not match the schema, or whose JSON exceeds its `maxBytes`. */
+/**
+ * Decodes values to JSON text. The result for a value is undefined if it does not match the schema, or if its JSON is
+ * larger than its `maxBytes`.
+ */
 export const decodeValues = task('decode', ({ source, values }: DecodeInput, cache) => {
   const schema = parsed(source, cache);
   return values.map(({ data, maxBytes }): DecodedValue | undefined => {
@@ -139,7 +142,10 @@ interface EncodeInput {
   readonly maxBytes: number;
 }
 
-/** Returns all encodings, or the first failure. */
+/**
+ * Encodes JSON values with a schema. Returns the encoded values, or a description of the first one that could not be
+ * encoded.
+ */
 export const encodeValues = task('encode', (input: EncodeInput, cache): Uint8Array[] | EncodeFailure => {
   const schema = parsed(input.source, cache);
   const all: Uint8Array[] = [];
@@ -168,7 +174,7 @@ function task<Input, Output>(name: string, run: Task<Input, Output>['run']): Tas
       try {
         return run(input, cache);
       } catch (failure) {
-        // Wrap whatever the parsing libraries throw as INVALID_SCHEMA.
+        // Report any other error from the parsing libraries as INVALID_SCHEMA.
         const { code, message } = failure instanceof RegistryError ? failure : invalidSchema(messageOf(failure));
         throw new RegistryError(code, cut(message));
       }

@@ -26,7 +26,7 @@ import {
 export interface EncodeOptions {
   /** The limit on the total size of the encoded keys and values. */
   readonly maxBytes: number;
-  /** Returns the prefix that identifies a message's key or value in errors. */
+  /** Returns the prefix for error messages about the key or value of the message at `index`. */
   readonly where: (index: number) => string;
   /**
    * Called with the size of each encoded batch, so that the caller can reserve memory for it. It may throw to abort the
@@ -53,10 +53,13 @@ const MAX_GROWTH = 8;
  */
 const GROWTH = 64;
 const MIN_TEXT_LENGTH = 16 * 1024;
-/** Limits per decode batch: the worst-case JSON size, and the number of schemas. Each schema needs its own task. */
+/**
+ * The limits for one batch of values to decode: the largest possible size of the resulting JSON, and the number of
+ * distinct schemas, each of which needs its own sandbox task.
+ */
 const DECODE_BATCH_BYTES = 4 * 1024 * 1024;
 const DECODE_BATCH_SCHEMAS = 8;
-/** Limits per encode batch: the JSON size, and the number of values. */
+/** The limits for one batch of values to encode: the total size of their JSON, and the number of values. */
 const ENCODE_BATCH_BYTES = 256 * 1024;
 const ENCODE_BATCH_VALUES = 500;
 
@@ -207,7 +210,8 @@ export class SchemaValues {
 }
 
 /**
- * Batches the non-null keys or values. Yields an empty batch if there are none, so that the schema is always checked.
+ * Groups the non-null keys or values into batches. If all are null, yields one empty batch, so that the schema is still
+ * validated.
  */
 function* batchesOf(messages: readonly Message[], part: MessagePart) {
   let batch: { readonly at: number; readonly json: Uint8Array }[] = [];

@@ -12,7 +12,7 @@ export interface UsedSchema {
   readonly type: string;
   readonly subject: string;
   readonly version: number;
-  /** The full name of a Protobuf message. */
+  /** Protobuf only: the fully qualified name of the message type. */
   readonly message: string | undefined;
 }
 
@@ -27,7 +27,10 @@ export interface DecodedMessage extends ConsumedMessage {
 
 type Content = Pick<ConsumedMessage, MessagePart | 'headers'>;
 
-/** The prefix sizes: magic byte 0 plus a schema ID, or magic byte 1 plus a GUID. */
+/**
+ * The size of the prefix that precedes the data: a magic byte of 0 followed by a schema ID, or a magic byte of 1
+ * followed by a GUID.
+ */
 export const ID_BYTES = 5;
 const GUID_BYTES = 17;
 

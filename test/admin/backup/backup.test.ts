@@ -26,7 +26,7 @@ const SCHEMA = {
 };
 const place = { topic: 'orders', partition: 0, metadata: '' };
 
-test('after the loss of all disks, a restore from S3 brings back records, groups, queues, ACLs and schemas', async () => {
+test('after all disks are lost, a restore from S3 recovers records, groups, queues, ACLs and schemas', async () => {
   const s3 = await listen(fakeS3());
   onTestFinished(() => {
     s3.close();
@@ -81,7 +81,7 @@ test('after the loss of all disks, a restore from S3 brings back records, groups
   expect((await fresh.run('restore', '--from', 's3://bucket/prod')).stderr).toContain('never overwrites a topic');
 });
 
-test('a point-in-time restore can end within a batch, and restores the group offsets of that time', async () => {
+test('a point-in-time restore can stop partway through a batch, and restores group offsets as they were at that time', async () => {
   const { broker, cluster, read, runbook, json } = await startNode({ topics: { orders: 1 } });
   const values = { [BACKUPS]: pathToFileURL(temporaryDirectory()).href };
   const commit = (group: string, offset: number) =>
@@ -147,7 +147,10 @@ test('an interrupted backup and an interrupted restore resume where they stopped
     Array.from({ length: 8 }, (_, partition) => ({ value: 'a', partition })),
   );
   const store = new DirectoryStore(new NodeFileSystem(), temporaryDirectory(), 'store');
-  /** Aborts when the fifth partition reports progress, so at least one is complete. */
+  /**
+   * Aborts the operation when the fifth partition reports progress. By then, at least one partition has been copied
+   * completely.
+   */
   const interrupted = (wanted: string) => {
     const stop = new AbortController();
     let calls = 0;
@@ -338,7 +341,7 @@ test('a restored topic keeps the retention and compaction lag that it inherited 
   });
 });
 
-test("a restored topic does not inherit the destination's shorter retention or its compaction", async () => {
+test("a restored topic does not inherit the destination cluster's shorter retention or its compaction policy", async () => {
   const directory = temporaryDirectory();
   const old = await startNode({ topics: { orders: 1 } });
   await old.json('backup', '--to', directory);

@@ -41,7 +41,7 @@ async function endsOf(partitions: SourcePartition[], options: Partial<CutOptions
   return { ends: partitions.map((each) => scans.get(each)!.endOffset), warnings };
 }
 
-test('if the backup cutoff falls between the markers of a KIP-890 transaction, the transaction is included in all partitions', async () => {
+test('a KIP-890 transaction is backed up in all of its partitions even if the cutoff falls between its markers', async () => {
   const partitions = [
     log(data(0), commit(1, 100), data(1), commit(2, 200)),
     log(data(0), commit(1, 190), data(1), commit(2, 201)),
@@ -69,7 +69,7 @@ test('a transaction with markers on both sides of the backup cutoff is included 
   expect((await endsOf(partitions, {})).ends).toEqual([2, 2]);
 });
 
-test('a transaction is excluded if only some of its partitions have uploaded it', async () => {
+test('a transaction is excluded if its records have been uploaded from only some of its partitions', async () => {
   const ahead = log(data(0), commit(1, 100), data(1), commit(2, 200), data(2), commit(3, 300));
   const behind = log(data(0), commit(1, 101), data(1), commit(2, 201));
   expect(await endsOf([ahead, behind], { hasUnevenEnds: true })).toEqual({

@@ -29,7 +29,7 @@ function finished(search: Search): Plan {
 const planBalance = (layout: Layout): Plan => finished(balancer.planBalance(layout));
 const planRemoval = (layout: Layout): Plan => finished(balancer.planRemoval(layout));
 
-test('a new broker gets its share of each topic, and nothing else moves', () => {
+test("a new broker receives its share of each topic's replicas, and no other replicas are moved", () => {
   const partitions = ['a', 'b'].flatMap((topic) => [0, 1, 2, 3].map((at) => placed(at, [1], { topic })));
   const { moves } = planBalance({ brokers: [up(1), up(2)], partitions });
   expect(moves.map(({ topic, to, reason }) => `${topic} ${to} ${reason}`)).toEqual(
@@ -37,7 +37,7 @@ test('a new broker gets its share of each topic, and nothing else moves', () => 
   );
 });
 
-test('balances leaders without copying data, via a third broker if necessary', () => {
+test('balances partition leadership without copying data, shifting leadership through a third broker if necessary', () => {
   const partitions = [placed(0, [1, 2]), placed(1, [1, 2]), placed(2, [2, 3]), placed(3, [3]), placed(4, [1, 3])];
   expect(planBalance({ brokers: [up(1), up(2), up(3)], partitions }).moves).toMatchObject([
     { bytes: 0, reason: 'leaders' },
@@ -47,7 +47,7 @@ test('balances leaders without copying data, via a third broker if necessary', (
   expect(planBalance({ brokers, partitions: chain }).moves.map(({ to }) => to.join())).toEqual(['2,1', '3,2']);
 });
 
-test('elects a preferred replica that is not the current leader', () => {
+test('makes the preferred replica the leader if it is not the leader already', () => {
   const { moves } = planBalance({ brokers: [up(1), up(2)], partitions: [placed(0, [1, 2], { leader: 2 })] });
   expect(moves).toMatchObject([{ from: [1, 2], to: [1, 2], reason: 'leaders' }]);
 });
@@ -107,7 +107,7 @@ test('never assigns a broker more data than its free disk space', () => {
   expect(stuck.map(({ why }) => why)).toEqual(Array(4).fill('no room'));
 });
 
-test('never moves a replica to a broker that may not receive new replicas, since the controller would reject the move', () => {
+test('never moves a replica to a broker that is ineligible for new replicas, because the controller would reject the reassignment', () => {
   const closed = { ...up(2), isClosed: true };
   const partitions = [0, 1, 2, 3].map((at) => placed(at, [1, 2]));
   expect(planBalance({ brokers: [up(1), closed, up(3), up(4)], partitions }).moves).toEqual([]);
@@ -115,7 +115,7 @@ test('never moves a replica to a broker that may not receive new replicas, since
   expect(moves.map(({ to }) => to.toSorted().join())).toEqual(Array(4).fill('3,4'));
 });
 
-test('replaces one of two lost replicas if only one other broker is available', () => {
+test('replaces only one of two lost replicas if there is only one spare broker', () => {
   const brokers = [1, 2, 3, 4].map((id): BrokerLayout => ({ ...up(id), state: id < 3 ? 'leaving' : 'up' }));
   const plan = planRemoval({ brokers, partitions: [placed(0, [3, 1, 2], { isr: [3] })] });
   expect(plan).toMatchObject({ moves: [{ to: [3, 4, 2] }], stuck: [{ why: 'too few brokers' }] });

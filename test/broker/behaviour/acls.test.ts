@@ -51,7 +51,7 @@ async function described(client: RawClient, filter: Partial<typeof anything> = {
   );
 }
 
-/** Starts a broker on which a super user has created the given ACLs and the test topics. */
+/** Starts a broker with an authorizer, after the given ACLs and the test topics have been created by a super user. */
 async function guarded(...entries: Partial<Entry>[]): Promise<{ samsa: TestBroker; client: RawClient }> {
   const open = await startTestBroker({ ...STANDARD, 'super.users': 'User:ANONYMOUS' });
   const admin = await open.connect();
@@ -64,7 +64,7 @@ async function guarded(...entries: Partial<Entry>[]): Promise<{ samsa: TestBroke
 }
 
 describe('ACLs', () => {
-  it('are rejected with SECURITY_DISABLED without an authorizer', async () => {
+  it('cannot be managed without an authorizer, and requests fail with SECURITY_DISABLED', async () => {
     const client = await (await startTestBroker()).connect();
     // Error codes and messages match Apache Kafka's.
     expect(await create(client, {})).toEqual([[ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.']]);
@@ -158,8 +158,8 @@ it('ACLs protect transactional IDs, but do not stop the broker from writing tran
   expect(asBroker.errorCode).toBe(CLUSTER_AUTHORIZATION_FAILED);
 });
 
-describe('without a matching ALLOW ACL', () => {
-  it('a client cannot produce to, fetch from or describe a topic', async () => {
+describe('with an authorizer that denies access by default', () => {
+  it('a client without an ACL cannot produce to, fetch from or describe a topic', async () => {
     const { client } = await guarded({ resourceName: 'orders', operation: WRITE });
     const produce = async (name: string) => {
       const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('v') }]);
@@ -197,7 +197,7 @@ describe('without a matching ALLOW ACL', () => {
     ]);
   });
 
-  it('a client cannot fetch as a replica, which requires CLUSTER_ACTION', async () => {
+  it('a client without CLUSTER_ACTION cannot fetch as a replica', async () => {
     const { client } = await guarded({ resourceName: 'orders' }, { ...ADMIN, principal: 'User:broker' });
     const topics = [{ topic: 'orders', partitions: [{ partition: 0, partitionMaxBytes: 1000 }] }];
     const fetchAs = async (replicaId: number) => {
@@ -219,7 +219,7 @@ describe('without a matching ALLOW ACL', () => {
     expect(broker.responses[0]?.partitions[0]?.errorCode).not.toBe(TOPIC_AUTHORIZATION_FAILED);
   });
 
-  it('a client cannot use a group', async () => {
+  it('a client without an ACL cannot use a consumer group', async () => {
     const { client } = await guarded({ resourceType: GROUP, resourceName: 'mine' }, { resourceName: 'orders' });
     const find = await client.request(api.findCoordinator, 4, { coordinatorKeys: ['mine', 'theirs'] });
     expect(find.coordinators.map(({ errorCode }) => errorCode)).toEqual([NONE, GROUP_AUTHORIZATION_FAILED]);
@@ -251,7 +251,7 @@ describe('without a matching ALLOW ACL', () => {
     ]);
   });
 
-  it('a client cannot alter the cluster, or create topics for which it has no permission', async () => {
+  it('a client without the required ACLs cannot alter the cluster or create topics', async () => {
     const { client } = await guarded({
       resourceName: 'made-',
       resourcePatternType: PatternType.PREFIXED,
@@ -285,7 +285,7 @@ describe('without a matching ALLOW ACL', () => {
     expect(id.errorCode).toBe(CLUSTER_AUTHORIZATION_FAILED);
   });
 
-  it('a client cannot delete a topic by name or by ID', async () => {
+  it('a client without an ACL cannot delete a topic by name or by ID', async () => {
     const { client } = await guarded({ operation: DESCRIBE });
     const { topics } = await client.request(api.metadata, 12, { topics: [{ name: 'orders' }] });
     const { topicId } = topics[0]!;
@@ -299,7 +299,7 @@ describe('without a matching ALLOW ACL', () => {
     );
   });
 
-  it('a client with DELETE on the cluster can still delete any topic', async () => {
+  it('a client with DELETE on the cluster can delete any topic', async () => {
     const { client } = await guarded({ ...ADMIN, operation: AclOperation.DELETE });
     const { responses } = await client.request(api.deleteTopics, 6, { topics: [{ name: 'secret' }] });
     expect(responses[0]?.errorCode).toBe(NONE);
@@ -320,7 +320,7 @@ describe('without a matching ALLOW ACL', () => {
     controller.close();
   });
 
-  it('the IPv4-mapped IPv6 address of an HTTP client matches the IPv4 host of an ACL', async () => {
+  it('an ACL with an IPv4 host applies to an HTTP client that connects from the corresponding IPv4-mapped IPv6 address', async () => {
     const { samsa } = await guarded(
       { operation: AclOperation.DELETE },
       { operation: AclOperation.DELETE, permissionType: DENY, host: '10.0.0.5' },

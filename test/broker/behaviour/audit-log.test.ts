@@ -37,7 +37,7 @@ const acl = (permissionType: number, operation: number, resourceName: string) =>
   ...{ permissionType, operation, resourceName },
 });
 
-it('a change is logged once, with its user and resources but without config values', async () => {
+it('an administrative change is logged once, with the user and the affected resources but without config values', async () => {
   const { admin, take } = await audited();
   expect(take()).toEqual([expect.stringMatching(/CreateTopics .* of User:admin at 192\.0\.2\.7/)]);
   const configs = [{ name: 'retention.ms', configOperation: 0, value: '987654321' }];
@@ -50,7 +50,7 @@ it('a change is logged once, with its user and resources but without config valu
   expect(line).not.toContain('987654321');
 });
 
-it('a repeated denial is logged once per minute, with the ACL that caused it or a note that no ACL matched', async () => {
+it('a repeated authorization failure is logged once per minute, with the ACL that denied access or a note that no ACL matched', async () => {
   const { admin, alice, take } = await audited();
   const creations = [
     acl(AclPermission.ALLOW, AclOperation.ALL, 'secret'),
@@ -89,7 +89,7 @@ it('a denied transactional write is logged even with acks=0', async () => {
   expect(lines.join('\n')).toMatch(/Produce of User:ANONYMOUS .* no ACL allows WRITE on TRANSACTIONAL_ID/);
 });
 
-it('a denial is logged for an HTTP route that sends no Kafka request', async () => {
+it('an authorization failure is logged even if the HTTP route sends no Kafka request', async () => {
   const lines: string[] = [];
   const { broker } = await startTestBroker(WITH_ACLS, undefined, lines);
   const set = Object.entries({ ...WITH_ACLS, 'http.listeners': 'http://127.0.0.1:0' }).map((pair) => pair.join('='));
@@ -119,7 +119,7 @@ it('topics that are merely filtered out of a listing are not logged', async () =
   expect(take()).toEqual([]);
 });
 
-it('a broker without ACLs logs no changes by default', async () => {
+it('by default, a broker that does not use ACLs does not log administrative changes', async () => {
   expect((await audited({})).take()).toEqual([]);
 });
 

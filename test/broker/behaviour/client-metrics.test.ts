@@ -3,8 +3,8 @@ import { ClientMetricTotals } from '../../../src/broker/node/metrics/client-metr
 import { decodeMetrics, type Measured } from '../../../src/broker/node/metrics/otlp-metrics.ts';
 
 /**
- * MetricsData serialized by the OpenTelemetry classes in Apache Kafka's client jar: two gauges and sums, and a
- * histogram.
+ * A `MetricsData` message serialized by the OpenTelemetry classes in Apache Kafka's client jar. It contains gauges,
+ * sums and a histogram.
  */
 const GOLDEN = Buffer.from(
   '0a90030a2a0a130a0b636c69656e745f7261636b12040a0272310a130a0567726f7570120a0a087265736f7572636512e1020a070a056b61666b61128d010a2b6f72672e6170616368652e6b61666b612e636f6e73756d65722e66657463682e6c6174656e63792e6176671201641a026d732a570a551900002a36fe9c97172100000000000029403a100a0567726f757012070a05706f696e743a110a026964120b18f9ffffffffffffffff013a080a026f6b120210013a120a05726174696f120921000000000000d03f126a0a336f72672e6170616368652e6b61666b612e70726f64756365722e636f6e6e656374696f6e2e6372656174696f6e2e746f74616c3a330a121101000000000000002100000000000008400a19310000000000ffffff3a0e0a076e6f64652e696412030a013110011801121b0a0a63756d756c61746976653a0d0a09312a000000000000001002123d0a09686973746f6772616d4a300a2e2102000000000000002900000000000008403210010000000000000001000000000000003a08000000000000f83f',
@@ -49,7 +49,7 @@ describe('a client metrics payload', () => {
     ]);
   });
 
-  it('that is truncated or corrupt is either parsed or rejected, and never makes the parser hang', () => {
+  it('never makes the parser hang when it is truncated or corrupt', () => {
     const read = (bytes: Buffer) => {
       try {
         return decodeMetrics(bytes).length;
@@ -94,7 +94,7 @@ describe('client metric totals', () => {
   const values = (totals: ClientMetricTotals) =>
     Array.from(totals.samples(), ({ clientInstanceId, name, value }) => [clientInstanceId, name, value]);
 
-  it('accumulate counters, and keep the latest value of other metrics', () => {
+  it('add up the values of counters, and keep only the latest value of other metrics', () => {
     const totals = new ClientMetricTotals();
     totals.add('a', 'User:alice', [
       sample({ value: 3 }),
@@ -114,7 +114,7 @@ describe('client metric totals', () => {
     expect(values(totals)).toEqual([['b', 'm', 1]]);
   });
 
-  it('are capped per client, leaving capacity for other clients', () => {
+  it('are limited in number for each client, so that one client cannot crowd out the others', () => {
     const totals = new ClientMetricTotals();
     totals.add(
       'a',

@@ -1,4 +1,4 @@
-/** Consumer groups (KIP-848) over the wire. Expected errors are those of Apache Kafka. */
+/** Tests the consumer group protocol (KIP-848) with raw requests. The expected errors match Apache Kafka's. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
@@ -20,7 +20,7 @@ const JOIN = {
   topicPartitions: [],
 };
 
-it('the broker assigns the member ID in version 0; later versions require the client to supply it', async () => {
+it('the broker assigns the member ID in ConsumerGroupHeartbeat v0, but later versions require the client to supply it', async () => {
   const client = await clientWithTopic();
   expect(await client.request(api.consumerGroupHeartbeat, 1, JOIN)).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,

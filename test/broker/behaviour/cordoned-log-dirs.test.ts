@@ -1,4 +1,4 @@
-/** `cordoned.log.dirs` (KIP-1066). */
+/** Tests the `cordoned.log.dirs` config (KIP-1066). */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -45,7 +45,7 @@ async function corrupted(edit: (bytes: Buffer) => void = pay900, topic = 'orders
   return broker;
 }
 
-test('samsa consume prints the records before a corrupt batch, then fails, and can be restarted after that batch', async () => {
+test('samsa consume prints the records that precede a corrupt batch and then fails, but can resume from an offset after that batch', async () => {
   const { port } = await corrupted();
   for (const more of [[], ['--group', 'billing']]) {
     const { stdout, stderr, code } = await cli(port, [
@@ -122,12 +122,12 @@ test.each<Reader>([
   expect(response).not.toContain(btoa('pay 900'));
 });
 
-test('a corrupt base offset, which the checksum does not cover, is reported', async () => {
+test('a corrupt base offset is detected even though the batch checksum does not cover it', async () => {
   const broker = await corrupted((bytes) => bytes.writeBigInt64BE(2n, bytes.length / 3));
   await expect(broker.records('orders')).rejects.toThrow(ERROR);
 });
 
-test('a queue delivers the other messages, and dead-letters the corrupt one without its value', async () => {
+test('a queue dead-letters a corrupt message without its value, and delivers the other messages', async () => {
   const broker = await corrupted();
   const queue = broker.queue('orders', { startAt: 'earliest', attempts: 2, deadLetterTopic: 'dlq.orders' });
   const [handled, warnings]: [string[], string[]] = [[], []];

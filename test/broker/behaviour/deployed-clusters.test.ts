@@ -1,4 +1,4 @@
-/** Checks that the example clusters in deploy/ form using only the environment variables in their files. */
+/** Checks that each example in deploy/ starts a working cluster using only the environment variables in its files. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -10,7 +10,7 @@ import { SystemClock } from '../../../src/common/platform/clock.ts';
 
 const MAX_CONFIGS = 500_000;
 
-it('a DescribeConfigs response has at most 500,000 configs, and returns an error for the remaining resources', async () => {
+it('a DescribeConfigs response contains at most 500,000 configs, and resources beyond that limit get an error', async () => {
   const each = 100_000;
   const entries = describeLoggers(new Map(Array.from({ length: each }, (_, i) => [String(i), 'INFO'])));
   const resources = Array.from({ length: 12 }, (_, i) => ({

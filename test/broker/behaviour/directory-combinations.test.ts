@@ -69,7 +69,7 @@ async function twoRounds(nodeId = '1', clusterId = CLUSTER): Promise<{ older: Di
 const DISKS = ['metadata', 'data', 'old metadata', 'old data', 'other cluster', 'other node', 'empty'] as const;
 type DiskName = (typeof DISKS)[number];
 
-describe('log directory combinations', () => {
+describe('starting with different disks as log directories', () => {
   const disks = new Map<DiskName, Disk>();
   let expected: Served;
 
@@ -94,7 +94,7 @@ describe('log directory combinations', () => {
 
   const tried = choices.filter((_, index) => isTried(index, 16));
   it.each(tried.map((names) => [names.join(' + '), names] as const))(
-    'lose no records with the disks [%s]',
+    'no records are lost with the disks [%s]',
     { tags: 'both' },
     async (_, names) => {
       for (const metadataLogDir of [undefined, ...PLACES.slice(1, names.length)]) await tryOut(names, metadataLogDir);
@@ -115,7 +115,7 @@ describe('log directory combinations', () => {
     for (const [index, name] of names.entries()) expect(diskAt(fs, places[index]!)).toEqual(disks.get(name));
   });
 
-  it('a log directory without meta.properties is rejected, and is served again after samsa format', async () => {
+  it('a log directory without meta.properties is rejected until samsa format is run, after which its data is served again', async () => {
     const nameless = new Map(disks.get('data')!);
     nameless.delete('meta.properties');
     const places = ['/first', '/second'];
@@ -138,7 +138,7 @@ describe('log directory combinations', () => {
     const [, lost] = /^directory\.id=(.*)$/m.exec(data.get('meta.properties')!.toString())!;
     const alone = await machineWith(new Map([['/first', metadata]]));
     const broker = await startOn(alone, { 'log.dirs': '/first', 'samsa.log.dirs.lost': lost! });
-    // The controller learns the directories of the new logs only after startup.
+    // The broker reports the directories of its new logs to the controller only after startup, so wait for that.
     await eventually(async () => expect([...(await served(broker)).values()]).not.toContain('offline'));
     expect([...(await served(broker)).values()]).toContainEqual(new Set());
     // The topic `early` gets no new records, so its old logs are served again after the remount.

@@ -42,7 +42,7 @@ class Life {
   /** The steps taken so far, for failure messages. */
   readonly #steps: string[] = [];
   #count = 0;
-  /** Whether a stale copy of the metadata was accepted. */
+  /** Whether the broker has started with a stale copy of the metadata. */
   #hasForked = false;
 
   constructor(random: Random) {

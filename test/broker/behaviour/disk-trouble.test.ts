@@ -93,7 +93,7 @@ async function standing(client: RawClient) {
 const ONLINE = { errorCode: 0, leaderId: 1, offlineReplicas: [] };
 const OFFLINE = { errorCode: ErrorCode.LEADER_NOT_AVAILABLE, leaderId: -1, offlineReplicas: [1] };
 
-describe('a log directory', () => {
+describe('log directory failures', () => {
   const faults: [string, Fault, Record<string, string>][] = [
     ['is full', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'ENOSPC' }, {}],
     ['returns write errors', { operation: 'write', path: /^\/second\/.*\.log$/, code: 'EIO' }, {}],
@@ -104,64 +104,67 @@ describe('a log directory', () => {
     ],
   ];
 
-  it.each(faults)('that %s takes only its own partitions offline until it is repaired', async (_, fault, settings) => {
-    const fs = new MemoryFileSystem();
-    const samsa = await start(fs, settings);
-    const { client } = samsa;
-    await create(client);
-    const [broken, whole] = await places(client);
-    expect([broken.length, whole.length]).toEqual([3, 3]);
-    for (let partition = 0; partition < PARTITIONS; partition++) {
-      expect(await produce(client, partition, 'before')).toBe(0);
-    }
-    const mend = fs.inject(fault);
-    const watcher = await RawClient.connect(client.socket.remotePort!);
-    const waiting = fetch(watcher, broken[1]!, 20_000, 1);
-    expect(await produce(client, broken[0]!, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+  it.each(faults)(
+    'a log directory that %s takes only its own partitions offline until it is repaired',
+    async (_, fault, settings) => {
+      const fs = new MemoryFileSystem();
+      const samsa = await start(fs, settings);
+      const { client } = samsa;
+      await create(client);
+      const [broken, whole] = await places(client);
+      expect([broken.length, whole.length]).toEqual([3, 3]);
+      for (let partition = 0; partition < PARTITIONS; partition++) {
+        expect(await produce(client, partition, 'before')).toBe(0);
+      }
+      const mend = fs.inject(fault);
+      const watcher = await RawClient.connect(client.socket.remotePort!);
+      const waiting = fetch(watcher, broken[1]!, 20_000, 1);
+      expect(await produce(client, broken[0]!, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
 
-    // A fetch waiting on another partition in that directory fails too.
-    expect((await waiting).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-    watcher.close();
-    expect(samsa.broker.problems()).toEqual([expect.stringMatching(/^a log directory is offline: repair its disk/)]);
-    for (const partition of broken) {
-      expect(await produce(client, partition, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-      expect((await fetch(client, partition)).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-    }
-    for (const partition of whole) expect(await produce(client, partition, 'meanwhile')).toBe(0);
-    const wanted = (await standing(client)).map((_, index) => (broken.includes(index) ? OFFLINE : ONLINE));
-    await expect.poll(() => standing(client)).toEqual(wanted);
-    const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
-    expect(results.find(({ logDir }) => logDir === '/second')).toMatchObject({
-      errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
-      topics: [],
-    });
-    await samsa.stop();
+      // A fetch waiting on another partition in that directory fails too.
+      expect((await waiting).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+      watcher.close();
+      expect(samsa.broker.problems()).toEqual([expect.stringMatching(/^a log directory is offline: repair its disk/)]);
+      for (const partition of broken) {
+        expect(await produce(client, partition, 'refused')).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+        expect((await fetch(client, partition)).errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+      }
+      for (const partition of whole) expect(await produce(client, partition, 'meanwhile')).toBe(0);
+      const wanted = (await standing(client)).map((_, index) => (broken.includes(index) ? OFFLINE : ONLINE));
+      await expect.poll(() => standing(client)).toEqual(wanted);
+      const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
+      expect(results.find(({ logDir }) => logDir === '/second')).toMatchObject({
+        errorCode: ErrorCode.KAFKA_STORAGE_ERROR,
+        topics: [],
+      });
+      await samsa.stop();
 
-    // Before the repair, a partition may be served or offline, but is never served as empty.
-    const lame = await start(fs, settings);
-    for (const partition of broken) {
-      const { errorCode, values } = await fetch(lame.client, partition);
-      if (errorCode === 0) expect(values[0]).toBe('before');
-      else expect(errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-    }
-    await lame.stop();
+      // Before the repair, a partition may be served or offline, but is never served as empty.
+      const lame = await start(fs, settings);
+      for (const partition of broken) {
+        const { errorCode, values } = await fetch(lame.client, partition);
+        if (errorCode === 0) expect(values[0]).toBe('before');
+        else expect(errorCode).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
+      }
+      await lame.stop();
 
-    mend();
-    const again = await start(fs, settings);
-    expect(await standing(again.client)).toEqual(Array.from({ length: PARTITIONS }, () => ONLINE));
-    for (const partition of broken) {
-      const { values } = await fetch(again.client, partition);
-      // The rejected record may have been written, but at most once.
-      expect([['before'], ['before', 'refused']]).toContainEqual(values);
-      expect(await produce(again.client, partition, 'after')).toBe(0);
-      expect((await fetch(again.client, partition)).values).toEqual([...values, 'after']);
-    }
-    for (const partition of whole) {
-      expect((await fetch(again.client, partition)).values).toEqual(['before', 'meanwhile']);
-    }
-  });
+      mend();
+      const again = await start(fs, settings);
+      expect(await standing(again.client)).toEqual(Array.from({ length: PARTITIONS }, () => ONLINE));
+      for (const partition of broken) {
+        const { values } = await fetch(again.client, partition);
+        // The rejected record may have been written, but at most once.
+        expect([['before'], ['before', 'refused']]).toContainEqual(values);
+        expect(await produce(again.client, partition, 'after')).toBe(0);
+        expect((await fetch(again.client, partition)).values).toEqual([...values, 'after']);
+      }
+      for (const partition of whole) {
+        expect((await fetch(again.client, partition)).values).toEqual(['before', 'meanwhile']);
+      }
+    },
+  );
 
-  it('that is unreadable at startup takes its partitions offline; they are not recreated in another directory', async () => {
+  it('if a log directory is unreadable at startup, its partitions go offline and are not recreated in another directory', async () => {
     const fs = new MemoryFileSystem();
     const samsa = await start(fs);
     await create(samsa.client);
@@ -191,7 +194,7 @@ describe('a log directory', () => {
     }
   });
 
-  it('failure stops the broker and suggests a fix if the directory holds the metadata log or is the last one online', async () => {
+  it('the broker stops and suggests a fix if the failed directory holds the metadata log or was the last one online', async () => {
     const fs = new MemoryFileSystem();
     const { client, fatal } = await start(fs);
     await create(client);
@@ -216,7 +219,7 @@ describe('a log directory', () => {
     );
   });
 
-  it('failure stops the broker and suggests a fix if the directory holds only the metadata log', async () => {
+  it('the broker stops and suggests a fix if the failed directory holds only the metadata log', async () => {
     const fs = new MemoryFileSystem();
     const settings = { 'log.dirs': '/second', 'metadata.log.dir': '/first' };
     const { client, fatal } = await start(fs, settings, new StoppedClock());

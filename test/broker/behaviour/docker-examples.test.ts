@@ -193,7 +193,9 @@ function composeService(name: string): Service {
   return parse(readFileSync(join(DEPLOY, 'compose.yaml'), 'utf8')).services[name];
 }
 
-/** The default settings that the start command of Samsa's image adds for this environment. */
+/**
+ * Returns the default settings that the Samsa image's start command adds when it is given these environment variables.
+ */
 function defaultsOfImage(env: Readonly<Record<string, string>>): string[] {
   // The image must not set KAFKA_ variables with ENV, because one could override a user's variable that names the same
   // setting with a different spelling.

@@ -30,7 +30,7 @@ describe('the start command', () => {
     expect(args).toMatch(/ --set a=b$/);
   });
 
-  test('uses the same log directory as the format and info commands', () => {
+  test('uses the same log directory as `samsa format` and `samsa info`', () => {
     const root = container(['/var/lib/kafka']);
     for (const command of ['format', 'info']) {
       expect(commandArguments([command, '-g'], root)).toEqual([
@@ -78,7 +78,7 @@ describe('the start command', () => {
     expect(start(root, ['start'])).not.toContain('--control');
   });
 
-  test('is the default if the command line is empty or contains only options', () => {
+  test('runs by default if the container is given no command, or only options', () => {
     expect([[], ['start'], ['--test'], ['-s', 'a=b']].filter((args) => !isStart(args))).toEqual([]);
     expect([['topic', 'list'], ['bash'], ['--help'], ['-V']].filter(isStart)).toEqual([]);
   });

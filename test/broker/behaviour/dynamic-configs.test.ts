@@ -68,7 +68,7 @@ it('the broker logs a message once when a client alters a config that has no eff
 });
 
 describe('loggers', () => {
-  it('support runtime level changes, which child loggers inherit', async () => {
+  it('can have their level changed at runtime, and child loggers inherit the new level', async () => {
     const client = await (await startTestBroker()).connect();
     const level = async (name: string) => (await describeOne(client, LOGGER, '1', name))?.value;
     expect(await level('root')).toBe('INFO');
@@ -116,7 +116,7 @@ describe('loggers', () => {
 });
 
 describe('a client metrics subscription', () => {
-  it('is described with both its custom and default configs, and is listed only while it has custom configs', async () => {
+  it('is described with both its explicit and its default configs, and is listed only while it has at least one explicit config', async () => {
     const client = await (await startTestBroker()).connect();
     const listed = async () => {
       const { configResources } = await client.request(api.listConfigResources, 0, {});
@@ -267,7 +267,7 @@ it("CreateTopics returns config values verbatim; DescribeConfigs returns them in
 });
 
 describe('config resources', () => {
-  it('are listed by type, or for all types if none is given', async () => {
+  it('can be listed by type, and all types are listed if none is given', async () => {
     const client = await (await startTestBroker()).connect();
     await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });
     await alter(client, GROUP, 'g', ['share.isolation.level', SET, 'read_committed']);

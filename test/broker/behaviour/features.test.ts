@@ -69,13 +69,13 @@ describe('features', () => {
     };
     expect(await levels(client)).toEqual({ 'metadata.version': KAFKA_3_6, 'kraft.version': 1 });
     expect(await update(client, [['metadata.version', NEW_CLUSTER_VERSION, UPGRADE]])).toEqual([0, null]);
-    // The broker reports a new topic's log directory before the next topic is created.
+    // Create two topics: by the time the second one exists, the broker has reported the log directory of the first.
     for (const name of ['after', 'last']) await create(name);
     expect((await leaders(client)).slice(0, 2)).toEqual(['before 1', 'after 1']);
     expect(await leaders(await (await samsa.restart()).connect())).toEqual(['before 1', 'after 1', 'last 1']);
   });
 
-  it('can be upgraded on a static quorum, after which the voter is recorded in the metadata log', async () => {
+  it('can be upgraded on a static quorum, which then records its voter in the metadata log', async () => {
     const settings = { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' };
     const samsa = await startTestBroker(settings, await directoryOf('3.6', 'static'));
     const client = await samsa.connect();
@@ -162,7 +162,7 @@ describe('features', () => {
       'Invalid update version -1 for feature group.version. A feature version cannot be less than 0.',
     ],
   ])(
-    'updating %s to %i with upgrade type %i is rejected, and no other feature is updated',
+    'are all left unchanged if a request also makes an invalid update of %s to level %i with upgrade type %i',
     async (feature, level, type, reason) => {
       const client = await (await startTestBroker()).connect();
       const both: [string, number, number][] = [
@@ -175,13 +175,13 @@ describe('features', () => {
     },
   );
 
-  it('updating kraft.version to its current level succeeds', async () => {
+  it('can be updated with a request that sets kraft.version to its current level', async () => {
     const client = await (await startTestBroker()).connect();
     expect(await update(client, [['kraft.version', 1, UPGRADE]])).toEqual([0, null]);
     expect(await levels(client)).toMatchObject({ 'kraft.version': 1 });
   });
 
-  it('UpdateFeatures versions 0 and 1 return a result per feature', async () => {
+  it('each get their own result in UpdateFeatures versions 0 and 1', async () => {
     const client = await (await startTestBroker()).connect();
     const featureUpdates = [{ feature: 'group.version', maxVersionLevel: 0, allowDowngrade: true }];
     const { errorCode, results } = await client.request(api.updateFeatures, 0, { featureUpdates });

@@ -81,7 +81,7 @@ describe('a fetch', () => {
     expect(values((await fetch(cold, { partitionMaxBytes: -(2 ** 31) })).records)).toEqual(['a']);
   });
 
-  it('responds as soon as minBytes of data are available', async () => {
+  it('returns as soon as minBytes of data are available', async () => {
     const { samsa, client } = await withTopic();
     const consumer = await samsa.connect();
     const waiting = fetch(consumer, { maxWaitMs: NEVER_MS, minBytes: 100 });
@@ -120,7 +120,7 @@ describe('a fetch', () => {
     expect(found).toEqual([['x', 'y'], ['y', 'y'], ['before']]);
   });
 
-  it('does not wait for minBytes if a partition has more data than its fetch limit allows', async () => {
+  it('does not wait for minBytes if a partition already has more data than partitionMaxBytes allows', async () => {
     const { client } = await withTopic();
     const size = await produce(client, ['a']);
     for (const value of ['b', 'c', 'd']) await produce(client, [value]);
@@ -153,14 +153,14 @@ describe('a fetch', () => {
     expect((await waiting).errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
-  it('rejects out-of-range offsets', async () => {
+  it('fails if its offset is out of range', async () => {
     const { client } = await withTopic();
     await produce(client, ['a']);
     expect((await fetch(client, { offset: 2 })).errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
     expect((await fetch(client, { offset: 1 })).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('checks the leader epoch', async () => {
+  it("fails if its leader epoch does not match the partition's", async () => {
     const { samsa, client } = await withTopic();
     expect((await fetch(client, { currentLeaderEpoch: 0 })).errorCode).toBe(ErrorCode.NONE);
     expect((await fetch(client, { currentLeaderEpoch: 1 })).errorCode).toBe(ErrorCode.UNKNOWN_LEADER_EPOCH);
@@ -168,7 +168,7 @@ describe('a fetch', () => {
     expect((await fetch(again, { currentLeaderEpoch: 0 })).errorCode).toBe(ErrorCode.FENCED_LEADER_EPOCH);
   });
 
-  it('rejects zstd batches before Fetch version 10', async () => {
+  it('cannot read zstd-compressed batches before Fetch version 10', async () => {
     const { client } = await withTopic();
     const batch = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('a') }], { compression: 'zstd' });
     await client.request(api.produce, 9, {
@@ -303,7 +303,7 @@ describe('OffsetForLeaderEpoch', () => {
   });
 });
 
-it('a client that impersonates a follower cannot take more than its share of the fetch sessions', async () => {
+it('a client that impersonates a follower cannot monopolize the fetch session cache', async () => {
   const samsa = await startTestBroker({
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'max.incremental.fetch.session.cache.slots': '10',

@@ -12,7 +12,7 @@ import * as api from '../../support/apis.ts';
 const SOON_MS = 60_000;
 const MIB = 1024 * 1024;
 
-it('a broker with a full disk gives up leadership of its replicated partitions, and later regains it', async () => {
+it('a broker whose disk fills up gives up leadership of its replicated partitions, and later becomes their leader again', async () => {
   const world = new World(1);
   const brokers = new Map<number, Broker>();
   for (const id of [1, 2]) {

@@ -86,8 +86,8 @@ async function remove(client: RawClient, name: string): Promise<number> {
   return responses[0]!.errorCode;
 }
 
-describe('a full disk', () => {
-  it('is reported by `samsa cluster` and `samsa doctor` as soon as records are rejected', {
+describe('when the disk is full', () => {
+  it('`samsa cluster` and `samsa doctor` report the problem as soon as records are rejected', {
     tags: 'long',
   }, async () => {
     const fs = new MemoryFileSystem();
@@ -100,7 +100,7 @@ describe('a full disk', () => {
     }
   });
 
-  it('is reported by /health with a success status, so that liveness probes do not restart the broker', {
+  it('/health reports the problem but returns a success status, so that liveness probes do not restart the broker', {
     tags: 'long',
   }, async () => {
     const fs = new MemoryFileSystem();
@@ -138,7 +138,7 @@ describe('a full disk', () => {
     expect(await endOffset(client, 'small')).toBeGreaterThan(1);
   });
 
-  it('with no free bytes at all still allows the broker to start, serve reads and delete data', {
+  it('the broker can still start, serve reads and delete data, even with no free bytes at all', {
     tags: 'long',
   }, async () => {
     const fs = new MemoryFileSystem();
@@ -160,7 +160,9 @@ describe('a full disk', () => {
     await expect.poll(() => fs.exists('/data/.samsa-reserve')).toBe(true);
   });
 
-  it('on a real file system accepts writes again after a topic is deleted', { tags: 'long' }, async (context) => {
+  it('the broker accepts writes again after a topic is deleted, on a real file system', {
+    tags: 'long',
+  }, async (context) => {
     const disk = mkdtempSync(join(tmpdir(), 'full-disk-'));
     const hasMounted = spawnSync('mount', ['-t', 'tmpfs', '-o', 'size=64m', 'tmpfs', disk]).status === 0;
     onTestFinished(() => {
@@ -192,7 +194,7 @@ describe('a full disk', () => {
     await expect.poll(() => produce(client, 'small', 10)).toBe(0);
   });
 
-  it('accepts writes again after records are deleted', { tags: 'long' }, async () => {
+  it('the broker accepts writes again after records are deleted', { tags: 'long' }, async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 40 * MIB;
     const { client } = await start(fs, { 'log.segment.bytes': String(MIB) });

@@ -1,4 +1,4 @@
-/** Older versions of the consumer group APIs. Expected values match Apache Kafka. */
+/** Tests older versions of the consumer group APIs. The expected values match Apache Kafka's. */
 import { expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import * as api from '../../support/apis.ts';
@@ -96,7 +96,7 @@ it('OffsetCommit rejects unknown topics and partitions individually', async () =
   ]);
 });
 
-it('DeleteGroups explains why a group cannot be deleted in version 3 and later', async () => {
+it('DeleteGroups version 3 and later returns an error message that explains why a group cannot be deleted', async () => {
   const client = await clientWithGroup();
   await client.request(api.offsetCommit, 9, commitOf('orders'));
   const remove = async (version: number, groupId: string) =>

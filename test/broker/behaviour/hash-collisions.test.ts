@@ -121,7 +121,7 @@ describe('hash collision defenses in the Kafka protocol', () => {
     expect([decode.mock.calls.length, encode.mock.calls.length]).toEqual([1, 1]);
   });
 
-  test('map keys that combine several names stay short and distinct', async () => {
+  test('composite map keys built from several names stay short and do not collide', async () => {
     const { client } = await withTopic();
     // JSON escapes each of these control characters as six characters.
     const escaped = '\x01'.repeat(4000);

@@ -1,4 +1,4 @@
-/** Clients and configs use 2^63 − 1 to mean "no limit". */
+/** Tests the maximum int64 value, 2^63 − 1, which clients and configs use to mean "no limit". */
 import { expect, test } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -17,7 +17,7 @@ function withoutLimits(catalogue: Readonly<Record<string, ConfigKey>>): Record<s
   return Object.fromEntries(longs.map(([name]) => [name, String(HIGHEST)]));
 }
 
-test('every broker and topic config of type long accepts the maximum int64, which allows nanosecond timestamps', async () => {
+test('every broker and topic config of type long accepts the maximum int64, and records with nanosecond timestamps are then accepted', async () => {
   const samsa = await startTestBroker(withoutLimits(brokerKeys));
   const client = await samsa.connect();
   const configs = Object.entries(withoutLimits(topicKeys)).map(([name, value]) => ({ name, value }));
@@ -46,7 +46,7 @@ test('every broker and topic config of type long accepts the maximum int64, whic
   }
 });
 
-test('the maximum int64 offset is out of range', async () => {
+test('a request for the maximum int64 offset is rejected as out of range', async () => {
   const samsa = await startTestBroker();
   const client = await samsa.connect();
   await client.request(api.createTopics, 7, { topics: [{ name: 'orders', numPartitions: 1, replicationFactor: 1 }] });

@@ -99,7 +99,7 @@ test('random, corrupt or premature SASL messages never authenticate a client or 
   expect((await known.request(api.metadata, 12, { topics: [] })).brokers).toHaveLength(1);
 });
 
-test('while an address has 64 failed authentications awaiting a response, even a correct password is delayed; each failure is logged', async () => {
+test('each failed authentication is logged, and once 64 failures from one address are awaiting a response, even a correct password from that address is delayed', async () => {
   const lines: string[] = [];
   const clock = new StoppedClock();
   const { broker } = await startTestBroker(

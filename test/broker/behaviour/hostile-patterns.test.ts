@@ -13,7 +13,10 @@ import { ALICE, allowAlice, ask, startSasl, WITH_ACLS } from '../../services/htt
 import { startHttp } from '../../services/http/support.ts';
 import * as api from '../../support/apis.ts';
 
-/** RE2 case-folds each of the 125,000 code points in a range, which takes 11 s for 1,000 ranges. */
+/**
+ * Builds a pattern that is slow to compile: RE2 case-folds each of the 125,000 code points in every range, which takes
+ * 11 s for 1,000 ranges.
+ */
 const wideRanges = (count: number): string => `(?i)[${'B-\u{1e942}'.repeat(count)}]`;
 /**
  * This pattern compiles to 1.4 million RE2 instructions. Its quoted parenthesis could make a naive size estimate far

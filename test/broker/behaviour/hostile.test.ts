@@ -109,7 +109,7 @@ function hostileBytes(random: Random, good: Buffer): Buffer {
     case 0:
       return random.bytes(1 + pick(200));
     case 1: {
-      // A valid header with a random body.
+      // Build a request that has a valid header and a random body.
       const { request } = brokerHandlers[pick(brokerHandlers.length)]!;
       const header = Buffer.alloc(10);
       header.writeInt16BE(request.apiKey!, 0);

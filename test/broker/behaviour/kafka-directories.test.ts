@@ -1,4 +1,7 @@
-/** Data directories that Apache Kafka populated or only formatted; see the README files in test/golden. */
+/**
+ * Starts Samsa on data directories that Apache Kafka either wrote data to or only formatted. The README files in
+ * test/golden describe them.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,7 +26,7 @@ const NEWEST = 33;
 /** The timestamp used for the `forTimestamp` lookup. */
 const SEARCHED = 1_700_000_000_500;
 
-/** What clients observed while Apache Kafka was running on the directory. */
+/** The state that clients saw while Apache Kafka was running on the directory. Samsa must report the same. */
 interface Expected {
   readonly topics: Record<string, { readonly id: string; readonly partitions: Record<string, object> }>;
   readonly groups: Record<string, { readonly type: string; readonly offsets: Record<string, number> }>;

@@ -1,4 +1,7 @@
-/** An unmodified client over TCP. `compat-tests/` has the other clients and the longer scenarios. */
+/**
+ * Tests the broker over TCP with an unmodified KafkaJS client. Other clients and longer scenarios are in
+ * `compat-tests/`.
+ */
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../../compat-tests/support/ports.mjs';
@@ -16,7 +19,10 @@ async function produce(kafka: Kafka, valuesByPartition: string[][]): Promise<voi
   await producer.disconnect();
 }
 
-/** Joins the group, commits after each of `count` records, and leaves. Returns them as `partition@offset value`. */
+/**
+ * Joins the group, consumes `count` records while committing after each one, and then leaves. Returns the records as
+ * `partition@offset value`.
+ */
 async function consume(kafka: Kafka, count: number): Promise<string[]> {
   const consumer = kafka.consumer({ groupId, sessionTimeout: NEVER_MS, maxWaitTimeInMs: 50 });
   onTestFinished(() => consumer.disconnect());

@@ -47,7 +47,7 @@ describe(`with ${PARTS} entries in a request`, () => {
     expect(topics[0]?.partitions).toHaveLength(PARTS);
   });
 
-  it('DescribeConfigs describes a repeated broker only once', { tags: 'both' }, async () => {
+  it('DescribeConfigs describes a broker only once even if it is listed many times', { tags: 'both' }, async () => {
     const client = await (await startTestBroker()).connect();
     const resources = numbers.map(() => ({ resourceType: 4, resourceName: '1', configurationKeys: null }));
     const { results } = await client.request(api.describeConfigs, 4, { resources });

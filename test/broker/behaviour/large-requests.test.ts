@@ -116,7 +116,7 @@ describe('a request with thousands of entries', () => {
     ]);
   });
 
-  it('reports a group error even if it occurs after the first chunk has been processed', async () => {
+  it('gets a group-level error in its response even if the error occurs after the first chunk has been processed', async () => {
     let calls = 0;
     const handler = {
       ...offsetFetch,

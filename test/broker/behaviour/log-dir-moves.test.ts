@@ -37,7 +37,10 @@ async function values(client: RawClient): Promise<string[]> {
   return found.map(({ value }) => String(value));
 }
 
-/** The directories that hold a current log of the topic, and those that hold a future log. */
+/**
+ * Returns the log directories that hold a current replica of the topic, and those that hold a future replica (the
+ * destination of a move).
+ */
 async function places(client: RawClient): Promise<{ logs: string[]; futures: string[] }> {
   const { results } = await client.request(api.describeLogDirs, 4, { topics: null });
   const inside = (isFuture: boolean): string[] =>
@@ -88,7 +91,7 @@ it('a replica can be moved to another log directory while it is being written to
   expect(await values(reader)).toEqual(sent);
 });
 
-it('a topic can be deleted during the final flush of a replica in its new log directory', async () => {
+it('a topic can be deleted while a replica that is moving between log directories is doing its final flush', async () => {
   const settings = { listeners: 'PLAINTEXT://127.0.0.1:0', 'log.dirs': '/first,/second' };
   const { config } = loadBrokerConfig({ set: Object.entries(settings).map(([key, value]) => `${key}=${value}`) });
   const fs = new HeldFileSystem();

@@ -47,7 +47,7 @@ describe('log directories', () => {
     expect(all.results[0]?.topics.map(({ name }) => name).sort()).toEqual(['orders', 'others']);
   });
 
-  it('fail independently, and are then described with an error', async () => {
+  it('fail independently of each other, and DescribeLogDirs returns an error for the failed one', async () => {
     const second = await mkdtemp(join(tmpdir(), 'samsa-second-'));
     onTestFinished(() => rm(second, { recursive: true, force: true }));
     const first = await mkdtemp(join(tmpdir(), 'samsa-first-'));

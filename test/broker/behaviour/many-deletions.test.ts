@@ -75,7 +75,7 @@ describe('deleting many topics', () => {
     const topics = TOPICS.map((name) => ({ name }));
     const { responses } = await client.request(api.deleteTopics, 6, { topics });
     expect(responses.map(({ errorCode }) => errorCode)).toEqual(TOPICS.map(() => ErrorCode.NONE));
-    // No log has been renamed yet.
+    // Creating a topic must succeed even though the deleted logs are still waiting to be renamed.
     await create(client, ['another']);
     const again = create(client, [TOPICS[99]!]);
     fs.release();
@@ -107,7 +107,7 @@ describe('deleting many topics', () => {
     await logs.close();
   });
 
-  it('delays the creation of logs with the same names until the deletion completes', async () => {
+  it('makes new topics with the same names wait until the old logs have been deleted', async () => {
     const fs = new WatchedFileSystem();
     const logs = await openLogs(fs);
     const partitions = TOPICS.map((topic) => ({ topic, partition: 0 }));

@@ -16,11 +16,11 @@ function openLogs(directory: string): number {
     try {
       return readlinkSync(`/proc/self/fd/${descriptor}`);
     } catch {
-      // This was the descriptor used to list the directory, which is already closed.
+      // The file descriptor that was used to list the directory has already been closed, so skip it.
       return '';
     }
   });
-  // Excludes the metadata log.
+  // Count only the logs of the test topic, not the metadata log.
   return targets.filter((path) => path.startsWith(`${directory}/many-`) && path.endsWith('.log')).length;
 }
 

@@ -1,4 +1,4 @@
-/** How nodes with empty directories form a cluster and become quorum voters. */
+/** Tests how nodes with empty data directories form a cluster and become quorum voters. */
 import { describe, expect, it } from 'vitest';
 import { ConfigSource } from '../../../protocol/constants.ts';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';
@@ -42,7 +42,7 @@ describe('new nodes', () => {
       expect(new Set(voters.map(({ replicaDirectoryId }) => replicaDirectoryId)).size).toBe(3);
     });
 
-    it('log which node they are waiting for after five seconds', { tags: 'long' }, async () => {
+    it('log, after five seconds, which node they are still waiting for', { tags: 'long' }, async () => {
       const nodes = new NewNodes(8);
       for (const id of [1, 3]) nodes.boot(id, [bootstrap]);
       const isSaid = () => nodes.lines.filter((line) => line.includes('waiting for the controller at node2:9093'));
@@ -97,7 +97,7 @@ it('the default replication factor is the broker count, up to three, unless it i
     const response = await nodes.client.then((client) => client.send(api.createTopics, { topics }));
     return response.topics[0]!.replicationFactor;
   };
-  /** The replication factor that Kafka's tools display. */
+  /** Returns the default replication factor as Kafka's tools would display it. */
   const shown = async () => {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys: ['default.replication.factor'] }];
     const client = await nodes.client;
@@ -167,7 +167,7 @@ it('a broker configured for ZooKeeper does not bootstrap a cluster on its own', 
   expect(nodes.machines[0]!.disk.startup.readFile('/data/meta.properties')).toBeNull();
 });
 
-it('a formatted node that cannot reach a quorum logs what to do', async () => {
+it('a formatted node that cannot reach a quorum logs advice on how to fix the problem', async () => {
   const nodes = new NewNodes(11);
   const broker = ['process.roles=broker', 'listeners=PLAINTEXT://node4:9092'];
   nodes.boot(4, [...broker, 'controller.quorum.bootstrap.servers=node1:9093'], '5L6g3nShT-eMCtK--X86sw');
@@ -209,7 +209,7 @@ describe('a quorum', () => {
   });
 });
 
-it('a node uses the address to tell itself apart from other controllers on the same machine', async () => {
+it('a node identifies itself by its address when other controllers run on the same machine', async () => {
   const names = '127.0.0.1:9093,127.0.0.2:9093';
   const { config } = loadBrokerConfig({
     set: [`controller.quorum.bootstrap.servers=${names}`, 'listeners=PLAINTEXT://:9092,CONTROLLER://:9093'],

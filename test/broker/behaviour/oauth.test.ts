@@ -74,7 +74,7 @@ const load = (settings: Record<string, string>) =>
   loadBrokerConfig({ set: Object.entries(settings).map((pair) => pair.join('=')) });
 
 describe('an OAUTHBEARER listener', () => {
-  it("authenticates a token's user until the token expires, and serves a request pipelined after the token", async () => {
+  it('keeps a client authenticated until its token expires, and serves a request that is pipelined right after the token', async () => {
     const { settings, key } = await withProvider();
     const authorizer = {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
@@ -203,7 +203,7 @@ it('the error message for an unreachable URL omits any secrets that the URL cont
   expect(failure).not.toContain('secret');
 });
 
-it('a GET follows only redirects with the same URL scheme, and a POST follows no redirects', async () => {
+it('GET requests follow a redirect only if it keeps the URL scheme, and POST requests never follow redirects', async () => {
   const { url } = (await withProvider()).provider;
   const timeoutMs = 60_000;
   expect(await readUrl(`${url}/redirect?/keys`, { timeoutMs })).toContain('"kid":"first"');

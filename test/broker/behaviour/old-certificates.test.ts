@@ -1,4 +1,4 @@
-/** Certificates that Java 17, and therefore Apache Kafka, accepts but OpenSSL rejects by default. */
+/** Tests certificates that Java 17, and therefore Apache Kafka, accepts but that OpenSSL rejects by default. */
 import { once } from 'node:events';
 import { request } from 'node:https';
 import { DEFAULT_CIPHERS, getCiphers } from 'node:tls';
@@ -77,11 +77,11 @@ test('an HTTPS listener also presents legacy certificates', async () => {
   expect(response.resume().statusCode).toBe(200);
 });
 
-describe('as in Java, a weak certificate', () => {
+describe('a weak certificate', () => {
   test.each([
     ['is signed with MD5', { digest: 'md5' }],
     ['an RSA key of only 768 bits', { rsaBits: 768 }],
-  ] as const)('is rejected with the reason "%s"', async (fault, strength) => {
+  ] as const)('is rejected, as it is in Java, with the reason "%s"', async (fault, strength) => {
     const weak = ca.issue({ CN: 'weak' }, ['localhost'], strength);
     const { port, lines } = await start(broker);
     await expect(clusterIdAt(port, { ...weak, ca: ca.cert, verifiesHostName: true })).rejects.toThrow();

@@ -45,7 +45,7 @@ test.each(ARCHIVES)('every coordinator works on the data directory %s, before an
     const leaderless = topics.filter(({ partitions }) => partitions.some(({ leaderId }) => leaderId < 0));
     expect(leaderless.map((topic) => topic.name)).toEqual([]);
 
-    // The older build that wrote this directory used the same transactional ID.
+    // Reuse the transactional ID that was used when an older build wrote this directory.
     const [sent] = await new Transactions('old').run(cluster, async (transaction) => {
       await transaction.commitOffsets('transactional', [{ ...place, offset }]);
       return transaction.send('t', [{ partition: 0, value: 'new' }]);

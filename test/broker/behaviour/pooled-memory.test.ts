@@ -89,7 +89,7 @@ it('records read from a file reach a slow consumer unchanged while other consume
   }
 });
 
-it('records sent directly from a file match those read into memory, and a disconnect frees their memory', async () => {
+it('records sent directly from a file match those read into memory, and the memory for a response is freed if the client disconnects', async () => {
   const { samsa, client, produceAll } = await startWithTopic({ 'samsa.fetch.max.in.flight.bytes': '3000000' });
   await produceAll(4 * SIZES.length);
   // Fetch versions before 10 read records into memory to check for zstd, whereas later versions can send them directly

@@ -44,15 +44,15 @@ async function produce(client: RawClient, records: Buffer, version = 9, acks = -
   return responses[0]!.partitionResponses[0]!;
 }
 
-describe('produce', () => {
-  it('succeeds as soon as CreateTopics returns', async () => {
+describe('a Produce request', () => {
+  it('succeeds immediately after CreateTopics has returned', async () => {
     const { client } = await withTopic();
     expect(await produce(client, batch(['a', 'b']))).toMatchObject({ errorCode: 0, baseOffset: 0, logStartOffset: 0 });
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
   it.each([0, 1, 2])(
-    'version %i is advertised for compatibility with librdkafka, but fails with UNSUPPORTED_VERSION',
+    'fails with UNSUPPORTED_VERSION in version %i, which is advertised only for compatibility with librdkafka',
     async (version) => {
       const { client } = await withTopic();
       const table = [
@@ -68,7 +68,7 @@ describe('produce', () => {
     },
   );
 
-  it('works by topic ID, and returns UNKNOWN_TOPIC_ID for the old ID of a recreated topic', async () => {
+  it('can identify a topic by ID, and fails with UNKNOWN_TOPIC_ID if it uses the old ID of a recreated topic', async () => {
     const { client, topicId } = await withTopic();
     const byId = async (id: string) => {
       const { responses } = await client.request(api.produce, 13, {
@@ -85,27 +85,27 @@ describe('produce', () => {
     expect(await byId(topicId)).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
   });
 
-  it('rejects records without keys on a compacted topic, and lists them in the response', async () => {
+  it('fails for records without keys on a compacted topic, and the response lists those records', async () => {
     const { client } = await withTopic({ 'cleanup.policy': 'compact' });
     const response = await produce(client, batch(['a', 'b']));
     expect(response.errorCode).toBe(ErrorCode.INVALID_RECORD);
     expect(response.recordErrors.map(({ batchIndex }) => batchIndex)).toEqual([0, 1]);
   });
 
-  it('enforces max.message.bytes', async () => {
+  it('fails if a batch exceeds max.message.bytes', async () => {
     const { client } = await withTopic({ 'max.message.bytes': '200' });
     expect((await produce(client, batch(['x'.repeat(300)]))).errorCode).toBe(ErrorCode.MESSAGE_TOO_LARGE);
     expect((await produce(client, batch(['x']))).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('rejects zstd batches before Produce version 7', async () => {
+  it('cannot contain zstd-compressed batches before version 7', async () => {
     const { client } = await withTopic();
     const zstd = batch(['a'], { compression: 'zstd' });
     expect((await produce(client, zstd, 6)).errorCode).toBe(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);
     expect((await produce(client, zstd, 7)).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('rejects writes to internal topics', async () => {
+  it('cannot write to an internal topic', async () => {
     const { client } = await withTopic();
     await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
     const { responses } = await client.request(api.produce, 9, {
@@ -116,12 +116,12 @@ describe('produce', () => {
     expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
   });
 
-  it('rejects acks other than -1, 0 or 1', async () => {
+  it('fails if acks is not -1, 0 or 1', async () => {
     const { client } = await withTopic();
     expect((await produce(client, batch(['a']), 9, 2)).errorCode).toBe(ErrorCode.INVALID_REQUIRED_ACKS);
   });
 
-  it('sends no response with acks=0, and keeps the connection open', async () => {
+  it('with acks=0 gets no response, and the connection stays open', async () => {
     const { client } = await withTopic();
     const frame = encodeFrame(api.produce[0], 9, 1, {
       acks: 0,
@@ -135,7 +135,7 @@ describe('produce', () => {
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
-  it('closes the connection on an error with acks=0', async () => {
+  it('with acks=0 causes the broker to close the connection if it fails', async () => {
     const { samsa, client } = await withTopic({ 'max.message.bytes': '200' });
     const refused = produce(client, batch(['x'.repeat(300)]), 9, 0);
     await expect(refused).rejects.toThrow('connection closed');
@@ -158,7 +158,7 @@ describe('produce', () => {
       () => batch(['a', 'b'], { lastOffsetDelta: 5 }),
       ErrorCode.INVALID_RECORD,
     ],
-  ])('rejects %s', async (_what, make, errorCode) => {
+  ])('fails if it contains %s', async (_what, make, errorCode) => {
     const { client } = await withTopic();
     expect((await produce(client, make())).errorCode).toBe(errorCode);
     expect((await produce(client, batch(['good']))).baseOffset).toBe(0);

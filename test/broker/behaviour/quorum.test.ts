@@ -104,7 +104,7 @@ describe('the controller quorum', () => {
     expect(asked.errorCode).toBe(ErrorCode.INVALID_REQUEST);
   });
 
-  it('regains leadership immediately after an unknown node claims to be the leader in a later epoch', async () => {
+  it('re-elects its leader immediately after an unknown node claims to be the leader of a later epoch', async () => {
     const topics = [{ topicName: TOPIC, partitions: [{ partitionIndex: 0, leaderId: 9, leaderEpoch: epoch + 5 }] }];
     const leaderEndpoints = [{ name: 'CONTROLLER', host: '127.0.0.1', port: 1 }];
     const begin = [beginQuorumEpochRequest, beginQuorumEpochResponse] as const;
@@ -228,7 +228,7 @@ describe('the controller quorum', () => {
     expect(await removed(voter.replicaDirectoryId)).toMatchObject({ errorCode: ErrorCode.VOTER_NOT_FOUND });
   });
 
-  it('stores the endpoints that a voter sends', async () => {
+  it('stores the listener endpoints that a voter reports', async () => {
     const api = [updateRaftVoterRequest, updateRaftVoterResponse] as const;
     const listeners = [{ name: 'CONTROLLER', host: 'elsewhere', port: 12 }];
     const kRaftVersionFeature = { minSupportedVersion: 0, maxSupportedVersion: 1 };

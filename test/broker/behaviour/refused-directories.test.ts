@@ -1,4 +1,7 @@
-/** A broker that cannot write to its log directory reports who owns it and which command fixes the problem. */
+/**
+ * Checks that a broker that cannot write to its log directory reports the directory's owner and a command that fixes
+ * the problem.
+ */
 import { spawn } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +51,7 @@ it.runIf(isRoot)(
   },
 );
 
-it.runIf(isRoot)('the error for files left behind by root suggests chown', async () => {
+it.runIf(isRoot)('the error for files that root left in the log directory suggests a chown command', async () => {
   const directory = place();
   chmodSync(directory, 0o777);
   writeFileSync(join(directory, '.lock'), '');

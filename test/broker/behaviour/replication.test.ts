@@ -70,7 +70,10 @@ async function withFollower(settings: Record<string, string> = {}, configs: Reco
     });
     expect(errorCode).toBe(ErrorCode.NONE);
   };
-  /** Advances the clock by `SHORT_TIMEOUT_MS` once the request is waiting for the follower. */
+  /**
+   * Waits until the request is blocked on the follower, then advances the clock by `SHORT_TIMEOUT_MS` so that the
+   * request times out.
+   */
   const timingOut = async <T>(request: Promise<T>): Promise<T> => {
     const isParked = async () => (await samsa.broker.metrics()).some(hasParked);
     await expect.poll(isParked, { interval: 5 }).toBe(true);
@@ -204,7 +207,7 @@ describe('a partition with a follower', () => {
     expect(await deleted).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 1 });
   });
 
-  it('returns OFFSET_NOT_AVAILABLE until a new leader has committed its records (MonotonicOffsetsAfterLeaderChange)', async () => {
+  it("returns OFFSET_NOT_AVAILABLE after a leader change until the new leader's records are committed (MonotonicOffsetsAfterLeaderChange)", async () => {
     const { samsa, produce, follow, elect } = await withFollower();
     const client = await samsa.connect();
     const offsetOf = async (timestamp: number, replicaId = -1, version = 11) => {
@@ -242,7 +245,7 @@ describe('a partition with a follower', () => {
     });
     await follow(0);
     await reassign(SECOND);
-    // The leader hint comes from broker 2's registration.
+    // The leader details in the response come from broker 2's registration.
     const leader = { currentLeader: { leaderId: SECOND, leaderEpoch: 1 }, errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     const endpoints = [{ nodeId: SECOND, host: 'two', port: 9092 }];
     const fetched = await waiting;

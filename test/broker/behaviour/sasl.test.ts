@@ -113,7 +113,7 @@ test.each([
   await expect(login(carol)).rejects.toThrow('invalid credentials');
 });
 
-test('a wrong password gets a delayed response, is logged without the password, and closes the connection', async () => {
+test('an attempt with a wrong password gets a delayed response, is logged without the password, and ends with the connection being closed', async () => {
   const lines: string[] = [];
   const { raw, metric } = await startSasl({}, lines);
   const client = await raw();
@@ -162,7 +162,7 @@ test('one ApiVersions request is allowed before authentication; any other reques
 });
 const software = { clientSoftwareName: 'test', clientSoftwareVersion: '1' };
 
-test('the expected cluster and node ID are checked only after authentication', async () => {
+test('the cluster ID and node ID that a client sends in ApiVersions are checked only after authentication', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   const ofAnotherCluster = { ...software, clusterId: 'b3RoZXJvdGhlcm90aGVybw', nodeId: 1 };
@@ -293,7 +293,7 @@ test('a session expires after connections.max.reauth.ms unless the same user re-
   await again.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
   const authenticated = await again.request(api.saslAuthenticate, 2, plain('alice', "alice's"));
   expect(authenticated).toMatchObject({ errorCode: ErrorCode.NONE, sessionLifetimeMs: 1100 });
-  // This re-authentication comes less than a second after the previous one.
+  // This attempt is rejected because it comes less than a second after the previous re-authentication.
   expect((await again.request(api.saslHandshake, 1, { mechanism: 'PLAIN' })).errorCode).toBe(34);
 
   await asOther.request(api.saslHandshake, 1, { mechanism: 'PLAIN' });
@@ -319,7 +319,7 @@ test('a session expires after connections.max.reauth.ms unless the same user re-
   expect(await metric('_expired_connections_killed_count')).toBe(1);
 });
 
-test('a delegation token authenticates its owner until it expires, and cannot create other tokens', async () => {
+test('a client can authenticate with a delegation token until it expires, but cannot use it to create more tokens', async () => {
   const { login } = await startSasl({ 'delegation.token.secret.key': 'secret' });
   const alice = await login(ALICE);
   const { hmac, tokenId, errorCode, expiryTimestampMs } = await alice.send(api.createDelegationToken, {
@@ -384,7 +384,7 @@ test('a graceful shutdown sends pending authentication failure responses, and do
   await expect.poll(() => metric('_failed_authentication_total'), { interval: 1 }).toBe(1);
   await Promise.all([stop(), refused.closed, idle.closed]);
   expect(await response).toMatchObject({ errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED });
-  // This line would mean that connections were still open when the shutdown timeout expired.
+  // The broker would log this line if connections were still open when the shutdown timeout expired.
   expect(lines).not.toContain('closed connections that still had in-flight requests at shutdown');
 });
 

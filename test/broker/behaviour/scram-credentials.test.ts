@@ -100,7 +100,7 @@ describe('a SCRAM credential', () => {
     test.remove();
   });
 
-  it('accepts the client proof and returns the server signature from RFC 7677', async () => {
+  it('verifies the example client proof from RFC 7677 and returns the matching server signature', async () => {
     const salt = Buffer.from('W22ZaJ0SNY7soEsUEjb6gQ==', 'base64');
     const saltedPassword = pbkdf2Sync('pencil', salt, 4096, 32, 'sha256');
     await requestsTo(test.node.controller).alterScramCredentials({

@@ -78,7 +78,9 @@ test("the automatic balancer authenticates with its broker's certificate", { tag
   await expect.poll(leaders).toEqual([1, 2]);
 });
 
-test('a node with an untrusted certificate waits, and both sides log the reason', { tags: 'long' }, async () => {
+test('a node with an untrusted certificate waits to join the cluster, and both it and its peer log the reason', {
+  tags: 'long',
+}, async () => {
   const [here, there]: [string[], string[]] = [[], []];
   const { bootstrap } = await firstNode(there);
   const untrusted = authority('another authority').issue({ CN: 'two' });

@@ -104,7 +104,7 @@ it('a client can access only the groups and topics it is authorized for, and can
   ]);
 });
 
-it('lag is reported in responses and metrics until share groups are disabled via share.version', async () => {
+it('share group lag is reported in responses and metrics until share groups are disabled with the share.version feature', async () => {
   const { samsa, client } = await prepared(SMALL);
   const records = buildBatch([1, 2, 3, 4].map((timestamp) => ({ timestamp, key: null, value: null })));
   await client.request(api.produce, 9, {

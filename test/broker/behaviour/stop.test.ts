@@ -50,13 +50,13 @@ function commit(client: RawClient, committedOffset: number) {
   });
 }
 
-/** Helpers for starting a broker repeatedly on the same disk. */
+/** Returns helpers for starting a broker repeatedly on the same in-memory disk. */
 function startsOn(takeTime: () => Promise<void>) {
   const fs = new MemoryFileSystem({ takeTime });
   const { config } = loadBrokerConfig({ set: ['listeners=PLAINTEXT://127.0.0.1:0', 'log.dirs=/data'] });
   return {
     start: (signal?: AbortSignal) => Broker.start({ config, logger: silentLogger, fs, signal }),
-    /** The broker epoch of the last clean shutdown; null after an unclean one. */
+    /** Returns the broker epoch stored in the clean shutdown marker, or null if the last shutdown was unclean. */
     epochOfCleanStop: (): unknown => {
       const marker = fs.startup.readFile('/data/.kafka_cleanshutdown');
       return marker === null ? null : JSON.parse(marker.toString()).brokerEpoch;
@@ -65,7 +65,7 @@ function startsOn(takeTime: () => Promise<void>) {
 }
 
 describe('shutdown', () => {
-  it('during startup leaves the log directory marked as cleanly shut down', async () => {
+  it('marks the log directory as cleanly shut down even if the broker is still starting', async () => {
     let untilAbort = Number.POSITIVE_INFINITY;
     let stopping = new AbortController();
     const { start, epochOfCleanStop } = startsOn(async () => {

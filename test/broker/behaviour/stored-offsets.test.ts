@@ -8,7 +8,7 @@ import { startTestBroker } from '../../support/test-broker.ts';
 
 const OFFSET_COMMIT = 1;
 
-/** The record version and topic ID of each offset in __consumer_offsets. */
+/** Returns the record format version and topic ID of each committed offset in `__consumer_offsets`. */
 async function storedOffsets(client: RawClient): Promise<[version: number, topicId: string][]> {
   const partitions = [{ partition: 0, fetchOffset: 0, currentLeaderEpoch: -1, partitionMaxBytes: 1 << 20 }];
   const topics = [{ topic: '__consumer_offsets', partitions }];

@@ -1,4 +1,4 @@
-/** Streams groups (KIP-1071) over the wire. Expected errors and messages are those of Apache Kafka. */
+/** Tests streams groups (KIP-1071) with raw requests. The expected errors and messages match Apache Kafka's. */
 import { expect, it } from 'vitest';
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';

@@ -65,7 +65,7 @@ async function refused(work: () => Promise<unknown>): Promise<unknown> {
 }
 
 describe('a telemetry client', () => {
-  it('gets the metrics of all matching subscriptions, and the shortest of their intervals', async () => {
+  it('is asked for the metrics of all matching subscriptions, at the shortest of their push intervals', async () => {
     const { metrics } = fixture({
       all: { metrics: 'org.apache.kafka.', 'interval.ms': '60000' },
       shops: { metrics: 'shop.,org.apache.kafka.', 'interval.ms': '1000', match: 'client_id=shop-.*' },
@@ -78,7 +78,7 @@ describe('a telemetry client', () => {
     expect(unmatched).toMatchObject({ metrics: ['org.apache.kafka.'], pushIntervalMs: 60_000 });
   });
 
-  it('gets only "*" if a subscription covers all metrics, and a five-minute interval if there is no subscription', async () => {
+  it('is asked for just "*" if a subscription covers all metrics, and gets a five-minute push interval if there is no subscription', async () => {
     const { metrics } = fixture({ all: { metrics: '*,a.' } });
     expect(await metrics.subscribe(ZERO, client)).toMatchObject({ metrics: ['*'], pushIntervalMs: 300_000 });
     const none = await fixture({}).metrics.subscribe(ZERO, client);
@@ -193,8 +193,8 @@ it('one telemetry client cannot use up all instance slots or evict the instances
   await expect(metrics.subscribe(clientInstanceId, client)).rejects.toMatchObject(throttled);
 });
 
-describe('telemetry over the wire', () => {
-  it("matches the cluster's subscriptions against the client's properties", async () => {
+describe('a GetTelemetrySubscriptions request', () => {
+  it("returns the subscriptions that match the client's properties", async () => {
     const raw = await (await startTestBroker()).connect();
     await raw.request(api.incrementalAlterConfigs, 1, {
       resources: [

@@ -70,12 +70,12 @@ describe('a producer over its quota', () => {
   });
 });
 
-describe('a consumer over its quota', () => {
+describe('the fetch quota', () => {
   const partitions = (fetchOffset: number) => [
     { topic: 'orders', partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }] },
   ];
 
-  it('gets an empty response, and keeps its fetch session', async () => {
+  it('gives a consumer that exceeds it an empty response, without closing its fetch session', async () => {
     const { samsa, admin, client } = await withQuota('consumer_byte_rate', 1);
     for (let i = 0; i < 2; i++) await produce(admin, 3000, 'other');
     const first = await client.request(api.fetch, 12, { maxWaitMs: 0, sessionEpoch: 0, topics: partitions(0) });
@@ -91,7 +91,7 @@ describe('a consumer over its quota', () => {
     expect(third.responses[0]!.partitions[0]!.records!.length).toBeGreaterThan(3000);
   });
 
-  it('is throttled, whereas a follower replica is not', async () => {
+  it('throttles consumers but not follower replicas', async () => {
     const { client, admin } = await withQuota('request_percentage', 1e-12);
     await produce(admin, 3000, 'other');
     const body = { maxWaitMs: 0, sessionEpoch: -1, topics: partitions(0) };
@@ -144,14 +144,14 @@ describe('a client over its partition mutation quota', () => {
     expect(topics).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
   });
 
-  it('is delayed rather than rejected if its request version does not support the quota error', async () => {
+  it('is delayed rather than rejected if its request version does not support THROTTLING_QUOTA_EXCEEDED', async () => {
     const { client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20, 5)).toMatchObject({ throttleTimeMs: 189_000, topics: [{ errorCode: 0 }] });
   });
 });
 
 describe('the HTTP API', () => {
-  it('enforces the user quota, and reports when to retry', async () => {
+  it('enforces user quotas, and tells a throttled client when to retry', async () => {
     const samsa = await startHttp(LONG_WINDOWS);
     await setQuota(await samsa.connect(), 'user', 'ANONYMOUS', 'producer_byte_rate', 1);
     const send = () =>

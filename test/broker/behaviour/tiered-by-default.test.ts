@@ -58,7 +58,7 @@ describe('a topic that is tiered by default', () => {
     expect(await topic.described()).toMatchObject(INHERITED);
   });
 
-  it("accepts a total retention that is shorter than the broker's default local retention, but not shorter than the topic's own local retention", async () => {
+  it("accepts a total retention below the broker's default local retention, but rejects one below the topic's own local retention", async () => {
     const topic = await topicWith({}, { 'log.local.retention.ms': '5000', 'log.remote.copy.lag.ms': '2000' });
     expect(await topic.replace({ 'retention.ms': '1000' })).toMatchObject({ errorCode: 0 });
     expect(await topic.replace({ 'retention.ms': '1000', 'local.retention.ms': '5000' })).toMatchObject({
@@ -66,7 +66,7 @@ describe('a topic that is tiered by default', () => {
     });
   });
 
-  it('stays tiered unless tiering is disabled explicitly, and explains why compaction cannot be enabled', async () => {
+  it('stays tiered unless tiering is explicitly disabled, and an attempt to enable compaction fails with an explanation', async () => {
     const topic = await topicWith({});
     const compacted = { 'cleanup.policy': 'compact' };
     expect((await topic.replace(compacted))?.errorMessage).toMatch(

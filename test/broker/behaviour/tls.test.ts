@@ -62,7 +62,7 @@ async function startTls(settings: Record<string, string> = {}, lines: string[] =
   return { ...started, port, open, location };
 }
 
-/** A null location reverts to the statically configured keystore. */
+/** Sets the keystore location as a dynamic config. Passing null reverts to the statically configured keystore. */
 async function alterKeystore(admin: RawClient, location: string | null) {
   const configOperation = location === null ? 1 : 0;
   // Kafka's tools delete a config by setting it to an empty value.
@@ -155,7 +155,7 @@ test('a client without a certificate is rejected if client authentication is req
   expect(lines).toContain('TLS handshake failed: the client presented no certificate, and ssl.client.auth is required');
 });
 
-test('plaintext sent to a TLS listener closes the connection, and is counted', async () => {
+test('sending plaintext to a TLS listener closes the connection, and the failure is counted', async () => {
   const lines: string[] = [];
   const { broker: running, port } = await startTls({}, lines);
   const socket = connectTcp({ host: '127.0.0.1', port });
@@ -173,7 +173,7 @@ test('plaintext sent to a TLS listener closes the connection, and is counted', a
   expect([...(failed?.samples ?? [])].find(({ labels }) => labels?.listener === 'SSL')?.value).toBe(1);
 });
 
-test('shutdown does not wait for a stalled handshake', async () => {
+test('shutdown does not wait for a stalled TLS handshake', async () => {
   const { stop, port } = await startTls();
   const socket = connectTcp({ host: '127.0.0.1', port });
   socket.on('error', () => {});

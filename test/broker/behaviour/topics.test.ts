@@ -47,7 +47,7 @@ describe('a Metadata request', () => {
     expect((await client.request(api.metadata, 12, { topics: null })).topics).toEqual([]);
   });
 
-  it('returns metadata that is no older than the previous response on its connection', async () => {
+  it('never returns older metadata than the previous response on the same connection', async () => {
     const samsa = await startTestBroker();
     const [client, other] = await Promise.all([samsa.connect(), samsa.connect()]);
     const create = (name: string) =>
@@ -86,7 +86,7 @@ describe('topics', () => {
     expect(topics.map(({ name }) => name)).toEqual(['orders']);
   });
 
-  it('that do not exist get individual errors from DeleteTopics, which still deletes the other topics', async () => {
+  it('can be deleted by a request that also names unknown topics, each of which gets its own error', async () => {
     const client = await (await startTestBroker()).connect();
     const names = ['a', 'b', 'c'];
     const made = await client.request(api.createTopics, 7, {
@@ -107,7 +107,7 @@ describe('topics', () => {
     expect(topics.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
-  it('are protected from DeleteRecords if they are internal', async () => {
+  it('reject DeleteRecords if they are internal topics', async () => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.deleteRecords, 2, {
       topics: [{ name: '__consumer_offsets', partitions: [{ partitionIndex: 0, offset: -1 }] }],
@@ -171,7 +171,7 @@ describe('topics', () => {
 });
 
 describe('coordinators', () => {
-  it('are available on first use on a new broker', async () => {
+  it('are available the first time they are used on a new broker', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const found = await client.request(api.findCoordinator, 4, { keyType: 0, coordinatorKeys: ['g'] });
@@ -273,7 +273,7 @@ describe('ApiVersions', () => {
     ['a request for an unsupported API', '0007000000000001ffff'],
     ['a request version that is too new', '0000000e00000001ffff00'],
     ['a removed request version', '0001000300000001ffff'],
-  ])('%s closes only its own connection', async (_what, hex) => {
+  ])('%s closes the connection that sent it, and no others', async (_what, hex) => {
     const samsa = await startTestBroker();
     const other = await samsa.connect();
     await expect((await samsa.connect()).sendFrame(Buffer.from(hex, 'hex'))).rejects.toThrow('connection closed');

@@ -76,7 +76,7 @@ describe('transactional requests', () => {
     expect(transactionStates).toMatchObject([{ transactionalId: ID, producerId: first.producerId }]);
   });
 
-  it('report fencing to older clients with an error code that they support', async () => {
+  it('from an older client that has been fenced fail with an error code that the client supports', async () => {
     const client = await ready();
     const zombie = await init(client, 2);
     await init(client, 2);
@@ -108,7 +108,7 @@ describe('transactional requests', () => {
     expect(await describeId(client)).toMatchObject({ transactionState: 'Empty', topics: [] });
   });
 
-  it('from brokers can verify several transactions at once', async () => {
+  it('from other brokers can ask to verify several transactions at once', async () => {
     const client = await ready();
     const producer = await init(client);
     await add(client, producer, 3, [{ name: 'orders', partitions: [1] }]);

@@ -30,7 +30,7 @@ interface Produced extends BatchOptions {
   readonly version?: number;
 }
 
-/** Produces a record in the transaction of producer 7. */
+/** Produces a transactional record with producer ID 7. */
 async function produce(client: RawClient, value: string, options: Produced = {}): Promise<string> {
   const { partition = 0, transactionalId = 'tx', version = ADDED_BEFORE, ...more } = options;
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0, isTransactional: true, ...more };
@@ -104,8 +104,8 @@ async function lateTransactions({ broker }: TestBroker): Promise<number | undefi
   return [...(family?.samples ?? [])][0]?.value;
 }
 
-describe('a partition in a transaction', () => {
-  it('hides the records from read_committed consumers until the commit', async () => {
+describe('a partition with an open transaction', () => {
+  it("hides the transaction's records from read_committed consumers until it commits", async () => {
     const { client } = await withTopic({ 'transaction.partition.verification.enable': 'false' });
     expect(await produce(client, 'a')).toBe('NONE');
     expect(await produce(client, 'b', { producerId: 8 })).toBe('NONE');
@@ -171,7 +171,7 @@ describe('a partition in a transaction', () => {
 });
 
 describe('a transactional batch', () => {
-  it('requires a transactional ID and a single producer', async () => {
+  it('is rejected unless the request has a transactional ID and comes from a single producer', async () => {
     const { client } = await withTopic();
     expect(await produce(client, 'a', { transactionalId: null })).toBe('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
     const of = (producerId: number) =>
@@ -196,7 +196,7 @@ describe('a transactional batch', () => {
     ]);
   });
 
-  it('from a newer client adds its partition to the transaction', async () => {
+  it('from a newer client implicitly adds its partition to the transaction', async () => {
     const { client } = await withTopic();
     let producer = await initProducer(client);
     for (const value of ['a', 'b', 'c']) {

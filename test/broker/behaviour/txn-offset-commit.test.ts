@@ -70,7 +70,7 @@ async function end(producer: Producer, version: number, committed = true): Promi
   }
 }
 
-/** The group's committed offset, or the error returned to clients that require a stable offset. */
+/** Returns the group's committed offset, or the error that a client gets when it requires a stable offset. */
 async function committed(from = client): Promise<number | string> {
   const topics = [{ name: 'orders', partitionIndexes: [0] }];
   const response = await from.request(api.offsetFetch, 7, { groupId: 'billing', topics, requireStable: true });
@@ -95,7 +95,7 @@ describe('TxnOffsetCommit', () => {
     expect(await committed()).toBe(-1);
   });
 
-  it('fences a producer that was replaced', async () => {
+  it('is rejected if a newer producer has fenced the sender', async () => {
     const zombie = await newProducer();
     const producer = await newProducer();
     expect(await commit(zombie, 5)).toBe('INVALID_PRODUCER_EPOCH');
@@ -125,7 +125,7 @@ describe('TxnOffsetCommit', () => {
     expect(await commitAt(topicId, 0)).toBe('NONE');
   });
 
-  it('stays pending across a broker restart until the transaction ends', async () => {
+  it('leaves its offsets pending across a broker restart until the transaction ends', async () => {
     const samsa = await startTestBroker(settings);
     client = await samsa.connect();
     await prepare();

@@ -22,7 +22,10 @@ function ofShareState(topicId: string): Body[] {
   return [{ groupId: 'share', topics: [{ topicId, partitions: [{ partition: 0 }, { partition: 9 }] }] }];
 }
 
-/** One request that succeeds and one that fails for each API. Fields that a version lacks are stripped. */
+/**
+ * For each API key, builds the body of one request that succeeds and one that fails. Fields that the tested version
+ * does not have are removed before sending.
+ */
 const bodies: Record<number, (topicId: string) => Body[]> = {
   0: (topicId) =>
     ['orders', 'missing'].map((name) => ({
@@ -335,7 +338,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   94: () => [{ controllerId: 77 }, { controllerId: 1 }],
 };
 
-/** The fields of `body` that exist in `version`. */
+/** Returns a copy of `body` with only the fields that exist in `version`. */
 function atVersion(fields: Message['fields'], version: number, body: Body): Body {
   const kept: Body = {};
   for (const [name, value] of Object.entries(body)) {

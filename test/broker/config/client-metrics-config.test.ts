@@ -8,7 +8,7 @@ async function selects(pattern: string, clientId: string): Promise<boolean> {
   return (await matchJava(match.get('client_id')!, [clientId])).length === 1;
 }
 
-test('patterns use java.util.regex syntax', async () => {
+test('client metrics match patterns use java.util.regex syntax', async () => {
   expect(await selects('shop-\\d+', 'shop-12')).toBe(true);
   expect(await selects('shop', 'shop-12')).toBe(false);
   expect(await selects('(?i)SHOP.*', 'shop-12')).toBe(true);
@@ -23,7 +23,7 @@ test.each([
   ...['client_id', 'client_id=', '=a', 'color=red', 'client_id=a=b', 'client_id=(', 'client_id=*a'],
   // Java matches these patterns by backtracking, so a crafted client ID could make them run forever.
   ...['client_id=(?!a)(b+)+', 'client_id=(a)\\1'],
-])("rejects %s with Kafka's invalid pattern error", async (pattern) => {
+])('the match pattern %s is rejected with the same error as in Kafka', async (pattern) => {
   await expect(validateMatchPatterns(pattern, matchJava)).rejects.toThrow(
     expect.objectContaining({ error: 'INVALID_CONFIG', message: `Illegal client matching pattern: ${pattern}` }),
   );

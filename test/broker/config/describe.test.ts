@@ -151,7 +151,7 @@ test('configs that are read-only in Apache Kafka cannot be updated dynamically',
 });
 
 // Matches the `kafka-configs` output for Apache Kafka 4.3.1 (compat-tests/tools/expected).
-test('a listener-prefixed key is described with the type of its base key', () => {
+test('a config key with a listener prefix is described with the same type as the unprefixed key', () => {
   const keystore = 'listener.name.ssl.ssl.keystore';
   const { config: ownConfig } = loadBrokerConfig({ set: [`${keystore}.location=/first`, `${keystore}.password=p`] });
   const dynamic = { broker: new Map([[`${keystore}.location`, '/second']]), clusterDefault: new Map() };
@@ -174,7 +174,7 @@ test('a listener-prefixed key is described with the type of its base key', () =>
 });
 
 // Matches Apache Kafka 4.3.1's response (compat-tests/tools/expected).
-test('a key prefixed with a listener and a mechanism has the type of its base key', () => {
+test('a config key with a listener and SASL mechanism prefix is described with the same type as the unprefixed key', () => {
   const mechanism = 'listener.name.sasl.plain';
   const broker = new Map([
     [`${mechanism}.connections.max.reauth.ms`, '5000'],
@@ -204,7 +204,7 @@ test('a key prefixed with a listener and a mechanism has the type of its base ke
 
 // Matches Apache Kafka 4.3.1's response (compat-tests/admin).
 describe('validation reports the same first error as Apache Kafka', () => {
-  test('for topic configs: individual values first, then combinations, then tiered storage', () => {
+  test('topic configs are checked in this order: individual values, combinations of values, tiered storage rules', () => {
     const wrong = new Map([
       ['remote.storage.enable', 'true'],
       ['max.message.bytes', '-1'],
@@ -217,7 +217,7 @@ describe('validation reports the same first error as Apache Kafka', () => {
     );
   });
 
-  test('for broker configs: read-only keys first, then values, then keys that cannot be cluster-wide', () => {
+  test('broker configs are checked in this order: read-only keys, invalid values, keys that cannot be set cluster-wide', () => {
     const wrong: [string, string][] = [
       ['log.cleaner.backoff.ms', '-1'],
       ['listener.name.ssl.ssl.keystore.type', 'PEM'],
@@ -231,7 +231,7 @@ describe('validation reports the same first error as Apache Kafka', () => {
 
 // Matches the `kafka-configs` and `kafka-reassign-partitions` output for Apache Kafka 4.3.1
 // (compat-tests/tools/expected).
-describe('dynamic-only replication throttles', () => {
+describe('replication throttle configs, which can only be set dynamically,', () => {
   const rate = 'leader.replication.throttled.rate';
 
   test('are described as numbers, with no default', () => {
@@ -276,7 +276,7 @@ function asKafkaShows({
   };
 }
 
-/** Samsa-specific defaults are covered by a separate table. */
+/** Excludes the configs for which Samsa has its own default; a separate table covers those. */
 function hasKafkasDefault({ name }: { readonly name: string }): boolean {
   return !(name in samsaDefaults || `group.${name}` in samsaDefaults);
 }

@@ -51,7 +51,7 @@ test('every SAMSA_ variable in the docs sets a config key or belongs to a CLI co
   expect(keys.filter((key) => findBrokerKey(key) === undefined)).toEqual([]);
 });
 
-/** Reads all of src/ except the key lists themselves. */
+/** Reads all source files in src/, except those that only list the config keys. */
 function readSources(directory: string): string {
   return readdirSync(directory, { withFileTypes: true, recursive: true })
     .filter((entry) => entry.isFile() && entry.name.endsWith('.ts') && entry.name !== 'acted-on.ts')

@@ -178,7 +178,7 @@ describe('the JAAS file named in KAFKA_OPTS', () => {
       (listener) => listener.sasl && Object.fromEntries(listener.sasl.mechanisms[0]!.users),
     );
 
-  test("provides each listener's users, preferring the listener-specific section", () => {
+  test('defines the users of each listener, and a listener-specific section takes precedence', () => {
     const sections = `KafkaServer { ${MODULE} user_a="1\\\\\\"2"; a.Scram required; };\ninside.KafkaServer { ${MODULE} user_b=c; };`;
     expect(load(sections)).toEqual([{ a: '1\\"2' }, { b: 'c' }, undefined]);
   });

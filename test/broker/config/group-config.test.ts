@@ -54,7 +54,7 @@ describe('validateGroupConfigs', () => {
     expect(refusal(heartbeat, ...broker)).toBe(
       'consumer.session.timeout.ms must be greater than consumer.heartbeat.interval.ms',
     );
-    // The broker's own values are not validated.
+    // Only the group's configs are validated, not the values that it inherits from the broker.
     expect(refusal({ 'share.isolation.level': 'read_committed' }, ...broker)).toBeNull();
   });
 });

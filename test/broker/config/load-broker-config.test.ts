@@ -96,7 +96,7 @@ describe('loadBrokerConfig', () => {
     expect([config.numPartitions, config.minInsyncReplicas, config.fetchMaxBytes]).toEqual([4, 3, 2048]);
   });
 
-  test("binds the advertised ports on all interfaces if only advertised listeners are set, as Kafka's image does", () => {
+  test("listens on the advertised ports on all interfaces if only advertised.listeners is set, as Kafka's Docker image does", () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'PLAINTEXT://kafka.example:19092' };
     expect(loadBrokerConfig({ env }).config).toMatchObject({
       listeners: [{ name: 'PLAINTEXT', host: '0.0.0.0', port: 19092 }],
@@ -104,7 +104,7 @@ describe('loadBrokerConfig', () => {
     });
   });
 
-  test('names advertised.listeners in the error if the invalid listeners were derived from it', () => {
+  test('names advertised.listeners in the error if listeners that were derived from it are invalid', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'localhost:9092' };
     expect(() => loadBrokerConfig({ env })).toThrow(
       /^advertised\.listeners=localhost:9092: .*expected NAME:\/\/host:port/,
@@ -312,7 +312,7 @@ describe('startup', () => {
     expect(loadBrokerConfig({ files: [file(content)] }).config).toMatchObject({ nodeId: 4, logDirs: ['/data/kafka'] });
   });
 
-  test('trailing carriage returns from Windows env files are stripped', () => {
+  test('strips the trailing carriage returns that Windows env files leave in variable values', () => {
     const env = {
       KAFKA_METADATA_LOG_DIR: '/data/meta\r',
       KAFKA_BROKER_RACK: 'a\r',

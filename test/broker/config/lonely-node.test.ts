@@ -41,7 +41,7 @@ test.each([
     { KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: '3' },
     /^offsets\.topic\.replication\.factor=3 needs several brokers/,
   ],
-])('%s must not bootstrap a standalone cluster', (_, env, message) => {
+])('%s refuses to start as a standalone cluster', (_, env, message) => {
   const reason = reasonFor(env);
   expect(reason).toMatch(message);
   expect(reason).toContain('controller.quorum.voters=1@host1:9093');

@@ -58,7 +58,7 @@ describe('a UTF-8 path in a properties file', () => {
     writeFileSync(join(root, name, 'kafka', 'meta.properties'), 'version=1');
   };
 
-  test('resolves to the Latin-1 decoding if Apache Kafka created that directory, with a warning that shows how to escape the path', () => {
+  test('is read as Latin-1 if Apache Kafka has already created the directory under that name, and a warning shows how to escape the path', () => {
     const { logDir, warnings } = logDirOf((root) => {
       format(root, LATIN_1);
       mkdirSync(join(root, UTF_8, 'kafka'), { recursive: true });
@@ -69,7 +69,7 @@ describe('a UTF-8 path in a properties file', () => {
     ]);
   });
 
-  test('resolves to the path decoded as UTF-8 if that directory holds the data', () => {
+  test('is read as UTF-8 if the directory with that name holds the data', () => {
     const make = (root: string): void => {
       mkdirSync(join(root, LATIN_1, 'kafka'), { recursive: true });
       format(root, UTF_8);
@@ -77,7 +77,7 @@ describe('a UTF-8 path in a properties file', () => {
     expect(logDirOf(make).logDir).toBe(`${UTF_8}/kafka`);
   });
 
-  test('resolves to whichever decoding (UTF-8 or Latin-1) has an existing mount point', () => {
+  test('is read as UTF-8 or Latin-1, depending on which of the two paths has an existing mount point', () => {
     expect(logDirOf((root) => mkdirSync(join(root, UTF_8))).logDir).toBe(`${UTF_8}/kafka`);
   });
 

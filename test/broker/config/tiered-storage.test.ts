@@ -25,7 +25,7 @@ describe('a tiered topic', () => {
     expect(() => validateTopicConfigs(broker, mapOf({ ...TIERED, ...configs }))).toThrow(message);
   });
 
-  it('must not be internal and requires remote storage to be enabled', () => {
+  it('cannot be an internal topic, and requires remote storage to be enabled on the broker', () => {
     expect(() => validateTopicConfigs(broker, mapOf(TIERED), { topic: '__share_group_state' })).toThrow(
       'internal topic',
     );
@@ -70,9 +70,12 @@ it.each([
   [['storage.s3.bucket.name=logs', 'key.prefix=one/'], 'Set samsa.remote.storage=s3://logs/one instead'],
   [['storage.root=/mnt/tier'], 'Set samsa.remote.storage=file:///mnt/tier instead'],
   [['storage.aws.secret.access.key=very-secret'], 'samsa.remote.storage.s3.secret.access.key instead'],
-])('the warning about the Aiven tiered storage settings %j names the Samsa setting to use instead', (keys, advice) => {
-  const plugin = 'remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager';
-  const { warnings } = loadBrokerConfig({ set: [plugin, ...keys.map((key) => `rsm.config.${key}`)] });
-  expect(warnings).toEqual([expect.stringContaining(advice)]);
-  expect(warnings[0]).not.toContain('very-secret');
-});
+])(
+  'the warning about the Aiven tiered storage settings %j tells the user which Samsa setting replaces them',
+  (keys, advice) => {
+    const plugin = 'remote.log.storage.manager.class.name=io.aiven.kafka.tieredstorage.RemoteStorageManager';
+    const { warnings } = loadBrokerConfig({ set: [plugin, ...keys.map((key) => `rsm.config.${key}`)] });
+    expect(warnings).toEqual([expect.stringContaining(advice)]);
+    expect(warnings[0]).not.toContain('very-secret');
+  },
+);

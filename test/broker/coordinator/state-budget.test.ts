@@ -1,4 +1,7 @@
-/** `samsa.coordinator.max.state.bytes` limits the coordinator state retained per client (ADR 0078). */
+/**
+ * Tests `samsa.coordinator.max.state.bytes`, the budget that limits how much coordinator state a client can make the
+ * broker retain (ADR 0078).
+ */
 
 import { describe, expect, it } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -51,10 +54,13 @@ async function start(directory?: string) {
   return { samsa, lines, mallory, alice };
 }
 
-/** Adds state with the given ID, and returns the error code. */
+/**
+ * Makes the coordinator store one more item, such as a group, under the given ID. Returns the error code of the
+ * request.
+ */
 type Add = (client: RawClient, id: string) => Promise<number>;
 
-/** Adds state until the broker rejects it. */
+/** Keeps adding coordinator state until the broker rejects a request. */
 async function fill(client: RawClient, add: Add, prefix = 'fill'): Promise<{ count: number; errorCode: number }> {
   for (let count = 0; count < MOST_ITEMS; count++) {
     const errorCode = await add(client, `${prefix}-${count}`);
@@ -190,7 +196,7 @@ describe('a client that has used up its share of the state budget', () => {
     expect(bytes).toBeLessThan(100_000);
   });
 
-  it('regains its share when its groups are deleted', async () => {
+  it('can add state again after its groups are deleted', async () => {
     const { mallory } = await start();
     const { count } = await fill(mallory, commit);
     const groupsNames = Array.from({ length: count }, (_, i) => `fill-${i}`);
@@ -247,13 +253,13 @@ it('stored state that exceeds the budget is still loaded, and half of the budget
   expect(groups).toHaveLength(counts[0]! + counts[1]! + counts[2]!);
 });
 
-describe('state budget is released', () => {
+describe("a client's usage of the state budget is released", () => {
   async function started() {
     const fixture = await ConsumerFixture.start();
     return { fixture, pool: fixture.budget.pool, before: fixture.budget.pool.used };
   }
 
-  it('when records are reverted', async () => {
+  it('when its records are rolled back', async () => {
     const { fixture, pool, before } = await started();
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'too few');
     expect(await fixture.commit({ 'orders-0': 1 })).toEqual({ 'orders-0': 'COORDINATOR_NOT_AVAILABLE' });

@@ -1,4 +1,4 @@
-/** Checks the tables derived from the handlers against Apache Kafka's API list (`ApiKeys`). */
+/** Checks that the API tables built from the request handlers match Apache Kafka's list of APIs (`ApiKeys`). */
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { brokerHandlers, controllerHandlers, isForwardable } from '../../../src/broker/handlers/table.ts';
@@ -53,7 +53,7 @@ it('every API supports the same versions as in Apache Kafka', () => {
   const messages = new Map(golden<KafkaMessage>('messages.index.json').map((message) => [message.name, message]));
   for (const { apiKey, name } of servedByUs) {
     const { low, high, latestVersionUnstable } = messages.get(`${name}Request`)!;
-    // KAFKA-18659: librdkafka needs Produce to be advertised from version 0.
+    // Produce must be advertised from version 0, because librdkafka depends on it (KAFKA-18659).
     const versions = { minVersion: name === 'Produce' ? 0 : low, maxVersion: latestVersionUnstable ? high - 1 : high };
     for (const api of [...served.broker, ...served.controller].filter((each) => each.apiKey === apiKey)) {
       expect(api, name).toMatchObject(versions);

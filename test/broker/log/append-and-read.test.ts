@@ -77,7 +77,7 @@ describe('append', () => {
   it.each([
     ['on the event loop', undefined],
     ['in the thread pool', slowWrites],
-  ])('tolerates a listener that throws when writing %s', async (_, writes) => {
+  ])('is not affected by a listener that throws, when the write runs %s', async (_, writes) => {
     const onStorageFailure = vi.fn();
     const { log } = await openLog({}, { onStorageFailure, ...(writes && { writes: writes() }) });
     const thrown = new Error('a bug in the listener');
@@ -93,7 +93,7 @@ describe('append', () => {
     expect(onStorageFailure).not.toHaveBeenCalled();
   });
 
-  it('continues to accept appends after rejecting one', async () => {
+  it('continues to work after a batch has been rejected', async () => {
     const { log } = await openLog();
     const bad = batch(['x']);
     bad[bad.length - 1]! ^= 1;
@@ -141,7 +141,7 @@ describe.each([
     },
   ],
 ])('a read %s', (_, source) => {
-  it('stops at the last complete batch below the offset limit of its isolation level', async () => {
+  it('stops at the last complete batch that its isolation level allows it to see', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b']));
     await append(bench.log, batch(['c', 'd']));
@@ -217,7 +217,7 @@ describe.each([
     expect((await log.read(0, ALL)).abortedTransactions).toBeNull();
   });
 
-  it('reads synchronously when all the data is in memory', async () => {
+  it('completes synchronously if all the data is in memory', async () => {
     const bench = await openLog({ segmentBytes: 100 });
     for (const value of ['a', 'b', 'c']) await append(bench.log, batch([value]));
     bench.log.updateHighWatermark(2);
@@ -233,7 +233,7 @@ describe.each([
     expect(log.readNow(4, ALL)).toBeUndefined();
   });
 
-  it('reads asynchronously for read_committed if transactions may have been aborted', async () => {
+  it('with read_committed is asynchronous if the log may contain aborted transactions', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['plain']));
     bench.log.updateHighWatermark(1);
@@ -250,7 +250,7 @@ describe.each([
 });
 
 describe('segments', () => {
-  it('are rolled by size, by record timestamp and by index size', async () => {
+  it('are rolled when they reach their size limit, their age limit (based on record timestamps) or their index size limit', async () => {
     const size = batch(['x'.repeat(100)]).length;
     const bySize = await openLog({ segmentBytes: size * 2 });
     for (const each of values('y', 5)) await append(bySize.log, batch([each.padEnd(100, 'x')]));
@@ -296,7 +296,7 @@ describe('magic 0 messages', () => {
   }
 
   it.each([true, false])(
-    'are all served, even if the last is smaller than a v2 batch header (clean shutdown: %s)',
+    'can all be read, even if the last one is smaller than a v2 batch header (clean shutdown: %s)',
     async (wasCleanlyClosed) => {
       const { fs, reopen } = await openLog();
       const bytes = Buffer.concat([smallest(0), smallest(1), smallest(2)]);

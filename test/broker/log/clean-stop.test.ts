@@ -122,7 +122,7 @@ class Disk {
   }
 }
 
-/** Appends a record to each log, as the leader of the epoch. */
+/** Appends one record to each log, acting as the leader in `leaderEpoch`. */
 async function fill(logs: LogManager, count: number, leaderEpoch: number, flushes = false): Promise<void> {
   for (let partition = 0; partition < count; partition++) {
     const log = await logs.getOrCreate({ topic: 't', partition }, TOPIC_ID);

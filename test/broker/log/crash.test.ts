@@ -58,7 +58,7 @@ async function load(
     if (random() < 0.2) await logs.checkpointOffsets().catch(() => {});
     if (!log.isClosed) run.flushedTo = Math.max(run.flushedTo, log.recoveryPoint);
   }
-  // Discard any further writes from the crashed process before the disk is restored.
+  // Cut the power, so that no further write from the crashed process reaches the disk before the restart.
   fs.powerOffAfter(0);
   await logs.close().catch(() => {});
   fs.crash();
@@ -103,7 +103,7 @@ describe('crash recovery', () => {
     }
   });
 
-  it('with flush.messages=1, records that were readable after a kill -9 also survive a later power failure', async () => {
+  it('with flush.messages=1, keeps records through a power failure if they were readable after an earlier kill -9', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
       await fs.makeDirectory('/data');

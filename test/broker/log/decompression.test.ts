@@ -58,7 +58,7 @@ describe('a compressed batch', () => {
     const part = gzipSync(Buffer.alloc(KIB * KIB));
     const sent = Buffer.concat([tooLarge.subarray(0, 61), ...Array.from({ length: 257 }, () => part)]);
     sent.writeInt32BE(sent.length - 12, 8);
-    // Setting the timestamp is only a way to recompute the batch's checksum.
+    // The timestamp does not matter; setting it recomputes the batch's checksum.
     new BatchView(sent).setMaxTimestamp('CreateTime', NOW);
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });
   });

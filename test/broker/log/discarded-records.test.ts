@@ -23,7 +23,7 @@ function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
     .sort();
 }
 
-it('a follower that must truncate committed records to match a shorter leader log first saves them, in one file per segment', async () => {
+it('a follower that must truncate committed records to match its leader first saves them to disk, in one file per segment', async () => {
   const { log, fs, bytes } = await filled();
   log.updateHighWatermark(6);
   await new Follower({ log, mayBeElected: false }, 1, () => {}).outOfRange({ logStartOffset: 0, logEndOffset: 1 });
@@ -32,7 +32,7 @@ it('a follower that must truncate committed records to match a shorter leader lo
   expect(Buffer.concat(paths.map((path) => fs.startup.readFile(path)!))).toEqual(bytes.subarray(bytes.length / 6));
 });
 
-it('a power failure at any step of a truncation leaves every record either in the log or in a saved file', async () => {
+it('if the power fails at any step of a truncation, every record is still either in the log or in a file of saved records', async () => {
   for (let steps = 1, isDone = false; !isDone; steps++) {
     const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(steps) });
     const { log, bytes } = await filled(fs);

@@ -9,7 +9,7 @@ const MIB = 1024 * 1024;
 it.each([
   ['immediately if free space is low', 40 * MIB, 0],
   ['after ten seconds if there is plenty of free space', 400 * MIB, 10_000],
-])('writes the file that reserves disk space %s', async (_, capacityBytes, delayMs) => {
+])('the file that reserves disk space is written %s', async (_, capacityBytes, delayMs) => {
   const fs = new MemoryFileSystem();
   fs.capacityBytes = capacityBytes;
   await fs.makeDirectory('/data');
@@ -27,7 +27,7 @@ it.each([
   expect(await hasReserve()).toBe(true);
 });
 
-it('accepts appends again when a disk that was unwritable at startup becomes writable, even if the disk has no size limit', async () => {
+it('a log accepts appends again once a disk that was unwritable at startup becomes writable, even if the disk has no size limit', async () => {
   const fs = new MemoryFileSystem();
   await fs.makeDirectory('/data');
   const repair = fs.inject({ operation: 'write', code: 'ENOSPC' });

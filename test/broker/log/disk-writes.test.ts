@@ -9,7 +9,7 @@ test('writes of up to 1 MB run on the event loop, and larger writes run in the t
   expect([100, MB, 10 * MB].map((bytes) => writes.mayBlock(bytes))).toEqual([true, true, false]);
 });
 
-test('after a slow write, writes use the thread pool for ten times as long as that write took; a fast write has no such effect', async () => {
+test('after a slow write, subsequent writes go to the thread pool for a period ten times as long as the slow write; a fast write has no such effect', async () => {
   const clock = new SimulatedClock();
   const writes = new DiskWrites(clock);
   await writes.timed(() => clock.advance(1));
@@ -38,7 +38,7 @@ describe('large writes from several logs in one event loop turn', () => {
     return places;
   }
 
-  test('run in the thread pool up to two at a time, while the rest run on the event loop', async () => {
+  test('use at most two threads of the thread pool at a time, and the remaining writes run on the event loop', async () => {
     expect(await placesOf(4, 64 * 1024)).toEqual(['thread pool', 'thread pool', 'event loop', 'event loop']);
     expect(await placesOf(2, 64 * 1024)).toEqual(['thread pool', 'event loop']);
   });

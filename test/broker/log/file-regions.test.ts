@@ -13,7 +13,10 @@ interface Stored {
   readonly nextOffset: number;
 }
 
-/** A log with batches of all sizes and some aborted transactions. It is reopened, so that the tail cache is empty. */
+/**
+ * Creates a log with batches of many sizes and some aborted transactions, then reopens it so that the tail cache is
+ * empty.
+ */
 async function filledLog(random: Random) {
   const bench = await openLog({ segmentBytes: SEGMENT_BYTES, indexIntervalBytes: 4096 });
   const { fs } = bench;
@@ -43,7 +46,7 @@ async function filledLog(random: Random) {
   return { ...bench, log };
 }
 
-/** The bytes that a client receives when the region is not sent with `sendfile`. */
+/** Returns the bytes that a client would receive for the file region if `sendfile` were not used. */
 async function contentOf(region: FileRegion): Promise<Buffer> {
   const content = Buffer.alloc(region.length);
   for (let at = 0; at < content.length; at += 100_000) await region.fill(content.subarray(at, at + 100_000), at);

@@ -63,12 +63,12 @@ export function append(log: Log, records: Buffer, origin: AppendOrigin = 'client
   return log.appendAsLeader(records, { leaderEpoch, origin });
 }
 
-/** An idempotent producer's batch. */
+/** Builds a batch as an idempotent producer would send it. */
 export function produced(producerId: number, baseSequence: number, values: readonly string[], more: BatchOptions = {}) {
   return batch(values, { producerId, producerEpoch: 0, baseSequence, ...more });
 }
 
-/** A marker that completes the producer's transaction. */
+/** Builds a commit or abort marker for the producer's transaction. */
 export function marker(type: 'commit' | 'abort', producerId: number, coordinatorEpoch = 0, producerEpoch = 0): Buffer {
   return buildEndTxnMarker({ type, coordinatorEpoch, producerId, producerEpoch, timestamp: NOW });
 }

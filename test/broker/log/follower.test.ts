@@ -3,7 +3,7 @@ import { append, batch, openLog, produced, readAll, values } from './fixture.ts'
 import { HeldFileSystem, PooledWrites } from './held-writes.ts';
 
 describe('a follower', () => {
-  it('preserves offsets and epochs, and accepts gaps', async () => {
+  it("preserves the leader's offsets and epochs, and accepts gaps between offsets", async () => {
     const { log } = await openLog();
     const records = Buffer.concat([
       batch(['a', 'b'], { baseOffset: 5, partitionLeaderEpoch: 1 }),
@@ -24,7 +24,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(4)).toBeNull();
   });
 
-  it('that becomes leader starts its epoch at the first offset after the writes that are still in flight', async () => {
+  it('that becomes the leader starts its new epoch after any writes that are still in flight', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -37,7 +37,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 });
   });
 
-  it('rejects records that were fetched in an earlier leader epoch but have not been written yet', async () => {
+  it('rejects records that were fetched in an earlier leader epoch if they have not been written yet', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -122,7 +122,7 @@ describe('a follower', () => {
     expect(await readAll(await reopen({ wasCleanlyClosed: true }))).toEqual([[100, 'w']]);
   });
 
-  it('whose log starts in the middle of a batch accepts the whole batch', async () => {
+  it('accepts a whole batch even if its log start offset falls in the middle of that batch', async () => {
     const { log } = await openLog();
     await log.truncateFullyAndStartAt(3);
     await log.appendAsFollower(batch(['a', 'b', 'c'], { baseOffset: 2 }));

@@ -1,4 +1,7 @@
-/** A broker never modifies, renames or deletes files that it did not create, even in a formatted log directory. */
+/**
+ * Checks that a broker never modifies, renames or deletes files that it did not create, even in a formatted log
+ * directory.
+ */
 import { dirname } from 'node:path';
 import { expect, test } from 'vitest';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
@@ -80,7 +83,7 @@ test('a log is never created in, or moved to, a directory of the same name that 
   expect(files('/data/orders-0')).toEqual(['notes.txt']);
 });
 
-test('recovery of an interrupted compaction keeps unrelated files next to the segments', async () => {
+test('recovery from an interrupted compaction does not delete unrelated files in the partition directory', async () => {
   const { fs, open, write, files } = disk();
   const logs = await open();
   await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));

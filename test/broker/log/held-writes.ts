@@ -6,7 +6,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 
 type Operation = 'write' | 'sync' | 'read';
 
-/** Blocks writes, flushes or reads on open files until they are released. */
+/** A file system that can block writes, flushes or reads on open files until the test releases them. */
 export class HeldFileSystem extends MemoryFileSystem {
   readonly #events = new EventEmitter();
   #held: Operation | undefined;

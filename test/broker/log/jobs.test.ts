@@ -50,7 +50,7 @@ describe('the built worker', () => {
     });
     const torn = batch(values('v', 50), { compression: 'gzip' });
     torn.fill(0, 100);
-    // Setting the timestamp is only a way to recompute the batch's checksum.
+    // The timestamp does not matter; setting it recomputes the batch's checksum.
     new BatchView(torn).setMaxTimestamp('CreateTime', NOW);
     await expect(converted(torn, 'lz4')).rejects.toMatchObject({ error: 'INVALID_RECORD', errorCode: 87 });
   });

@@ -96,8 +96,8 @@ async function write(log: Log, ...all: string[]): Promise<void> {
   for (const value of all) await append(log, batch([value]));
 }
 
-describe('with flush.messages=1, a power failure', () => {
-  it('loses no acknowledged record, although the segment was not flushed', async () => {
+describe('after a power failure with flush.messages=1, the log', () => {
+  it('has every acknowledged record, even though its segment was not flushed', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'c');
     const found = await machine.reboot(async () => {
@@ -109,7 +109,7 @@ describe('with flush.messages=1, a power failure', () => {
   });
 
   it.each([30, 70, 200])(
-    'loses nothing after %i appends, even if the fixed-size journal has wrapped around',
+    'has all records from %i appends, even if the fixed-size journal has wrapped around',
     async (count) => {
       const machine = new Machine();
       const log = await machine.start();
@@ -124,7 +124,7 @@ describe('with flush.messages=1, a power failure', () => {
     },
   );
 
-  it('loses nothing if appends had to wait for a slow checkpoint', async () => {
+  it('has all records, even if appends had to wait for a slow checkpoint', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'first');
@@ -140,14 +140,14 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['first', ...values('v', 100)]);
   });
 
-  it('does not lose a batch that is too large to be written to the journal', async () => {
+  it('still has a batch that was too large to be written to the journal', async () => {
     const machine = new Machine();
     const written = ['a', 'b', 'x'.repeat(200_000), 'c'];
     await write(await machine.start(), ...written);
     expect(await machine.reboot()).toEqual(written);
   });
 
-  it('keeps records that were appended before flush.messages was enabled, once a later record has been acknowledged', async () => {
+  it('still has the records that were appended before flush.messages was set, provided that a later record was acknowledged', async () => {
     const machine = new Machine();
     const log = await machine.start();
     const { config } = log;
@@ -159,13 +159,13 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
-  it('keeps the segments that follow a preallocated segment', async () => {
+  it('still has the segments that follow a preallocated segment', async () => {
     const machine = new Machine({ preallocate: true, segmentBytes: 250 });
     await write(await machine.start(), ...values('v', 8));
     expect(await machine.reboot()).toEqual(values('v', 8));
   });
 
-  it('keeps the segments that follow a preallocated segment that was trimmed during a graceful shutdown', async () => {
+  it('still has the segments that follow a preallocated segment that was trimmed during a graceful shutdown', async () => {
     const machine = new Machine({ preallocate: true, segmentBytes: 250, segmentMs: 1000 });
     await write(await machine.start(), 'a');
     await machine.logs.close();
@@ -174,7 +174,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a', 'b']);
   });
 
-  it('keeps the records after a corrupt batch, even if a checkpoint has already removed that batch from the journal', async () => {
+  it('still has the records that follow a corrupt batch, even if a checkpoint had already removed that batch from the journal', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'rotten', ...values('v', 100));
     await machine.logs.checkpointOffsets();
@@ -183,7 +183,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(found).toEqual(['a', ...values('v', 100)]);
   });
 
-  it('does not undo a truncation', async () => {
+  it('does not regain records that were truncated', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'a', 'b', 'c');
@@ -191,7 +191,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(await machine.reboot()).toEqual(['a']);
   });
 
-  it('keeps the records that were appended after a truncation', async () => {
+  it('still has the records that were appended after a truncation', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'a', 'b', 'c', 'd');
@@ -203,7 +203,7 @@ describe('with flush.messages=1, a power failure', () => {
   it.each([
     ['a re-created topic', 'AAAAAAAAAAAAAAAAAAAAAQ'],
     ['a replica that was removed and added again', TOPIC_ID],
-  ])("does not restore the old log's records into %s", async (_, topicId) => {
+  ])('does not regain its old records if it now belongs to %s', async (_, topicId) => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'c', 'd');
     await machine.logs.delete([TP]);
@@ -212,7 +212,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(machine.lines.join()).not.toMatch(/not restored/);
   });
 
-  it('keeps the records of a log that was moved from another directory', async () => {
+  it('still has its records if it was moved from another log directory', async () => {
     const machine = new Machine();
     const dirs = ['/old', '/data'];
     await write(await machine.start({ dirs }), 'a', 'b');
@@ -225,7 +225,7 @@ describe('with flush.messages=1, a power failure', () => {
     expect(machine.lines.join()).not.toMatch(/not restored/);
   });
 
-  it('does not undo compaction, and keeps the records of rolled segments', async () => {
+  it('stays compacted, and still has the records of its rolled segments', async () => {
     const machine = new Machine({ cleanupPolicy: new Set(['compact']), segmentBytes: 250 });
     const log = await machine.start();
     await write(log, 'a', 'a', 'a', 'a', 'b', 'a', 'c', 'd');
@@ -338,7 +338,7 @@ describe('the journal file', () => {
     for (const log of machine.logs.all()) expect(await valuesIn(log)).toEqual(['a', 'b']);
   });
 
-  it('restores a segment on a real disk', async () => {
+  it('is replayed to restore a segment on a real disk', async () => {
     const directory = await mkdtemp(join(tmpdir(), 'samsa-journal-'));
     onTestFinished(() => rm(directory, { recursive: true, force: true }));
     const fs = new NodeFileSystem();
@@ -479,14 +479,17 @@ describe('journal replay', () => {
     ],
   ];
 
-  it.each(changes)('skips the log if a broker without journal support has %s', async (_, change, expected) => {
-    const machine = new Machine({ segmentMs: 1000 });
-    const { fs } = machine;
-    await write(await machine.start(), 'a', 'b', 'c');
-    await machine.reboot(() => fs.rename(JOURNAL, '/ignored'));
-    await change(machine.logs.get(TP)!, machine);
-    expect(await machine.reboot(() => fs.rename('/ignored', JOURNAL))).toEqual(expected);
-    const lost = await fs.readFile('/data/orders-0/00000000000000000001.log.lost');
-    expect([...batches(lost)].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
-  });
+  it.each(changes)(
+    'skips a log if, since the crash, a broker without journal support has %s',
+    async (_, change, expected) => {
+      const machine = new Machine({ segmentMs: 1000 });
+      const { fs } = machine;
+      await write(await machine.start(), 'a', 'b', 'c');
+      await machine.reboot(() => fs.rename(JOURNAL, '/ignored'));
+      await change(machine.logs.get(TP)!, machine);
+      expect(await machine.reboot(() => fs.rename('/ignored', JOURNAL))).toEqual(expected);
+      const lost = await fs.readFile('/data/orders-0/00000000000000000001.log.lost');
+      expect([...batches(lost)].map(({ baseOffset }) => baseOffset)).toEqual([1, 2]);
+    },
+  );
 });

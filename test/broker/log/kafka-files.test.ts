@@ -45,7 +45,7 @@ afterEach(() => {
 
 describe('a log written by Kafka', () => {
   it.each(['codecs-0', 'txn-0'])(
-    '(%s) has identical auxiliary files after they are rebuilt from its .log file',
+    '(%s) gets identical index and other auxiliary files when they are rebuilt from its .log file',
     async (name) => {
       const directory = copyOf(name, (file) => file.endsWith('.log'));
       const log = await open(directory, false);
@@ -95,7 +95,7 @@ describe('a log written by Kafka', () => {
     expect(parsePartitionMetadata('\0'.repeat(44), 'x')).toBeUndefined();
   });
 
-  it('has its topic ID read from partition.metadata', () => {
+  it('gets its topic ID from the partition.metadata file', () => {
     const text = readFileSync(join(GOLDEN, 'codecs-0/partition.metadata'), 'utf8');
     expect(parsePartitionMetadata(text, 'file')).toBe('olpXZd9NRVySqQiP7hNl_g');
   });

@@ -70,7 +70,7 @@ describe('LogManager', () => {
     await again.close();
   });
 
-  it('writes Kafka’s checkpoints and clean shutdown marker, and restores its state from them', async () => {
+  it('writes checkpoints and the clean shutdown marker in Kafka’s format, and restores its state from them', async () => {
     const { fs, open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -124,7 +124,7 @@ describe('LogManager', () => {
     await again.close();
   });
 
-  it('leaves a deleted log intact at a clean shutdown, so that Kafka can load it at the next startup', async () => {
+  it('leaves the files of a log that is pending deletion intact at a clean shutdown, so that Kafka can load them at the next startup', async () => {
     const { fs, open } = bench({ configFor: () => ({ ...defaultLogConfig, indexIntervalBytes: 0 }) });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -224,7 +224,7 @@ describe('LogManager', () => {
     expect(found.flat().filter((name) => /^orders-0\./.test(name))).toEqual([expect.stringMatching(left)]);
   });
 
-  it('restores the topic ID of a log that lost it in a power failure', async () => {
+  it("restores a log's topic ID if it was lost in a power failure", async () => {
     const { fs, open } = bench();
     const logs = await open();
     await append(await logs.getOrCreate(ORDERS, TOPIC_ID), batch(['a']));
@@ -343,7 +343,7 @@ describe('LogManager', () => {
     const log = await (await open()).getOrCreate(ORDERS, TOPIC_ID);
     for (const value of values('v', 3)) await append(log, batch([value]));
     await log.abandon();
-    // The machine has rebooted, and the second of three writes is lost.
+    // Simulate a reboot in which the second of three writes was lost.
     const path = '/data/orders-0/00000000000000000000.log';
     const size = batch(['v0']).length;
     await fs.writeFile(path, (await fs.readFile(path)).fill(0, size, 2 * size));
@@ -421,7 +421,7 @@ describe('LogManager', () => {
     await logs.close();
   });
 
-  it('checkpoints, flushes and applies retention periodically', async () => {
+  it('periodically writes checkpoints, flushes logs and applies retention', async () => {
     const config = { ...defaultLogConfig, flushMs: 2000, retentionMs: 10_000 };
     const { fs, clock, open } = bench({ configFor: () => config });
     const logs = await open();

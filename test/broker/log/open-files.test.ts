@@ -5,7 +5,7 @@ import type { File } from '../../../src/common/platform/files/file-system.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { append, batch, openLog } from './fixture.ts';
 
-/** Sets up a file system that counts the open files and throws if a file is used after it was closed. */
+/** Sets up a file system that counts open files, and throws if a file is used after it has been closed. */
 async function counted(names: number, maxFiles: number) {
   const fs = new MemoryFileSystem();
   const files = new OpenFiles(maxFiles);
@@ -35,8 +35,8 @@ async function slowly(file: File, turns: number): Promise<number> {
   return file.size();
 }
 
-describe('open files', () => {
-  it('stay open, and are opened only once for concurrent users', async () => {
+describe('the cache of open files', () => {
+  it('keeps files open, and opens a file only once for concurrent users', async () => {
     const { shared, state, files } = await counted(1, 4);
     expect(shared[0]!.current).toBeUndefined();
     await Promise.all([1, 2, 3].map((turns) => shared[0]!.use((file) => slowly(file, turns))));
@@ -48,7 +48,7 @@ describe('open files', () => {
     expect(state.opened).toBe(2);
   });
 
-  it('are closed in least recently used order when the limit is exceeded', async () => {
+  it('closes the least recently used files when the limit is exceeded', async () => {
     const { shared, state } = await counted(3, 2);
     await shared[0]!.use((file) => file.size());
     await shared[1]!.use((file) => file.size());
@@ -57,7 +57,7 @@ describe('open files', () => {
     expect(state.most).toBe(2);
   });
 
-  it('are not opened until a slot is free if all slots are in use', async () => {
+  it('waits for a free slot before opening a file if all slots are in use', async () => {
     const { shared, state } = await counted(3, 1);
     const order: number[] = [];
     await Promise.all(
@@ -71,7 +71,7 @@ describe('open files', () => {
     expect([order, state.most]).toEqual([[0, 1, 2], 1]);
   });
 
-  it('are not closed while they are in use', async () => {
+  it('does not close a file that is in use', async () => {
     const { shared, state } = await counted(1, 2);
     const reading = shared[0]!.use((file) => slowly(file, 5));
     await shared[0]!.use(async () => {});
@@ -82,7 +82,7 @@ describe('open files', () => {
     expect(state.open).toBe(0);
   });
 
-  it('release their slot if opening fails', async () => {
+  it('releases the slot if a file cannot be opened', async () => {
     const { shared, state, files } = await counted(2, 1);
     state.fails = true;
     const failing = shared[0]!.use((file) => file.size());
@@ -92,7 +92,7 @@ describe('open files', () => {
     expect(files.count).toBe(1);
   });
 
-  it('are closed on request if they are idle', async () => {
+  it('closes idle files on request', async () => {
     const { shared, state, files } = await counted(3, 10);
     await Promise.all(shared.slice(0, 2).map((each) => each.use((file) => file.size())));
     await shared[2]!.use(async () => {
@@ -101,7 +101,7 @@ describe('open files', () => {
     expect([state.open, files.count]).toEqual([1, 1]);
   });
 
-  it('never exceed the limit for any sequence of operations', async () => {
+  it('never exceeds its limit, for any sequence of operations', async () => {
     const step = fc.record({
       file: fc.nat(9),
       what: fc.constantFrom('use', 'use', 'use', 'close'),
@@ -126,7 +126,7 @@ describe('open files', () => {
     );
   });
 
-  it('are evicted when idle, even if another file is already due to be closed once it is no longer in use', async () => {
+  it('evicts an idle file even if a file that is still in use is already scheduled to be closed', async () => {
     const { shared } = await counted(3, 2);
     let letGo = (): void => {};
     const using = shared[0]!.use(

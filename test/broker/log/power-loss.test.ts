@@ -2,7 +2,10 @@ import { describe, expect, it } from 'vitest';
 import { isTried } from '../../support/long.ts';
 import { type Crash, History, lives, STEPS } from './power-loss.ts';
 
-/** `npm run test:compat -- crash --full` runs several histories and injects a crash at every step of each. */
+/**
+ * The number of random operation sequences to run. `npm run test:compat -- crash --full` runs several, and injects a
+ * crash at every step of each one.
+ */
 const HISTORIES = Number(process.env.POWER_LOSS_HISTORIES ?? 1);
 const TAKES_ALL = process.env.POWER_LOSS_HISTORIES !== undefined;
 const STRIDE = TAKES_ALL ? 1 : 4;

@@ -40,7 +40,7 @@ const CONFIGS: Record<Topic, Partial<LogConfig>> = {
 
 interface Entry {
   readonly key: string;
-  /** `null` is a tombstone. */
+  /** The record's value, or null for a tombstone. */
   readonly value: string | null;
 }
 
@@ -357,7 +357,7 @@ export class History {
   }
 }
 
-/** The number of steps that a history runs before each crash. */
+/** The number of random operations to run before each crash. */
 export const STEPS = 60;
 
 /**
@@ -407,7 +407,10 @@ function text(entries: ReadonlyMap<number, Entry>): string {
   return [...entries].map(([offset, { key, value }]) => `${offset}:${key}=${value}`).join(' ');
 }
 
-/** Whether all recovered entries match a version of the log that reaches at least `logEndOffset`. */
+/**
+ * Whether the recovered entries all match the given snapshot of the log, and that snapshot extends to at least
+ * `logEndOffset`.
+ */
 function holds(found: ReadonlyMap<number, Entry>, logEndOffset: number, version: readonly Entry[]): boolean {
   if (logEndOffset > version.length) return false;
   for (const [offset, { key, value }] of found) {

@@ -17,8 +17,8 @@ async function fill(log: Parameters<typeof append>[0], from: number, count: numb
   for (const value of values('v', from + count).slice(from)) await append(log, batch([value.slice(0, 2)]));
 }
 
-describe('preallocate', () => {
-  it('allocates a new segment at full size, and trims the unused space', async () => {
+describe('a log with preallocate=true', () => {
+  it('creates each new segment at its full size, and later trims the unused space', async () => {
     const { fs, log } = await openLog(config);
     await fill(log, 0, 1);
     expect(await sizes(fs)).toEqual([SEGMENT_BYTES]);
@@ -31,7 +31,7 @@ describe('preallocate', () => {
     expect(await sizes(fs)).toEqual([PER_SEGMENT * SIZE, SIZE]);
   });
 
-  it('leaves trailing zeros in the segment after a crash, and recovery truncates them', async () => {
+  it('has trailing zeros in its segment after a crash, which recovery truncates', async () => {
     const { fs, log, reopen } = await openLog(config);
     await fill(log, 0, PER_SEGMENT + 2);
     const before = await readAll(log);
@@ -44,7 +44,7 @@ describe('preallocate', () => {
     expect((await readAll(again)).length).toBe(PER_SEGMENT + 3);
   });
 
-  it('leaves an empty log after a crash before the first write', async () => {
+  it('is empty after a crash that happens before the first write', async () => {
     const { fs, log, reopen } = await openLog(config);
     await fill(log, 0, 1);
     await log.truncateTo(0);

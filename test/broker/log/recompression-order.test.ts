@@ -13,7 +13,10 @@ import {
 import { seeds } from '../../support/long.ts';
 import { append, batch, DIRECTORY, openLog, readAll } from './fixture.ts';
 
-/** Holds every job until the test releases it, in any order. */
+/**
+ * An executor that holds back every job until the test completes it, so that the test controls the order in which jobs
+ * finish.
+ */
 class HeldExecutor implements Executor {
   readonly held: { readonly finish: () => void; readonly fail: (error: Error) => void }[] = [];
 

@@ -13,7 +13,7 @@ async function stored(log: Log) {
   return [...batches(Buffer.concat(data.records))];
 }
 
-describe('compression.type', () => {
+describe('a topic with compression.type set to', () => {
   it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
     '%s recompresses batches that use another codec',
     async (type) => {
@@ -33,7 +33,7 @@ describe('compression.type', () => {
     },
   );
 
-  it('`uncompressed` decompresses batches, and leaves uncompressed ones unchanged', async () => {
+  it('`uncompressed` decompresses compressed batches, and leaves the others unchanged', async () => {
     const { log } = await openLog({ compressionType: 'uncompressed' });
     await append(log, batch(VALUES, { compression: 'gzip' }));
     await append(log, batch(['plain']));
@@ -42,7 +42,7 @@ describe('compression.type', () => {
     expect(found[0]!.sizeInBytes).toBe(batch(VALUES).length);
   });
 
-  it('never recompresses a batch that already uses the codec, and never compresses markers', async () => {
+  it('a codec never recompresses a batch that already uses that codec, and never compresses transaction markers', async () => {
     const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: 9 } });
     const sent = batch(VALUES, { compression: 'gzip', level: 1, producerId: 1, producerEpoch: 0, baseSequence: 0 });
     const body = Buffer.from(sent.subarray(BATCH_HEADER_BYTES));
@@ -53,7 +53,7 @@ describe('compression.type', () => {
     expect(control).toMatchObject({ isControl: true, compression: 'none' });
   });
 
-  it('gzip uses the topic’s compression level', async () => {
+  it('gzip uses its configured compression level', async () => {
     const sizes = [];
     for (const level of [1, 9]) {
       const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: level } });
@@ -66,7 +66,7 @@ describe('compression.type', () => {
     expect(sizes[1]).toBeLessThan(sizes[0]!);
   });
 
-  it('preserves the LogAppendTime timestamp in the batch and in the append result', async () => {
+  it('a codec preserves the LogAppendTime timestamp in a recompressed batch and in the append result', async () => {
     const { log } = await openLog({ compressionType: 'zstd', messageTimestampType: 'LogAppendTime' });
     const info = await append(log, batch(VALUES, { timestamp: 5 }));
     expect(info.logAppendTimeMs).toBe(NOW);
@@ -74,7 +74,7 @@ describe('compression.type', () => {
     expect(made).toMatchObject({ timestampType: 'LogAppendTime', maxTimestamp: NOW, compression: 'zstd' });
   });
 
-  it('rejects a batch that exceeds max.message.bytes after recompression', async () => {
+  it('a codec rejects a batch that exceeds max.message.bytes after recompression', async () => {
     const sent = batch(VALUES, { compression: 'gzip' });
     const { log } = await openLog({ compressionType: 'uncompressed', maxMessageBytes: sent.length });
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });

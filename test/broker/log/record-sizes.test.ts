@@ -1,4 +1,7 @@
-/** `max.decompressed.message.bytes`, as Apache Kafka 4.4.0 enforces it (verified against a running broker). */
+/**
+ * Checks that `max.decompressed.message.bytes` is enforced as in Apache Kafka 4.4.0. The expected results were verified
+ * against a running Kafka broker.
+ */
 import { describe, expect, it } from 'vitest';
 import { type BatchOptions, buildBatch } from '../../../protocol/records/builder.ts';
 import { compact } from './compaction/fixture.ts';

@@ -36,7 +36,9 @@ describe('recovery', () => {
     }
   });
 
-  it('truncates at a batch with any corrupt byte, and drops the later segments', { tags: 'both' }, async () => {
+  it('truncates the log at a corrupt batch, whichever byte is corrupt, and drops the later segments', {
+    tags: 'both',
+  }, async () => {
     const size = batch(['v0']).length;
     const { log, fs, reopen } = await openLog({ segmentBytes: size * 2 });
     for (const value of values('v', 5)) await append(log, batch([value]));
@@ -66,7 +68,7 @@ describe('recovery', () => {
     }
   });
 
-  it('truncates trailing zeros that a file system may leave', async () => {
+  it('truncates the trailing zeros that a file system may leave in a segment after a crash', async () => {
     const { log, fs, reopen } = await openLog();
     await append(log, batch(['a']));
     await log.abandon();
@@ -240,7 +242,7 @@ describe('recovery', () => {
     },
   );
 
-  it('rejects each append exactly once if the segment’s batches and index are unreadable', async () => {
+  it('fails each append exactly once if neither the segment’s batches nor its index can be read', async () => {
     const { log, fs, reopen } = await openLog({ indexIntervalBytes: 1 });
     for (const value of values('v', 5)) await append(log, batch([value]));
     await log.close();
@@ -256,7 +258,7 @@ describe('recovery', () => {
     expect(again.logEndOffset).toBe(5);
   });
 
-  describe('of a corrupt log when no writes were lost in a crash', () => {
+  describe('of a log whose corruption was not caused by writes lost in a crash', () => {
     const RECORDS = 6;
     const size = batch(['v0']).length;
 
@@ -304,7 +306,7 @@ describe('recovery', () => {
       },
     );
 
-    it('removes consecutive corrupt batches at the end of a segment', async () => {
+    it('removes a run of several corrupt batches at the end of a segment', async () => {
       const { log } = await recovered((file) => file.fill(0xee, 10, size * 2));
       expect(await readAll(log)).toEqual([2, 3, 4, 5].map((offset) => [offset, `v${offset}`]));
       expect(log.damagedFrom).toBe(0);

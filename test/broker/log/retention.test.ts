@@ -62,7 +62,7 @@ describe('deleteOldSegments', () => {
     expect(log.tiered.copyableEnd).toBe(1);
   });
 
-  it('does not delete segments based on a corrupt time index', async () => {
+  it('does not delete a segment too early because its time index is corrupt', async () => {
     const { log, fs, reopen } = await tenBatches({ retentionMs: 60_000 });
     await log.close();
     // Corrupt the last entry's timestamp to be 200 days too early.

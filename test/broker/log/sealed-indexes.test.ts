@@ -53,7 +53,7 @@ function value(index: number): Buffer {
   return batch([String(index).padStart(4, '0')], { timestamp: NOW + index });
 }
 
-/** The index files of `directory` that this process has mapped. */
+/** Lists the index files in `directory` that this process has memory-mapped. */
 function mapped(directory: string): string[] {
   const lines = readFileSync('/proc/self/maps', 'utf8').split('\n');
   return lines.filter((line) => line.includes(directory)).map((line) => line.slice(line.lastIndexOf('/') + 1));
@@ -107,7 +107,7 @@ describe.each([
   });
 });
 
-it('reads continue while the log directory is renamed, even if none of its files is open', async () => {
+it("reads keep working while the log's directory is renamed, even if none of its files is open", async () => {
   const { log, directory } = await bench(true, { openFiles: new OpenFiles(1), tailBudget: noTail() });
   await log.flush();
   const away = `${directory}-gone`;

@@ -77,7 +77,7 @@ describe('the checkpointed recovery point', () => {
     await append(again, batch(['longer than what was cut off']));
     await again.flush();
     await settle();
-    // The new record rolled a new segment.
+    // Appending the new record caused a new segment to be rolled.
     expect([again.logEndOffset, again.recoveryPointCheckpoint]).toEqual([3, 2]);
     await again.close();
   });

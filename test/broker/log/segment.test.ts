@@ -5,7 +5,7 @@ import { Segment } from '../../../src/broker/log/segments/segment.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { batch, DIRECTORY, NOW } from './fixture.ts';
 
-test('the max timestamp excludes in-flight writes', async () => {
+test("a segment's max timestamp does not include writes that are still in flight", async () => {
   const fs = new MemoryFileSystem({ now: () => NOW });
   await fs.makeDirectory(DIRECTORY);
   const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };
@@ -26,7 +26,7 @@ test('the max timestamp excludes in-flight writes', async () => {
 });
 
 test.each(['remove', 'close'] as const)(
-  'after %s(), a delayed read does not return bytes from the compacted segment that replaced this one',
+  'after %s() is called on a segment, a delayed read does not return bytes from the compacted segment that replaced it',
   async (end) => {
     const fs = new MemoryFileSystem({ now: () => NOW });
     await fs.makeDirectory(DIRECTORY);
@@ -45,7 +45,7 @@ test.each(['remove', 'close'] as const)(
   },
 );
 
-test('a flush succeeds if a deleted segment’s files are replaced before it can open them', async () => {
+test('flushing a deleted segment succeeds even if its files are replaced before the flush can open them', async () => {
   const fs = new MemoryFileSystem({ now: () => NOW });
   await fs.makeDirectory(DIRECTORY);
   const storage = { fs, indexes: new IndexCache(), files: new OpenFiles(10), directory: DIRECTORY };

@@ -10,7 +10,7 @@ import { append, batch, NOW, readAll, TOPIC_ID } from './fixture.ts';
 
 const ORDERS = { topic: 'orders', partition: 0 };
 
-/** A log with offsets 0 to 9, whose checkpointed log start offset is 8. */
+/** Creates a log with offsets 0 to 9 and a checkpointed log start offset of 8. */
 async function startingAt8(config = defaultLogConfig) {
   const disk = { before: async (_operation: string): Promise<void> => {} };
   const fs = new MemoryFileSystem({ takeTime: (operation) => disk.before(operation) });
@@ -72,7 +72,7 @@ it('a truncation does not lower the log start offset if the checkpoint write fai
   expect([logStartOffset, logEndOffset]).toEqual([8, 10]);
 });
 
-it('the log start offset matches the leader’s after a follower skips the tiered records', async () => {
+it('a follower that skips the records in tiered storage ends up with the same log start offset as its leader', async () => {
   const tiering = { isCopying: true, localRetentionMs: -1, localRetentionBytes: -1, copyLagMs: 0, copyLagBytes: 0 };
   const { log, afterKill } = await startingAt8({ ...defaultLogConfig, tiering });
   const producerSnapshot = encodeProducerSnapshot([]);

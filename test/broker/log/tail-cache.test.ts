@@ -61,7 +61,7 @@ describe('TailCache', () => {
     expect(cache.read(10, 100, 1e6, true)).toBeUndefined();
   });
 
-  it('evicts the least recently written log when the total exceeds the limit', () => {
+  it('evicts the least recently written log when the total cache size exceeds the limit', () => {
     const budget = new TailBudget(3 * COUNTED(1), 3 * COUNTED(1));
     const [first, second] = [new TailCache(budget), new TailCache(budget)];
     first.append(0, 2, at(0));

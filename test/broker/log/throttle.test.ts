@@ -33,7 +33,7 @@ it('a throttle allows only a short burst after a long idle period', async () => 
   expect(throttle.spend(10_000, 100_000)).toBeCloseTo(100);
 });
 
-it('a throttle without a rate limit never delays', async () => {
+it('a throttle without a rate limit never delays its callers', async () => {
   const clock = new SimulatedClock();
   const throttle = new Throttle(clock);
   for (let piece = 0; piece < 100; piece++) {

@@ -18,7 +18,7 @@ function transactional(producerEpoch: number, baseSequence: number, value = 'a')
   return produced(ID, baseSequence, [value], { producerEpoch, isTransactional: true });
 }
 
-/** Completes the producer's transaction as a coordinator does. */
+/** Writes the marker that ends the producer's transaction, as a coordinator would. */
 function end(log: Log, producerEpoch: number, rules: TransactionRules = V2, coordinatorEpoch = 0) {
   const source = { leaderEpoch: 0, origin: 'coordinator', ...rules } as const;
   return log.appendAsLeader(marker('commit', ID, coordinatorEpoch, producerEpoch), source);
@@ -46,7 +46,7 @@ describe('a transaction marker', () => {
     expect(log.lastStableOffset).toBe(2);
   });
 
-  it('is accepted as a retry if the transaction is complete, and rejected if its epoch is older', async () => {
+  it('is accepted as a retry if the transaction has already ended, but rejected if it has an older producer epoch', async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await end(log, 4);
@@ -54,7 +54,7 @@ describe('a transaction marker', () => {
     await expect(end(log, 3)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
   });
 
-  it('from a retried request does not complete the next transaction', async () => {
+  it("from a retried request does not end the producer's next transaction", async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await end(log, 4);
@@ -164,7 +164,7 @@ describe('the first batch of a transaction', () => {
     await expect(write(log, 0, 0)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
   });
 
-  it('is not fenced by a newer epoch that the coordinator has rejected', async () => {
+  it('is not fenced by a newer producer epoch whose verification the coordinator rejected', async () => {
     const { log } = await openLog();
     begin(log, 0)?.end();
     const forged = begin(log, 9);

@@ -104,7 +104,7 @@ describe('a leader rejects', () => {
     });
   });
 
-  it('a large timestamp only if it exceeds the configured limit', async () => {
+  it('a very large timestamp if it exceeds the configured limit, and accepts it otherwise', async () => {
     const { log } = await openLog({ messageTimestampAfterMaxMs: Number.MAX_SAFE_INTEGER * 2 });
     const exactTimestamp = 2n ** 62n + 1n;
     const { log: unbounded } = await openLog({ messageTimestampAfterMaxMs: Number.POSITIVE_INFINITY });
@@ -136,7 +136,7 @@ describe('a leader corrects', () => {
   });
 });
 
-describe('a leader that trusts compressed records', () => {
+describe('a leader that is configured to skip the validation of compressed records', () => {
   const garbage = (): Buffer => withRecords(Buffer.alloc(50), 1, GZIP);
 
   it('accepts invalid compressed records, but rejects invalid uncompressed ones', async () => {
@@ -175,14 +175,14 @@ describe('a producer', () => {
     expect(log.logEndOffset).toBe(1);
   });
 
-  it('that leaves a sequence gap is rejected, but an unknown producer may start at any sequence', async () => {
+  it('is rejected if it skips sequence numbers, unless the log does not know it yet, in which case it may start at any sequence number', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 10, ['a']));
     await expect(append(log, produced(7, 12, ['b']))).rejects.toMatchObject({ error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' });
     await append(log, produced(7, 11, ['b']));
   });
 
-  it('wraps its sequence to 0 after 2^31 − 1', async () => {
+  it('can wrap its sequence number to 0 after 2^31 − 1', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 2 ** 31 - 2, ['a', 'b', 'c']));
     await append(log, produced(7, 1, ['d']));
@@ -201,7 +201,7 @@ describe('a producer', () => {
     await append(log, produced(7, 0, ['b'], { producerEpoch: 2 }));
   });
 
-  it('with an open transaction cannot write outside it, and is protected from a zombie coordinator', async () => {
+  it('with an open transaction cannot write non-transactional batches, and a zombie coordinator cannot end its transaction', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 0, ['a'], { isTransactional: true }));
     await expect(append(log, produced(7, 1, ['b']))).rejects.toMatchObject({ error: 'INVALID_TXN_STATE' });
@@ -281,7 +281,7 @@ function withChecksum(bytes: Buffer): Buffer {
   return bytes;
 }
 
-// As in Kafka's `UnifiedLog`, which applies producer checks only to batches with a producer ID.
+// This matches Kafka's `UnifiedLog`, which applies producer checks only to batches that have a producer ID.
 it('a batch without a producer ID opens no transaction, even if it has the transactional flag', async () => {
   const { log } = await openLog();
   const flagged = changed((bytes) => bytes.writeInt16BE(0x10, 21));

@@ -77,7 +77,8 @@ describe('incrementalAlterConfigs', () => {
     expect(configsOf(CLIENT_METRICS, 'm')).toEqual({ 'interval.ms': '1000' });
   });
 
-  // Error codes and messages from ConfigurationControlManager, ControllerConfigurationValidator and ConfigAdminManager.
+  // The error codes and messages come from Kafka's `ConfigurationControlManager`, `ControllerConfigurationValidator`
+  // and `ConfigAdminManager`.
   it.each<[number, string, [string, number, string | null], string, string]>([
     [TOPIC, 'none', ['a', SET, '1'], 'UNKNOWN_TOPIC_OR_PARTITION', "The topic 'none' does not exist."],
     [TOPIC, '', ['a', SET, '1'], 'INVALID_REQUEST', 'Default topic resources are not allowed.'],

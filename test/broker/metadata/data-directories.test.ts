@@ -30,7 +30,7 @@ describe('meta.properties', () => {
   });
 });
 
-describe('node directories', () => {
+describe("a node's data directories", () => {
   let test: TestNode;
   beforeEach(() => {
     test = new TestNode();
@@ -124,7 +124,7 @@ describe('node directories', () => {
     expect(node.image().features.get('metadata.version')).toBe(NEW_CLUSTER_VERSION);
   });
 
-  it('with static voters are rejected without the quorum configuration, unless this node was the sole voter', async () => {
+  it('that were formatted for static voters are rejected if the quorum configuration is missing, unless this node was the only voter', async () => {
     await (await test.start()).close();
     const directory = join(test.logDir, '__cluster_metadata-0');
     rmSync(join(directory, '00000000000000000000-0000000000.checkpoint'));

@@ -38,7 +38,7 @@ it('delegation tokens are unsupported before metadata.version 3.6-IV2', async ()
 });
 
 describe('a delegation token', () => {
-  it('is identified by an HMAC of its ID keyed with the cluster secret, and survives a restart', async () => {
+  it("has an HMAC that is computed from its ID and the cluster's secret key, and survives a restart", async () => {
     const { token, hmac } = await requestsTo(node.controller).createToken(alice);
     expect(hmac).toEqual(createHmac('sha512', 'secret').update(token.tokenId).digest());
     expect(token).toMatchObject({
@@ -70,7 +70,7 @@ describe('a delegation token', () => {
     });
   });
 
-  it('cannot be renewed or expired by the user who requested it if another user owns it', async () => {
+  it('cannot be renewed or expired by the user who requested it on behalf of another owner', async () => {
     const { hmac } = await requestsTo(node.controller).createToken({ ...alice, requester: 'User:gateway' });
     const change = { principal: 'User:gateway', hmac, periodMs: HOUR };
     const refused = { error: 'DELEGATION_TOKEN_OWNER_MISMATCH' };

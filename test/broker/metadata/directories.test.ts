@@ -4,7 +4,7 @@ import { DirectoryId, isReplicaOffline } from '../../../src/broker/metadata/imag
 import { requestsTo } from '../../support/controller.ts';
 import { TestNode } from './test-node.ts';
 
-describe('broker directories', () => {
+describe("a broker's log directories", () => {
   let test: TestNode;
   let first: string;
   let second: string;
@@ -32,7 +32,7 @@ describe('broker directories', () => {
       assignments,
     });
 
-  it('can be assigned to a replica', async () => {
+  it('can have a replica assigned to them', async () => {
     const epochs = partition(0);
     expect(await assign([{ topicId: topicId(), partition: 0, directoryId: second }])).toMatchObject([{ error: null }]);
     expect(partition(0).directories).toEqual([second]);
@@ -44,7 +44,7 @@ describe('broker directories', () => {
     expect(partition(0)).toMatchObject({ directories: [first], leader: 1, leaderEpoch: epochs.leaderEpoch });
   });
 
-  it('cannot be assigned to unknown topics or partitions', async () => {
+  it('cannot have an unknown topic or partition assigned to them', async () => {
     const unknown = 'AAAAAAAAAAAAAAAAAAAABQ';
     const responses = await assign([
       { topicId: unknown, partition: 0, directoryId: first },

@@ -44,8 +44,8 @@ describe('acknowledged metadata', () => {
     await requestsTo(first.controller).createTopics(topics(1, 9_000, 'b'));
     const second = await test.startBroker();
     const partition = second.image().topicsByName.get('b0')?.partitions.get(8_999);
-    // The broker was fenced, removed from the ELR and re-elected as leader, just as in a cluster with only a few
-    // partitions.
+    // The broker was fenced, removed from the eligible leader replicas (ELR) and then re-elected as leader, just as it
+    // would be in a cluster with only a few partitions.
     expect(partition).toMatchObject({ leader: 1, leaderEpoch: 2, partitionEpoch: 3, isr: [1], elr: [] });
     const third = await test.start();
     expect(third.image().topicsByName.get('b0')?.partitions.get(8_999)).toEqual(partition);

@@ -9,7 +9,7 @@ const topic = (name: string) => ({
   validateOnly: false,
 });
 
-describe('a metadata log failure', () => {
+describe('a failed write to the metadata log', () => {
   let test: TestNode;
   beforeEach(async () => {
     test = new TestNode();
@@ -18,7 +18,7 @@ describe('a metadata log failure', () => {
   });
   afterEach(() => test.remove());
 
-  it('fails the request, whose changes are not visible even after a restart', async () => {
+  it('makes the request fail, and its changes never become visible, even after a restart', async () => {
     const { controller } = test.node;
     test.log.failure = new Error('EIO');
     const asked = [

@@ -49,7 +49,7 @@ describe('a data directory written by Apache Kafka', () => {
     expect(image.configs(ConfigResourceType.BROKER, '').get('log.cleaner.threads')).toBe('2');
   });
 
-  it('reflects the controlled shutdown: no leader, and the leader epoch bumped by one', async () => {
+  it("shows the effects of Kafka's controlled shutdown: partitions have no leader, and their leader epoch is one higher", async () => {
     const image = (await test.start()).image();
     for (const topic of image.topicsById.values()) {
       for (const partition of topic.partitions.values()) {
@@ -68,7 +68,7 @@ describe('a data directory written by Apache Kafka', () => {
     ]);
   });
 
-  it('continues from the stored state with the next quorum epoch, broker epoch and leader epochs', async () => {
+  it('is resumed with the next quorum epoch, broker epoch and leader epochs', async () => {
     const node = await test.startBroker();
     expect(node.quorum.epoch).toBe(2);
     // Offsets 182 to 184 start the epoch and rewrite the voters, whose port changed. Offset 185 registers the
@@ -88,7 +88,7 @@ describe('a data directory written by Apache Kafka', () => {
     expect(state).toBe(golden('quorum-state').toString().replace('"leaderEpoch":1', '"leaderEpoch":2'));
   });
 
-  it('puts its leaders into recovery after an unclean shutdown', async () => {
+  it('has its partition leaders marked as recovering after an unclean shutdown', async () => {
     await test.fs.remove(join(test.logDir, '.kafka_cleanshutdown'));
     const node = await test.startBroker();
     const partition = node.image().topicsByName.get('plain')?.partitions.get(0);

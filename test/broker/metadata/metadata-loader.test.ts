@@ -40,7 +40,7 @@ describe('metadata listeners', () => {
     expect(seen.slice(3)).toEqual(['a begins 0', 'a ends 0', 'b 0', 'a begins 2', 'a ends 2', 'b 2'].slice(0, 6));
   });
 
-  it('receive the complete image as a delta if they are added later', async () => {
+  it('that are added late receive the complete image as their first delta', async () => {
     const loading = loader();
     loading.commit(batch(0, topic('t'), feature('x', 1)), 1);
     await loading.until(upTo(1));

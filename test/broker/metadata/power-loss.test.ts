@@ -11,7 +11,7 @@ import { config, startLife, startNode } from './test-node.ts';
 const LIVES = 6;
 const LOG_DIR = '/data';
 
-/** Tracks what the client knows: which topics exist, and which create or delete requests received no response. */
+/** Tracks what the client knows: which topics exist, and which create or delete requests never got a response. */
 class Ledger {
   readonly present = new Set<string>();
   readonly unheard = new Set<string>();
@@ -24,7 +24,7 @@ class Ledger {
     const found = new Set(node.image().topicsByName.keys());
     for (const name of this.present) if (!this.unheard.has(name)) expect(found).toContain(name);
     for (const name of found) expect(this.present.has(name) || this.unheard.has(name)).toBe(true);
-    // The outcome of the unacknowledged changes is now known.
+    // After the restart, it is known whether each unacknowledged change took effect.
     this.unheard.clear();
     this.present.clear();
     for (const name of found) this.present.add(name);

@@ -130,7 +130,7 @@ describe('metadata after random client changes', () => {
       const random = seededRandom(seed);
       await test.startBroker();
       for (let i = 0; i < CHANGES; i++) {
-        // Some changes run concurrently and see uncommitted state.
+        // Run some changes concurrently, so that they see each other's uncommitted state.
         const together = Array.from({ length: 1 + Math.floor(random.float() * 3) }, () =>
           change(random, test.node.controller, test.node.image()),
         );

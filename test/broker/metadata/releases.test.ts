@@ -11,9 +11,9 @@ import { TestNode } from './test-node.ts';
 
 const SCRAM = 11;
 const DELEGATION_TOKENS = 14;
-/** 3.6-IV2: the metadata has no controller registrations (KIP-919). */
+/** The metadata.version level of 3.6-IV2, which predates controller registrations (KIP-919). */
 const BEFORE_CONTROLLERS = 14;
-/** 3.7-IV1: the metadata has no directory IDs (KIP-858). */
+/** The metadata.version level of 3.7-IV1, which predates directory IDs (KIP-858). */
 const BEFORE_DIRECTORIES = 16;
 
 /** Returns the content of a metadata image, without its offset, epoch and controller ID. */

@@ -1,4 +1,6 @@
-/** Tests the controller with remote brokers. Expected values are from Kafka's controller. */
+/**
+ * Tests the controller together with brokers that run on other nodes. The expected values come from Kafka's controller.
+ */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { AlterConfigOp, ConfigResourceType } from '../../../protocol/constants.ts';
 import { registerBroker } from '../../../src/broker/metadata/control/broker-control.ts';
@@ -32,7 +34,7 @@ class Connection {
 let test: TestNode;
 let node: MetadataNode;
 let connection: Connection;
-/** Simulates the check for whether another broker's port is closed. */
+/** A stub for the check of whether another broker's port is closed, which indicates that its process has exited. */
 let hasEnded: () => Promise<boolean>;
 beforeEach(async () => {
   test = new TestNode();
@@ -292,7 +294,7 @@ describe('a partition without a leader', () => {
 });
 
 describe('a topic below its target replication factor', () => {
-  it('gains a replica in the same batch that unfences a new broker', async () => {
+  it('gains a replica in the same metadata batch that unfences a newly added broker', async () => {
     await test.stopBroker();
     const growingTopics = [{ name: 'orders', replicationFactor: 3, minInsyncReplicas: null }];
     node = await test.startBroker({ config: { ...config, growingTopics } });
@@ -306,7 +308,7 @@ describe('a topic below its target replication factor', () => {
 });
 
 describe('a broker that stops sending heartbeats', () => {
-  it('is fenced when its session expires, and can then register a new incarnation', async () => {
+  it('is fenced when its session expires, and can then register again with a new incarnation ID', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     await expect(register('AAAAAAAAAAAAAAAAAAAA0A')).rejects.toMatchObject({ error: 'DUPLICATE_BROKER_REGISTRATION' });
@@ -348,7 +350,7 @@ describe('a broker whose connection closes', () => {
   const RESTARTED = 'AAAAAAAAAAAAAAAAAAAA0A';
   const elsewhere = { directories: ['AAAAAAAAAAAAAAAAAAAAyw'] };
 
-  it('is fenced if its port is closed as well, and may register again', async () => {
+  it('is fenced if its port also refuses connections, and may then register again', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     hasEnded = () => Promise.resolve(true);
@@ -358,7 +360,7 @@ describe('a broker whose connection closes', () => {
     expect(await register(RESTARTED, elsewhere)).toBeGreaterThan(brokerEpoch);
   });
 
-  it('keeps its session if its port is open, unless another process registers with its log directories', async () => {
+  it('keeps its session if its port still accepts connections, unless another process registers with the same log directories', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     connection.close();
@@ -401,7 +403,7 @@ describe('a broker whose connection closes', () => {
 });
 
 describe('brokers whose sessions expire together', () => {
-  it('are not elected as leaders in place of one another', async () => {
+  it('are not elected as leader to replace each other', async () => {
     await heartbeat(await register());
     await heartbeat(await registerThird(), { brokerId: THIRD });
     await reassign([SECOND, THIRD]);
@@ -436,7 +438,7 @@ describe('a broker registration', () => {
     });
   });
 
-  it('must support every finalized feature level, including 0, and list metadata.version', async () => {
+  it('is accepted only if it lists metadata.version and supports every finalized feature level, including level 0', async () => {
     const [metadataVersion, ...rest] = supportedFeatures;
     const unknown = { name: 'nope.version', minSupportedVersion: 1, maxSupportedVersion: 2 };
     await expect(register(undefined, { features: [...rest, unknown] })).rejects.toMatchObject({
@@ -488,14 +490,14 @@ describe('a heartbeat', () => {
     expect(await heartbeat(second, { wantShutDown: true })).toMatchObject({ isFenced: true, shouldShutDown: true });
   });
 
-  it('lets a fenced broker shut down immediately, and writes one record', async () => {
+  it('from a fenced broker that asks to shut down is approved immediately, and only one record is written', async () => {
     const brokerEpoch = await register();
     const { offset } = node.image();
     expect(await heartbeat(brokerEpoch, { wantShutDown: true })).toMatchObject({ shouldShutDown: true });
     expect(node.image().offset).toBe(offset + 1);
   });
 
-  it('writes the fencing record before any other changes', async () => {
+  it('that fences a broker writes the fencing record before any other change', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     const { records } = brokerHeartbeat(

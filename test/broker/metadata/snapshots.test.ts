@@ -35,11 +35,11 @@ describe('metadata snapshots', () => {
   const eager = { ...defaultSnapshotConfig, maxBytes: 1 };
   const checkpoints = () =>
     readdirSync(join(test.logDir, '__cluster_metadata-0')).filter((name) => name.includes('.checkpoint'));
-  /** The complete snapshots, excluding the bootstrap checkpoint. */
+  /** Lists the complete snapshots, excluding the bootstrap checkpoint. */
   const written = () =>
     checkpoints().filter((name) => name.endsWith('.checkpoint') && !name.startsWith(`${'0'.repeat(20)}-`));
 
-  it('contain the whole image, which can be restored from a snapshot plus the rest of the log', async () => {
+  it('hold the whole metadata image, so that it can be restored from a snapshot plus the log records after it', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     const { controller } = test.node;
     await requestsTo(controller).createTopics({ topics: [topic('a'), topic('b', 3)], validateOnly: false });
@@ -145,7 +145,7 @@ describe('metadata snapshots', () => {
     await test.node.close();
   });
 
-  it('are deleted if incomplete after a crash, and rejected if corrupt', async () => {
+  it('are deleted if a crash left them incomplete, and rejected if they are corrupt', async () => {
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: eager });
     await requestsTo(test.node.controller).createTopics({ topics: [topic('a')], validateOnly: false });
     await test.stopBroker();

@@ -1,4 +1,7 @@
-/** A metadata node with a temporary directory and an in-memory log, which can be stopped, killed and restarted. */
+/**
+ * Provides a metadata node for tests that can be stopped, killed and restarted. It uses a temporary directory and an
+ * in-memory log.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

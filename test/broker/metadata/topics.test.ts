@@ -60,7 +60,7 @@ describe('createTopics', () => {
     });
   });
 
-  it('treats −1 as the default, capping the replication factor at the number of live brokers', async () => {
+  it('uses the defaults when given −1, and caps the default replication factor at the number of live brokers', async () => {
     const [result] = await create(topic('defaults', { numPartitions: -1, replicationFactor: -1 }));
     expect(result).toMatchObject({ error: null, numPartitions: 1, replicationFactor: 1 });
   });
@@ -173,7 +173,7 @@ describe('createTopics', () => {
     expect(test.node.image().offset).toBe(offset);
   });
 
-  it('validates against earlier changes, even uncommitted ones', async () => {
+  it('validates a request against earlier changes, even if they are not committed yet', async () => {
     const [first, second] = await Promise.all([create(topic('race')), create(topic('race'))]);
     expect(first[0]?.error).toBeNull();
     expect(second[0]?.error?.error).toBe('TOPIC_ALREADY_EXISTS');
@@ -238,7 +238,7 @@ describe('deleteTopics', () => {
     expect(test.node.image().topicsByName.size).toBe(2);
   });
 
-  it('allows the name to be reused with a new ID', async () => {
+  it("allows a deleted topic's name to be reused by a topic with a new ID", async () => {
     const [before] = await create(topic('again'));
     await requestsTo(test.node.controller).deleteTopics([{ name: 'again' }]);
     const [after] = await create(topic('again'));

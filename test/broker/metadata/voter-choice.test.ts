@@ -59,7 +59,7 @@ test.each([
   ).toBe(changes);
 });
 
-test('voter changes always terminate, keep the leader and a ready majority, and put voters on distinct machines if possible', () => {
+test('any sequence of voter changes ends, keeps the leader and a majority of ready voters, and puts voters on different machines if possible', () => {
   const seat = fc.tuple(
     fc.constantFrom(...'abcdABCD'),
     fc.constantFrom('', '', '', '?', '!'),

@@ -33,7 +33,7 @@ async function openFile(): Promise<File> {
 }
 
 interface Sent {
-  /** Bytes sent with zero-copy transfer. */
+  /** The number of bytes that were sent with zero-copy transfer. */
   bytes: number;
 }
 
@@ -119,7 +119,8 @@ describe('responses sent from files', () => {
         expect(await client.text()).toBe('pong');
       }
     }
-    // The first reads only probe the file system, and zero-copy transfer requires both Linux and Node's internals.
+    // Zero-copy transfer requires both Linux and Node's internals. Even then, the first reads do not use it, because
+    // they only probe the file system.
     if (!node.hasInternals) expect(sent.bytes).toBe(0);
     else if (process.platform === 'linux') expect(sent.bytes).toBeGreaterThan(10e6);
   });
@@ -164,7 +165,7 @@ describe('responses sent from files', () => {
     expect(other.socket.destroyed).toBe(false);
   });
 
-  test('call onSent and release their memory when the client disconnects', async () => {
+  test('trigger onSent and release their memory if the client disconnects', async () => {
     const { buffers, taken } = watchedBuffers();
     const region = regionOf(await openFile(), 0, 20e6);
     const gone: string[] = [];
@@ -231,7 +232,7 @@ describe('responses sent from files', () => {
     }
   });
 
-  test('let other work run while their large in-memory parts are written, and stay in order', async () => {
+  test('do not block other work while their large in-memory parts are being written, and stay in order', async () => {
     const { client, socket } = await connection();
     const written = vi.spyOn(socket, 'write');
     const listener = { drained: vi.fn(), broke: vi.fn() };

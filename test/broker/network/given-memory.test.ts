@@ -4,7 +4,7 @@ import type { Socket } from '../../../src/common/platform/network/network.ts';
 import { readInto } from '../../../src/common/platform/network/onread.ts';
 import { echo, framed, networks, startServer, TestClient } from './support.ts';
 
-test.each(networks)('an accepted connection can be read (Node $node)', async ({ network, hasInternals }) => {
+test.each(networks)('data can be read from an accepted connection (Node $node)', async ({ network, hasInternals }) => {
   let accept = (_: Socket): void => {};
   const accepted = new Promise<Socket>((resolve) => (accept = resolve));
   const listening = await network.listen({

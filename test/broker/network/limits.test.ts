@@ -3,10 +3,7 @@ import { READ_BYTES } from '../../../src/broker/network/request-memory.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { echo, framed, HeldRequests, NotedPool, plaintext, startServer, TestClient } from './support.ts';
 
-/**
- * Lets pending work settle by making many round trips to the server, which gives every other connection many chances to
- * be served.
- */
+/** Makes many round trips to the server, so that any pending work on other connections has had time to complete. */
 async function turns(port: number, count = 100): Promise<void> {
   const client = await TestClient.connect(port);
   for (let turn = 0; turn < count; turn++) {
@@ -85,7 +82,7 @@ describe('backpressure', () => {
       held.response(held.bodies[responded]!, 'done');
     }
     for (const client of clients) for (let index = 0; index < 10; index++) expect(await client.text()).toBe('done');
-    // This memory bound is far below the 12 MB that were sent.
+    // This limit on memory use is far below the 12 MB that the clients sent.
     expect(highest).toBeLessThanOrEqual(limit + 200_000 + (connections + 1) * READ_BYTES);
     expect(highest).toBeGreaterThanOrEqual(limit);
     expect(server.queuedRequestBytes).toBe(0);
@@ -180,7 +177,7 @@ describe('backpressure', () => {
     await stalled[0]!.closed;
   });
 
-  test('partial requests hold little memory until their bytes arrive', { tags: 'long' }, async () => {
+  test('a partially received request uses little memory until more of its bytes arrive', { tags: 'long' }, async () => {
     const buffers = new NotedPool();
     const { port, server } = await startServer(() => [Buffer.from('done')], { buffers });
     const large = framed(Buffer.alloc(2 * 1024 * 1024));
@@ -230,7 +227,7 @@ describe('request size validation:', () => {
     [2 ** 31 - 1, 'frame of 2147483647 bytes exceeds the limit of 1000'],
     [-1, 'frame of negative size -1'],
     [-(2 ** 31), 'frame of negative size -2147483648'],
-  ])('a declared size of %d is logged and closes only the offending connection', async (bytes, line) => {
+  ])('a frame with a declared size of %d is logged, and only its connection is closed', async (bytes, line) => {
     const { port, warnings } = await startServer(echo, { limits: { socketRequestMaxBytes: 1000 } });
     const hostile = await TestClient.connect(port);
     const other = await TestClient.connect(port);

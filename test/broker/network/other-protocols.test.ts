@@ -52,7 +52,7 @@ describe('a client that speaks another protocol is logged and disconnected', () 
   });
 });
 
-test('an HTTP request to a Kafka listener returns the address of the HTTP listener', async () => {
+test('an HTTP request to a Kafka listener gets a response that gives the address of the HTTP listener', async () => {
   const { port } = await startServer(neverAsked);
   const { stdout } = await promisify(execFile)('curl', ['--silent', '--include', `http://127.0.0.1:${port}/topics`]);
   expect(stdout).toMatch(/^HTTP\/1\.1 400 Bad Request\r\n/);

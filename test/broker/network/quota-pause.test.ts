@@ -71,7 +71,7 @@ test('the connection is not read during the pause, and no data is lost', async (
   expect((await client.frame()).equals(large)).toBe(true);
 });
 
-test('the pause is timed from when the response is sent, and no request starts before then', async () => {
+test('the pause begins when the response is sent, and no further request starts while the response is pending', async () => {
   const { port, clock, held, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['held', 'next'].map(framed)));
@@ -86,7 +86,7 @@ test('the pause is timed from when the response is sent, and no request starts b
   expect(await client.text()).toBe('next');
 });
 
-test('a throttled request without a response also pauses the connection', async () => {
+test('a throttled request pauses the connection even if it has no response', async () => {
   const { port, clock, started, turns } = await start();
   const client = await TestClient.connect(port);
   client.send(Buffer.concat(['silent 1000', 'next'].map(framed)));
@@ -96,7 +96,7 @@ test('a throttled request without a response also pauses the connection', async 
   expect(await client.text()).toBe('next');
 });
 
-test('the longer of two pauses applies, and in-flight requests complete in the meantime', async () => {
+test('if two requests each ask for a pause, the longer one applies, and in-flight requests still complete during it', async () => {
   const clock = new SimulatedClock();
   const turnOf = new Map<string, (ms: number) => void>();
   const held = new HeldRequests();
@@ -137,7 +137,7 @@ test('stop() does not wait for the pause, and completes the requests already rec
   expect(server.connectionCount).toBe(0);
 });
 
-test('connections.max.idle.ms closes a connection during its pause', async () => {
+test('connections.max.idle.ms still closes a connection that is paused', async () => {
   const { port, clock } = await start({ connectionsMaxIdleMs: 10_000 });
   const client = await TestClient.connect(port);
   client.send(framed('pause 1000000'));

@@ -6,7 +6,7 @@ import { nextTurn } from '../../../src/common/platform/real-time.ts';
 import { StoppedClock } from '../../support/clocks.ts';
 import { framed, HeldRequests, plaintext, startServer, TestClient } from './support.ts';
 
-test('connections waiting for memory are eventually served, even if earlier ones send nothing', async () => {
+test('connections that are waiting for request memory are eventually served, even if the connections ahead of them send nothing', async () => {
   const limitBytes = 3 * READ_BYTES;
   const memory = new RequestMemory({ limitBytes, overdraftLimitBytes: limitBytes, clock: new SystemClock() });
   const granted: number[] = [];

@@ -55,7 +55,7 @@ describe('requests', () => {
     expect(writes).toHaveLength(1);
   });
 
-  test('that complete immediately have their responses held until earlier responses are sent', async () => {
+  test('that complete immediately do not get their response until all earlier responses have been sent', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame) => (frame.toString() === 'slow' ? held.handler(frame) : [frame]));
     const client = await TestClient.connect(port);
@@ -65,7 +65,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['response to slow', 'fast 2']);
   });
 
-  test('without a response keep their place in the response order', async () => {
+  test('that get no response do not disturb the order of the other responses', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -128,7 +128,7 @@ describe('requests', () => {
     expect(server.queuedRequestBytes).toBe(0);
   });
 
-  test('are limited by in-flight bytes, except that a single request may always start', async () => {
+  test('are limited by their total in-flight bytes, but one request may always start, whatever its size', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler, {
       limits: { maxInFlightPerConnection: { requests: 100, bytes: 1000 } },
@@ -219,7 +219,7 @@ describe('requests', () => {
     expect(gone).toBe(2);
   });
 
-  test('expose their connection details to the handler', async () => {
+  test('are passed to the handler along with the details of their connection', async () => {
     const { port } = await startServer((_, connection) => [
       Buffer.from(
         JSON.stringify([connection.listenerName, connection.clientHost, connection.clientPort, connection.id]),
@@ -235,7 +235,7 @@ describe('requests', () => {
     ]);
   });
 
-  test('receive large multi-buffer responses intact and in order', async () => {
+  test('can get large responses made of several buffers, which arrive intact and in order', async () => {
     const parts = [Buffer.alloc(3, 1), Buffer.alloc(5000, 2), Buffer.alloc(2_000_000, 3), Buffer.alloc(9, 4)];
     const { port } = await startServer((frame) => (frame.toString() === 'many' ? parts : [frame]));
     const client = await TestClient.connect(port);
@@ -247,7 +247,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('z');
   });
 
-  test('wait for a large request that is handled in time slices', async () => {
+  test('wait until an earlier large request, which is handled in time slices, has finished', async () => {
     const held = new HeldRequests();
     const { port } = await startServer((frame, _connection, turn) => {
       if (frame.toString() === 'large') turn.holdNext();
@@ -287,7 +287,7 @@ describe('requests', () => {
     expect(both.join('')).toMatch(/^1?(01)*0?$/);
   });
 
-  test('get their turn to respond once all earlier ones have completed, and are notified when their response is sent', async () => {
+  test('may build their response once all earlier requests have completed, and their handler is notified when it is sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
     const { port } = await startServer(async (frame, _connection, turn) => {
@@ -308,7 +308,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('response to last');
   });
 
-  test('get their turn to respond immediately if no earlier request is pending', async () => {
+  test('may build their response immediately if no earlier request is pending', async () => {
     const turns: unknown[] = [];
     const { port } = await startServer((frame, _connection, turn) => {
       turns.push(turn.comes());
@@ -321,7 +321,7 @@ describe('requests', () => {
     expect(turns).toEqual([true, true]);
   });
 
-  test('do not get their turn to respond while the client leaves earlier responses unread', async () => {
+  test('may not build their response while the client has not read the earlier ones', async () => {
     const large = Buffer.alloc(32 * 1024 * 1024, 7);
     let turns = 0;
     const { port } = await startServer(async (_frame, _connection, turn) => {
@@ -341,7 +341,7 @@ describe('requests', () => {
     expect(turns).toBe(4);
   });
 
-  test('are notified if the connection closes before their turn to respond', async () => {
+  test('have their handler notified if the connection closes while they are waiting to respond', async () => {
     const told: unknown[] = [];
     let settled: () => void = () => {};
     const all = new Promise<void>((resolve) => {

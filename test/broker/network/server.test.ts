@@ -157,7 +157,7 @@ describe('stop()', () => {
 });
 
 describe('closing a connection', () => {
-  test('calls each onClose listener once, including those added later', async () => {
+  test('calls each onClose listener once, including listeners that are added after the close', async () => {
     const calls: string[] = [];
     let closed = (): void => {};
     const told = new Promise<void>((resolve) => {

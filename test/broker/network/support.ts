@@ -17,7 +17,10 @@ export const plaintext: ListenerConfig = {
   securityProtocol: 'PLAINTEXT',
 };
 
-/** Hides `_handle` from Samsa, as if Node did not have it. Node itself keeps using it. */
+/**
+ * Hides the socket's `_handle` property from Samsa, to simulate a Node version that lacks it. Node's own code can still
+ * use it.
+ */
 function withoutHandle(socket: NetworkSocket): NetworkSocket {
   const hidden: NetworkSocket = new Proxy(socket, {
     get(_, name) {
@@ -161,7 +164,7 @@ export class TestClient {
     return new Promise((resolve, reject) => this.socket.write(bytes, (error) => (error ? reject(error) : resolve())));
   }
 
-  /** The next frame's body; rejects if the connection closes first. */
+  /** Resolves with the body of the next frame, or rejects if the connection closes first. */
   async frame(): Promise<Buffer> {
     const size = (await this.#take(4)).readInt32BE();
     return this.#take(size);
@@ -185,7 +188,7 @@ export class TestClient {
   }
 }
 
-/** Echoes each frame. */
+/** A handler that responds to each frame with a copy of it. */
 export const echo: FrameHandler = (frame) => [Buffer.from(frame)];
 
 /** Holds every request until the test responds to it. */

@@ -52,7 +52,7 @@ async function clientHello(): Promise<Buffer> {
 }
 
 describe('a stalled handshake', () => {
-  test('is evicted, oldest first, to admit a new connection when 1,024 handshakes are in progress', async () => {
+  test('is dropped to make room for a new connection when 1,024 handshakes are in progress, starting with the oldest', async () => {
     const { server, port, warnings } = await startServer(echo, { listeners: [ssl] });
     const clients = await Promise.all(Array.from({ length: 1024 }, () => TestClient.connect(port)));
     while (server.connectionCount < 1024) await new Promise(setImmediate);

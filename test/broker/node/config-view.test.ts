@@ -37,7 +37,7 @@ function isTaken(name: string, value: string): boolean {
 }
 
 describe('a broker', () => {
-  it('can run with any config value that AlterConfigs accepts', { tags: 'long' }, () => {
+  it('keeps running with any config value that AlterConfigs accepts', { tags: 'long' }, () => {
     let count = 0;
     for (const name of altered) {
       for (const value of VALUES) {
@@ -58,7 +58,7 @@ describe('a broker', () => {
     expect(count).toBeGreaterThan(altered.length);
   });
 
-  it('ignores only the stored configs that it cannot use', () => {
+  it('ignores stored dynamic configs that it cannot use, and applies the rest', () => {
     const ignored: unknown[] = [];
     const logger = { ...silentLogger, error: (_about: unknown, message: string) => void ignored.push(message) };
     const configs = new Map([

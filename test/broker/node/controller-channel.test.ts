@@ -15,13 +15,16 @@ function controller(id: number) {
   return { id, endpoints: [{ name: 'CONTROLLER', host: 'localhost', port: id }] };
 }
 
-/** Three controllers with scripted responses; `active` is the one that the broker considers active. */
+/**
+ * Simulates three controllers with scripted responses. `active` is the one that the broker believes to be the active
+ * controller.
+ */
 class Controllers {
   readonly time = new VirtualTime();
   readonly asked: string[] = [];
   readonly bodies: object[] = [];
   active: number | undefined = 1;
-  /** Controllers to which no connection can be established. */
+  /** The IDs of the controllers that the broker cannot connect to. */
   readonly silent = new Set<number>();
   readonly #responses: Readonly<Record<number, () => object | Promise<object>>>;
   readonly channel = new ControllerChannel({
@@ -159,13 +162,16 @@ describe('a forwarded client request', () => {
   it.each([
     [ErrorCode.CLUSTER_AUTHORIZATION_FAILED, { error: 'UNKNOWN_SERVER_ERROR' }],
     [ErrorCode.UNSUPPORTED_VERSION, { code: 'CLOSE_CONNECTION' }],
-  ])('fails as in Kafka when the envelope is rejected with error %i', async (errorCode, expected) => {
-    const controllers = new Controllers({ 1: () => ({ errorCode, responseData: null, metadataOffset: -1 }) });
-    const forwarded = controllers.channel.forward(api, request, {
-      ...context,
-      clientHost: '/192.0.2.7',
-      principal: zoe,
-    });
-    await expect(controllers.time.finish(forwarded, 1000)).rejects.toMatchObject(expected);
-  });
+  ])(
+    'fails with the same error as in Kafka if the controller rejects the Envelope request with error %i',
+    async (errorCode, expected) => {
+      const controllers = new Controllers({ 1: () => ({ errorCode, responseData: null, metadataOffset: -1 }) });
+      const forwarded = controllers.channel.forward(api, request, {
+        ...context,
+        clientHost: '/192.0.2.7',
+        principal: zoe,
+      });
+      await expect(controllers.time.finish(forwarded, 1000)).rejects.toMatchObject(expected);
+    },
+  );
 });

@@ -3,7 +3,7 @@ import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.
 import { groupCoordinatorConfig } from '../../../src/broker/node/config/settings.ts';
 import { DEFAULT_GROUP_COORDINATOR_CONFIG } from '../coordinator/support/default-configs.ts';
 
-it('accepts consumer group assignors by class name, as in the Kafka 3 defaults', () => {
+it("consumer group assignors can be configured by Java class name, as they are in Kafka 3's default config", () => {
   const assignors = 'org.apache.kafka.coordinator.group.assignor';
   const set = [`group.consumer.assignors=${assignors}.UniformAssignor,${assignors}.RangeAssignor`];
   const { consumerAssignors } = groupCoordinatorConfig(

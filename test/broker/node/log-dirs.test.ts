@@ -62,7 +62,7 @@ describe('a failed log directory', () => {
     expect(fatal).toEqual([]);
   });
 
-  it('shuts down the broker if the controller does not acknowledge it within log.dir.failure.timeout.ms', async () => {
+  it('causes the broker to shut down if the controller does not acknowledge the failure within log.dir.failure.timeout.ms', async () => {
     const { clock, fatal, logDirs } = bench();
     logDirs.registered();
     clock.advance(TIMEOUT_MS - 1);
@@ -71,7 +71,7 @@ describe('a failed log directory', () => {
     expect(fatal).toMatchObject([{ code: 'LOG_DIRS_FAILED', message: expect.stringContaining('directories /b to') }]);
   });
 
-  it('shuts down the broker if the controller rejects the report', async () => {
+  it('causes the broker to shut down if the controller rejects the failure report', async () => {
     const { fatal, logDirs, response } = bench();
     logDirs.registered();
     response().reject(new Error('NOT_CONTROLLER'));

@@ -58,7 +58,7 @@ function watchedLoop() {
   return { clock, watch, lines, run, begin, serve };
 }
 
-it('attributes a stall to the request that blocked the event loop, not to later requests or idle time', async () => {
+it('an event loop stall is attributed to the request that caused it, not to later requests or to idle time', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('Produce', 'quick', 1);
   clock.free();
@@ -77,7 +77,7 @@ it('attributes a stall to the request that blocked the event loop, not to later 
   expect(watch.holds.get('')?.count).toBe(1);
 });
 
-it("attributes a handler's microtasks to its request", async () => {
+it("time spent in a handler's microtasks is attributed to the handler's request", async () => {
   const { clock, lines, run, begin } = watchedLoop();
   begin('Metadata', 'slow');
   for (let step = 0; step < 10; step++) await Promise.resolve().then(() => run(30));
@@ -86,7 +86,7 @@ it("attributes a handler's microtasks to its request", async () => {
   expect(lines).toEqual([expect.stringContaining('Metadata from client slow ran for 300 ms')]);
 });
 
-it('does not attribute a stall to a request if the process received no CPU time during the stall', async () => {
+it('a stall is not attributed to a request if the process got no CPU time during the stall', async () => {
   const { clock, watch, lines, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 318, 2);
   clock.free();
@@ -97,7 +97,7 @@ it('does not attribute a stall to a request if the process received no CPU time 
   expect(lines[0]).not.toContain('innocent');
 });
 
-it('does not attribute later background work to the previous request', async () => {
+it('background work is not attributed to the request that ran before it', async () => {
   const { clock, watch, lines, run, serve } = watchedLoop();
   await serve('ApiVersions', 'innocent', 1);
   run(200);

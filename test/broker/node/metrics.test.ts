@@ -48,7 +48,7 @@ describe('metrics', () => {
     expect(turns()).toBeGreaterThan(300 / 3);
   });
 
-  test('report how many members are waiting on a rebalance', async () => {
+  test('report how many group members are waiting for a rebalance to complete', async () => {
     const broker = await started();
     const purgatory = 'kafka_server_delayedoperationpurgatory_purgatorysize';
     const waiting = () => sample(broker, purgatory, { delayedoperation: 'Rebalance' });
@@ -79,7 +79,7 @@ describe('metrics', () => {
     expect(await waiting()).toBe(0);
   });
 
-  test('report how many fetches are delayed', async () => {
+  test('report how many fetch requests are waiting for data', async () => {
     const broker = await started();
     const purgatory = 'kafka_server_delayedoperationpurgatory_purgatorysize';
     const waiting = () => sample(broker, purgatory, { delayedoperation: 'Fetch' });

@@ -13,7 +13,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-it('a broker sends requests to other brokers over sockets, and to itself without a socket', async () => {
+it('a broker uses sockets for requests to other brokers, but not for requests to itself', async () => {
   const { broker, port, stop } = await startTestBroker();
   const served: number[] = [];
   const { config } = loadBrokerConfig({ set: ['node.id=7', 'log.dirs=/none'] });

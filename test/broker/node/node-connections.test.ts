@@ -24,7 +24,7 @@ const one = ca.issue({ CN: 'one' });
 const two = ca.issue({ CN: 'two' });
 const untrusted = authority('another authority').issue({ CN: 'mallory' });
 
-/** Creates the connections from a node with these settings to other nodes. */
+/** Creates the object that manages a node's outgoing connections to other nodes, using the given settings. */
 function connectionsWith(settings: Record<string, string>, lines: string[] = []) {
   const set = { listeners: 'PLAINTEXT://localhost:0,NODES://localhost:0', 'log.dirs': '/none', ...settings };
   const { config } = loadBrokerConfig({ set: Object.entries(set).map(([key, value]) => `${key}=${value}`) });
@@ -81,7 +81,7 @@ test('a node authenticates with the username and password of its own listener', 
   expect(await clusterIdFrom(await connections.to('NODES', CLIENT)(address))).toMatch(/./);
 });
 
-test('SCRAM is configured in the same way as PLAIN', async () => {
+test('inter-node SCRAM authentication is configured in the same way as PLAIN', async () => {
   const { connections } = connectionsWith(
     sasl('right', {
       'sasl.mechanism.inter.broker.protocol': 'SCRAM-SHA-256',
@@ -135,7 +135,7 @@ test('nodes authenticate each other with mutual TLS', async () => {
   expect(await clusterIdFrom(await connections.to('NODES', CLIENT)(address))).toMatch(/./);
 });
 
-test('a peer certificate that this node does not trust fails the connection', async () => {
+test("a connection fails if this node does not trust the peer's certificate", async () => {
   const lines: string[] = [];
   const address = await startNode(ssl(untrusted, ca.cert));
   const connect = connectionsWith(ssl(two, ca.cert), lines).connections.to('NODES', CLIENT);
@@ -146,7 +146,7 @@ test('a peer certificate that this node does not trust fails the connection', as
   ]);
 });
 
-test('a certificate that the peer does not trust is logged on both nodes', async () => {
+test("if the peer does not trust this node's certificate, both nodes log the failure", async () => {
   const [here, there]: [string[], string[]] = [[], []];
   const required = { 'listener.name.nodes.ssl.client.auth': 'required' };
   const address = await startNode(ssl(one, ca.cert, required), there);

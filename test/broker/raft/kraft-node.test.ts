@@ -24,7 +24,7 @@ describe('a newly started replica', () => {
     expect([node.raft.state, node.sent]).toEqual(['unattached', []]);
   });
 
-  it('reports the initial voters’ progress as unknown before the first election', async () => {
+  it('reports the replication progress of the initial voters as unknown until the first election', async () => {
     const { raft } = await start();
     const unknown = { logEndOffset: -1, lastFetchTimestamp: -1, lastCaughtUpTimestamp: -1 };
     expect(raft.describeQuorum()).toMatchObject({
@@ -45,7 +45,7 @@ describe('a replica without a leader', () => {
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['follower', 3, leader.leaderEpoch]);
   });
 
-  it('adopts a later epoch that names it as the leader, but does not become leader', async () => {
+  it('moves to a later epoch in which it is reported to be the leader, but does not start acting as leader', async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.respond('fetch', emptyFetch(view(1, 4, 'FENCED_LEADER_EPOCH')));
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['unattached', -1, 4]);
@@ -82,7 +82,7 @@ describe('a follower', () => {
     [[2, 3, 1], 50],
     [[2, 3], 100],
   ])(
-    'waits for its turn among the preferred successors %j (%i ms) before starting an election',
+    'delays its election according to its position among the preferred successors %j (%i ms)',
     async (successors, backoffMs) => {
       const node = await start({ voters: [1, 2, 3, 4], snapshotId: SNAPSHOT });
       await node.follow(4, 2);
@@ -94,17 +94,22 @@ describe('a follower', () => {
     },
   );
 
-  it.each([{ host: 'other' }, { port: 9 }])('sends its changed endpoint %j to the leader', async (change) => {
-    const changed = [{ ...endpoints(1)[0]!, ...change }];
-    const node = await start({ snapshotId: SNAPSHOT, endpoints: changed });
-    await node.follow(2, 2);
-    // The first update is due after one fetch timeout.
-    await node.advance(100);
-    await node.respond('fetch', emptyFetch(view(2, 2)));
-    await node.advance(100);
-    await node.respond('fetch', emptyFetch(view(2, 2)));
-    expect(node.sent).toMatchObject([{ to: 2, api: 'updateVoter', request: { voter: keyOf(1), endpoints: changed } }]);
-  });
+  it.each([{ host: 'other' }, { port: 9 }])(
+    'notifies the leader when its endpoint has changed (%j)',
+    async (change) => {
+      const changed = [{ ...endpoints(1)[0]!, ...change }];
+      const node = await start({ snapshotId: SNAPSHOT, endpoints: changed });
+      await node.follow(2, 2);
+      // The first update is due after one fetch timeout.
+      await node.advance(100);
+      await node.respond('fetch', emptyFetch(view(2, 2)));
+      await node.advance(100);
+      await node.respond('fetch', emptyFetch(view(2, 2)));
+      expect(node.sent).toMatchObject([
+        { to: 2, api: 'updateVoter', request: { voter: keyOf(1), endpoints: changed } },
+      ]);
+    },
+  );
 });
 
 describe('a follower that is behind the leader’s log start offset', () => {
@@ -167,7 +172,7 @@ describe('a leader', () => {
     expect(await node.fetch(2, { maxWaitMs: 50 })).toBeUndefined();
   });
 
-  it('returns the epoch of its snapshot to a replica that diverges at the log start offset', async () => {
+  it("returns its snapshot's epoch as the diverging epoch to a replica whose log diverges at the log start offset", async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.follow(2, 3);
     await node.lead();
@@ -175,7 +180,7 @@ describe('a leader', () => {
     expect(response?.divergingEpoch).toEqual(SNAPSHOT);
   });
 
-  it('resigns when no majority has fetched for 1.5 fetch timeouts', async () => {
+  it('resigns if a majority of the voters has not fetched within 1.5 times the fetch timeout', async () => {
     const node = await leading();
     // The last fetch was 10 ms ago.
     await node.advance(280);

@@ -19,7 +19,7 @@ function leader(nowMs = 1000): LeaderProgress {
 }
 
 describe('the high watermark', () => {
-  it('is the offset flushed by a majority, once the majority has a record from the current epoch', () => {
+  it('is the highest offset that a majority has flushed, provided that this includes a record from the current epoch', () => {
     const progress = leader();
     expect(progress.flushed(15, voters(1, 2, 3))).toBe(false);
     // The records are replicated to a majority, but all of them are from earlier epochs, so nothing is committed yet.
@@ -58,7 +58,7 @@ describe('the high watermark', () => {
 });
 
 describe('a leader', () => {
-  it('must hear from a majority within 1.5 fetch timeouts', () => {
+  it('must receive fetches from a majority within 1.5 times the fetch timeout', () => {
     const progress = leader(1000);
     expect(progress.quorumDeadlineMs(voters(1, 2, 3, 4, 5))).toBe(4000);
     progress.fetched(key(2), 10, 15, 2000, voters(1, 2, 3, 4, 5));
@@ -78,7 +78,7 @@ describe('a leader', () => {
     expect(progress.successors(voters(1, 2, 3))).toEqual([key(3), key(2)]);
   });
 
-  it('finds voters that need a BeginQuorumEpoch because they have not fetched for a while', () => {
+  it('identifies the voters that have not fetched for a while, so that they can be sent BeginQuorumEpoch', () => {
     const progress = leader();
     const needingBeginEpoch = (nowMs: number) =>
       progress.needingBeginEpoch(voters(1, 2, 3), nowMs, 1000).map(({ voterId }) => voterId);

@@ -30,7 +30,7 @@ interface ScriptedOptions {
   /** The voters listed in the initial snapshot. If the list is empty, the node starts without a snapshot. */
   readonly voters?: readonly number[];
   readonly snapshotId?: OffsetAndEpoch;
-  /** The number of records in the log, all in the snapshot's epoch. */
+  /** The number of records that the log initially contains. All of them have the same epoch as the snapshot. */
   readonly records?: number;
   readonly endpoints?: ReturnType<typeof endpoints>;
 }
@@ -164,7 +164,10 @@ export class ScriptedNode {
     await this.fetch(2);
   }
 
-  /** Sends a fetch from replica `id`. By default the replica is caught up and does not wait. */
+  /**
+   * Sends a fetch from replica `id`. By default, the fetch starts at the log end offset and does not wait for new
+   * records.
+   */
   fetch(id: number, more: Partial<FetchRequest> = {}): Promise<FetchResponse | undefined> {
     const { epoch, nextOffset } = this.raft;
     return this.responseTo(

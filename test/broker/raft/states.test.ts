@@ -76,7 +76,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     }
   });
 
-  it('is counted once per voter, and never for other replicas', () => {
+  it('is counted once per voter, and is not counted if it comes from a non-voter', () => {
     const election = new Votes(voters(1, 2, 3, 4, 5), key(1));
     election.record(2, true);
     election.record(2, true);
@@ -87,7 +87,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     expect(election.granting).toEqual([1, 2, 3]);
   });
 
-  it('fails when too few voters remain to form a majority', () => {
+  it('is lost when too few undecided voters remain for the candidate to reach a majority', () => {
     const election = new Votes(voters(1, 2, 3), key(1));
     election.record(2, false);
     expect(election.isRejected).toBe(false);
@@ -127,7 +127,7 @@ describe('voter sets in the log', () => {
     expect([history.voters, history.kraftVersion]).toEqual([voters(1), 1]);
   });
 
-  it('are trimmed without losing the voter set in effect at the log start offset', () => {
+  it('can be trimmed without losing the voter set that is in effect at the log start offset', () => {
     const history = new VoterHistory([]);
     history.add([{ type: 'kraftVoters', voters: voters(1) }], 2);
     history.add([{ type: 'kraftVoters', voters: voters(1, 2) }], 6);

@@ -4,7 +4,7 @@ import { exchanges } from '../../../src/broker/raft/wire.ts';
 import { keyOf } from './scripted-node.ts';
 import { endpoints, LISTENER } from './simulation/world.ts';
 
-it('a Vote response without the metadata partition is valid only with a top-level error', () => {
+it('a Vote response that omits the metadata partition is valid only if it has a top-level error', () => {
   const decode = (errorCode: number) => exchanges.vote.decode({ errorCode, topics: [], nodeEndpoints: [] }, LISTENER);
   expect(() => decode(ErrorCode.NONE)).toThrow('the response has no partition __cluster_metadata-0');
   expect(decode(ErrorCode.INCONSISTENT_CLUSTER_ID)).toEqual({
@@ -16,7 +16,7 @@ it('a Vote response without the metadata partition is valid only with a top-leve
   });
 });
 
-it('an ApiVersions response yields the supported range of kraft.version', () => {
+it('the supported range of kraft.version is read from an ApiVersions response', () => {
   const supportedFeatures = [
     { name: 'metadata.version', minVersion: 7, maxVersion: 30 },
     { name: 'kraft.version', minVersion: 0, maxVersion: 1 },

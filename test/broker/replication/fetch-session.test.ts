@@ -106,7 +106,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(context(id, 2, [other]).partitions).toEqual([partition(0, 7), other]);
   });
 
-  it('resend the high watermark after a diverging epoch, because the follower ignored it', () => {
+  it('resend the high watermark after a response with a diverging epoch, because the follower ignores the high watermark in such a response', () => {
     const { context, open } = cache();
     const diverging = { ...QUIET, mustRespond: true };
     const id = open(1, diverging);
@@ -151,7 +151,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(withIds.errorCode).toBe(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
   });
 
-  it('are closed by epoch −1, and when they become empty', () => {
+  it('are closed by a request with epoch −1, or when their last partition is removed', () => {
     const { sessions, context, open } = cache();
     const id = open(1);
     expect(context(id, -1, [partition(0)]).settle([QUIET]).sessionId).toBe(0);
@@ -207,7 +207,7 @@ describe('a single client', () => {
     expect(fixture.context(id, 2, []).errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('has its session evicted and the memory released if the session outgrows the client’s share of the memory', () => {
+  it('has its session evicted, and its memory released, if the session grows beyond the client’s share of the session memory', () => {
     const fixture = cache();
     const grow = (): number => {
       const id = openAs(fixture, 'mallory');

@@ -1,4 +1,4 @@
-/** Tests followers against a scripted leader. */
+/** Tests a follower's fetcher against a leader whose responses are scripted by the test. */
 
 import { describe, expect, it, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -60,7 +60,7 @@ class Bench {
     for (let turns = 0; turns < 10; turns++) await this.replicas.clock.advance(0);
   }
 
-  /** The pending requests. */
+  /** The fetch requests that have not received a response yet. */
   get waiting(): Request[] {
     return this.#requests.slice(this.#responded).map(({ request }) => request);
   }
@@ -119,7 +119,7 @@ describe('a fetcher', () => {
     expect(bench.follower.log.highWatermark).toBe(2);
   });
 
-  it('fetches immediately after a leader epoch change, and ignores the response to the parked fetch', async () => {
+  it('fetches again immediately after a leader epoch change, and ignores the response to the earlier fetch that was still waiting', async () => {
     const bench = await following();
     await bench.response({});
     bench.replicas.elect(1);
@@ -148,7 +148,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, topics: [{ partitions: [{ partition: 0 }] }] }]);
   });
 
-  it('sends full fetches with the normal maximum wait when the leader has no free session slot', async () => {
+  it('falls back to full fetch requests, with the usual maximum wait, if the leader has no room for another fetch session', async () => {
     const bench = await following();
     await bench.response({}, { sessionId: 0 });
     expect(bench.waiting).toMatchObject([{ sessionEpoch: 0, maxWaitMs: 500, topics: [{ partitions: [{}] }] }]);
@@ -184,7 +184,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toHaveLength(1);
   });
 
-  it('waits for metadata when the leader is in a later epoch', async () => {
+  it('waits for a metadata update if the leader is already in a later epoch', async () => {
     const bench = await following();
     await bench.response({ errorCode: ErrorCode.FENCED_LEADER_EPOCH });
     await bench.replicas.clock.advance(10 * MAX_BACKOFF_MS);
@@ -232,7 +232,7 @@ describe('a fetcher', () => {
     expect(bench.waiting).toHaveLength(1);
   });
 
-  it('reconnects after a lost connection, without backoff if a partition gets a new leader epoch', async () => {
+  it('reconnects after losing its connection, and skips the backoff if a partition gets a new leader epoch', async () => {
     const bench = await following();
     await bench.response({});
     await bench.fail(new KafkaError('NETWORK_EXCEPTION', 'the connection broke'));

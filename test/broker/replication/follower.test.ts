@@ -41,7 +41,7 @@ describe('a follower', () => {
     expect(replicas.leader.leader.lowWatermark).toBe(1);
   });
 
-  it('responds to clients with NOT_LEADER_OR_FOLLOWER', async () => {
+  it('rejects client requests with NOT_LEADER_OR_FOLLOWER', async () => {
     const follower = (await Replicas.open(2)).get(2);
     expect(() => follower.checkLeader(-1)).toThrow('broker 2 does not lead orders-0');
     expect(() => follower.leader).toThrow('broker 2 does not lead orders-0');
@@ -58,7 +58,7 @@ describe('a follower', () => {
     expect((await consume(2)).error?.error).toBe('NOT_LEADER_OR_FOLLOWER');
   });
 
-  it('that is elected keeps its records, and the other replicas truncate to match it', async () => {
+  it('keeps its records when it is elected leader, and the other replicas truncate their logs to match', async () => {
     const replicas = await Replicas.open(3);
     await replicas.append('a');
     for (const id of [2, 3, 2, 3]) await replicas.follow(id);
@@ -121,7 +121,7 @@ describe('a follower', () => {
     const { follower, log } = (await Replicas.open(2)).get(2);
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     await follower!.take({ fetchOffset: 0, records, highWatermark: 0, logStartOffset: 0 });
-    // The response to a second fetch, sent while the first was still in flight.
+    // Simulate the response to a second fetch that was sent while the first was still in flight.
     await follower!.take({ fetchOffset: 0, records, highWatermark: 1, logStartOffset: 0 });
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 1]);
   });
@@ -169,7 +169,7 @@ describe('a follower', () => {
     expect(log.damagedFrom).toBeUndefined();
   });
 
-  it('caps the leader’s log start offset at its own log end offset', async () => {
+  it('does not advance its log start offset beyond its own log end offset, even if the leader’s is higher', async () => {
     const { follower, log } = (await Replicas.open(2)).get(2);
     const records = batch(['a'], { partitionLeaderEpoch: 1 });
     await follower!.take({ fetchOffset: 0, records, highWatermark: 9, logStartOffset: 5 });

@@ -1,4 +1,4 @@
-/** Cases from Apache Kafka's `AlterPartitionManagerTest`. */
+/** These test cases come from Apache Kafka's `AlterPartitionManagerTest`. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { type ErrorName, KafkaError } from '../../../protocol/errors.ts';
@@ -26,7 +26,7 @@ function bench() {
     newIsr: [{ brokerId: 1, brokerEpoch: 101 }],
     ...{ name: `t-${partitionIndex}`, before: [1, 2] },
   });
-  /** The partitions of each request so far. */
+  /** Returns the partition numbers in each request that has been sent so far. */
   const sent = () =>
     requests.map(({ request }) => request.topics.flatMap(({ partitions }) => partitions.map((p) => p.partitionIndex)));
   return { clock, changes, change, requests, sent, lines };

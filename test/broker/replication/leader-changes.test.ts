@@ -59,7 +59,7 @@ describe('leader changes', () => {
       for (const id of BROKERS)
         expect({ seed, id, records: await readAll(replicas.get(id).log) }).toEqual({ seed, id, records });
     }
-    // A run without acknowledgements would prove nothing.
+    // Make sure that some writes were acknowledged; otherwise the test would prove nothing.
     expect(acknowledgements).toBeGreaterThan(SEEDS);
   });
 });

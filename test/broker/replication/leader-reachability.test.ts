@@ -22,7 +22,7 @@ it('a slow leader that responds to probes is not reported as unreachable', async
   for (let checks = 0; checks < 10; checks++) expect(await checkAfter(2000)).toEqual([]);
 });
 
-it('a follower that was paused reports a leader as unreachable only after probing it', async () => {
+it('a follower whose own process was paused probes the leader before reporting it as unreachable', async () => {
   const { checkAfter } = waiting(never);
   expect(await checkAfter(60_000)).toEqual([]);
   expect(await checkAfter(4500)).toEqual([1]);

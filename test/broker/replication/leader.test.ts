@@ -50,7 +50,7 @@ describe('the high watermark', () => {
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('ignores a follower’s fetch offset if another broker has been leader since that fetch', async () => {
+  it('ignores a follower’s last fetch offset if another broker has been the leader since that fetch', async () => {
     const replicas = await withTen(3);
     for (let rounds = 0; rounds < 2; rounds++) await replicas.follow(2);
     replicas.elect(3, {}, [2, 3]);
@@ -95,7 +95,7 @@ describe('ISR expansion', () => {
         ],
       },
     ]);
-    // The follower holds back the high watermark even before the controller responds.
+    // The high watermark already waits for the joining follower, even though the controller has not responded yet.
     await replicas.append('w');
     await replicas.clock.advance(MAX_LAG_MS + 1);
     await replicas.append('x');
@@ -105,7 +105,7 @@ describe('ISR expansion', () => {
     expect([replicas.leader.log.highWatermark, replicas.proposals]).toEqual([12, []]);
   });
 
-  it('holds back the high watermark while pending, even if the metadata repeats the controller’s last response', async () => {
+  it('makes the high watermark wait for the joining follower while the change is pending, even if a metadata update repeats the controller’s previous response', async () => {
     const replicas = await withTen(3, { isr: [1] });
     await replicas.fetch(2, { fetchOffset: 10 });
     await replicas.decideIsr();
@@ -197,7 +197,7 @@ describe('ISR shrinking', () => {
     expect(leader.log.highWatermark).toBe(10);
   });
 
-  it('keeps a follower that reaches the log end offset as of its previous fetch (ShouldNotShrinkIsrIfPreviousFetchIsCaughtUp)', async () => {
+  it('keeps a follower that has caught up to where the leader’s log ended at its previous fetch (ShouldNotShrinkIsrIfPreviousFetchIsCaughtUp)', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(20_000);
     await replicas.fetch(2, { fetchOffset: 5 });
@@ -227,7 +227,7 @@ describe('ISR shrinking', () => {
     expect(isrOf(replicas)).toEqual([[1]]);
   });
 
-  it('keeps the newest proposal pending when an earlier one fails', async () => {
+  it('keeps the latest proposed ISR change pending when an earlier one fails', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(MAX_LAG_MS + 1);
     replicas.leader.shrinkIsr();
@@ -307,7 +307,7 @@ describe('a follower fetch', () => {
     expect(replicas.leader.log.highWatermark).toBe(4);
   });
 
-  it('that was parked does not update the follower’s state when it is read again', async () => {
+  it('that had to wait for data does not update the follower’s state when its read is retried', async () => {
     const replicas = await withTen(2);
     const waiting = replicas.startFetch(2, { fetchOffset: 10 }, { maxWaitMs: 500 });
     expect(waiting).toBeInstanceOf(SyncPromise);
@@ -318,7 +318,7 @@ describe('a follower fetch', () => {
     expect(replicas.leader.log.highWatermark).toBe(10);
   });
 
-  it('whose file read spans a leader change does not count as progress in the new epoch', async () => {
+  it('does not count as progress in the new epoch if the leader changed while it was reading the file', async () => {
     const replicas = await withTen(3);
     const { log } = replicas.leader;
     // After a truncation, no records are cached in memory, so the fetch has to read the file.
@@ -374,7 +374,7 @@ describe('a follower fetch', () => {
   });
 });
 
-describe('a consumer with a parked fetch', () => {
+describe('a consumer whose fetch is waiting for data', () => {
   /** Sends a fetch that has to wait for data. Its responses are added to the returned array. */
   function wait(replicas: Replicas, minBytes: number): unknown[] {
     const responses: unknown[] = [];
@@ -385,7 +385,7 @@ describe('a consumer with a parked fetch', () => {
     return responses;
   }
 
-  it('for one partition receives new records before the producer gets its acknowledgement', async () => {
+  it('receives new records before their producer is acknowledged, if it fetches only one partition', async () => {
     const replicas = await Replicas.open(1);
     const responses = wait(replicas, 1);
     const responsesAtAck = await new Promise((resolve, refused) => {
@@ -407,7 +407,7 @@ describe('a consumer with a parked fetch', () => {
     expect(responses).toMatchObject([[{ highWatermark: 2, recordsBytes: 2 * sizeInBytes }]]);
   });
 
-  it('receives records that the leader had before it was elected', async () => {
+  it('receives records that the leader already had when it was elected', async () => {
     const replicas = await Replicas.open(3);
     await replicas.append('a');
     await replicas.follow(2);
@@ -419,7 +419,7 @@ describe('a consumer with a parked fetch', () => {
 });
 
 describe('a fetch', () => {
-  it('reads nothing and does not wait if its client has disconnected', async () => {
+  it('neither reads nor waits if its client has disconnected', async () => {
     const replicas = await withTen(1);
     const disconnected = { responseTurn: () => false };
     expect(replicas.startFetch(undefined, { fetchOffset: 0 }, { maxWaitMs: 60_000 }, 1, disconnected)).toBeNull();
@@ -503,7 +503,7 @@ describe('an append with acks=all', () => {
     expect(responses).toEqual(['committed', 'NOT_ENOUGH_REPLICAS_AFTER_APPEND']);
   });
 
-  it('fails on loss of leadership, even if the leader is re-elected later', async () => {
+  it('fails if the broker loses leadership, even if it is re-elected later', async () => {
     const replicas = await Replicas.open(2);
     const { leader, append, responses } = await appendAll(replicas, 'a');
     replicas.elect(2);
@@ -513,7 +513,7 @@ describe('an append with acks=all', () => {
     expect(responses).toEqual(['NOT_LEADER_OR_FOLLOWER', 'NOT_LEADER_OR_FOLLOWER']);
   });
 
-  it('keeps waiting across a new epoch with the same leader', async () => {
+  it('keeps waiting if a new leader epoch starts with the same leader', async () => {
     const replicas = await Replicas.open(2);
     const { responses } = await appendAll(replicas, 'a');
     replicas.elect(1);
@@ -522,7 +522,7 @@ describe('an append with acks=all', () => {
     expect(responses).toEqual(['committed']);
   });
 
-  it('is not notified after forget()', async () => {
+  it('gets no callback after forget() has been called for it', async () => {
     const replicas = await Replicas.open(2);
     const { leader, append, responses } = await appendAll(replicas, 'a');
     leader.forget(append);

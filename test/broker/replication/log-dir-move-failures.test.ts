@@ -11,7 +11,7 @@ describe('a move to another log directory', () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
-    // Startup reads this directory after the logs in `/a`.
+    // Create a future replica directory that startup reads only after it has loaded the logs in `/a`.
     await lives.fs.makeDirectory(`/a/orders-1.${'0'.repeat(32)}-future`);
     const acknowledged: string[] = [];
     await write(log, acknowledged, 5);
@@ -23,7 +23,7 @@ describe('a move to another log directory', () => {
     lives.fs.crash();
     await lives.begin();
     expect(lives.logs.directories().flatMap(({ path, isOffline }) => (isOffline ? [] : [path]))).toEqual([healthy]);
-    // A log with a future replica is not compacted.
+    // Check that no future replica is left, because it would prevent the log from being compacted.
     expect([lives.log.directory, lives.logs.futures.get(ORDERS)]).toEqual([`${healthy}/orders-0`, undefined]);
     await write(lives.log, acknowledged, 2);
     repair();

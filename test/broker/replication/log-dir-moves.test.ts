@@ -3,7 +3,7 @@ import { append, batch, readAll, TOPIC_ID } from '../log/fixture.ts';
 import { beginSlowly, config, IDS, Lives, ORDERS, turn, valuesOf, write } from './lives.ts';
 
 describe('a move to another log directory', () => {
-  it('copies everything during concurrent writes, and leaves no files behind', async () => {
+  it('copies all records even during concurrent writes, and leaves no files behind', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -20,7 +20,7 @@ describe('a move to another log directory', () => {
     expect([lives.log.logStartOffset, lives.log.logEndOffset]).toEqual([3, acknowledged.length]);
     expect(await valuesOf(lives.log)).toEqual(acknowledged.slice(3));
     expect(lives.assigned).toBe(IDS.get('/b'));
-    // Readers of the old log can continue.
+    // Reads from the old log object still work after the move.
     expect((await valuesOf(log)).length).toBeGreaterThan(40);
     lives.clock.advance(config.fileDeleteDelayMs + 1);
     while ((await lives.names('/a')).length > 0) await turn();
@@ -31,7 +31,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('preserves the order of appends during the swap, and rejects none', async () => {
+  it('preserves the order of appends while the copy replaces the original log, and rejects none of them', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -72,7 +72,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('respects its throttle, can be cancelled, and continues after a restart', async () => {
+  it('respects its rate limit, can be cancelled, and resumes after a restart', async () => {
     const lives = new Lives(false, 1);
     const { log, acknowledged } = await beginSlowly(lives);
     await write(log, acknowledged, 5);
@@ -101,29 +101,32 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it.each(['before', 'after'])('drops records that were truncated %s a restart', async (when) => {
-    const lives = new Lives(false, 1);
-    const { acknowledged } = await beginSlowly(lives);
-    const copied = lives.logs.futures.get(ORDERS)!.log.logEndOffset;
-    expect(copied).toBeGreaterThan(2);
-    const diverge = async (): Promise<void> => {
-      await lives.log.truncateTo(2);
-      for (let i = 0; i < copied; i++) await append(lives.log, batch(['new']), 'client', 1);
-    };
-    await lives.moves.stop();
-    if (when === 'before') await diverge();
-    await lives.logs.close();
-    lives.bytesPerSecond = Number.POSITIVE_INFINITY;
-    await lives.begin();
-    if (when === 'after') await diverge();
-    lives.moves.resume();
-    await lives.moved();
-    expect(lives.log.directory).toBe('/b/orders-0');
-    expect(await valuesOf(lives.log)).toEqual([...acknowledged.slice(0, 2), ...Array(copied).fill('new')]);
-    await lives.logs.close();
-  });
+  it.each(['before', 'after'])(
+    'removes records from the copy that were truncated from the original log %s a restart',
+    async (when) => {
+      const lives = new Lives(false, 1);
+      const { acknowledged } = await beginSlowly(lives);
+      const copied = lives.logs.futures.get(ORDERS)!.log.logEndOffset;
+      expect(copied).toBeGreaterThan(2);
+      const diverge = async (): Promise<void> => {
+        await lives.log.truncateTo(2);
+        for (let i = 0; i < copied; i++) await append(lives.log, batch(['new']), 'client', 1);
+      };
+      await lives.moves.stop();
+      if (when === 'before') await diverge();
+      await lives.logs.close();
+      lives.bytesPerSecond = Number.POSITIVE_INFINITY;
+      await lives.begin();
+      if (when === 'after') await diverge();
+      lives.moves.resume();
+      await lives.moved();
+      expect(lives.log.directory).toBe('/b/orders-0');
+      expect(await valuesOf(lives.log)).toEqual([...acknowledged.slice(0, 2), ...Array(copied).fill('new')]);
+      await lives.logs.close();
+    },
+  );
 
-  it('keeps log start offset and config changes made during the swap, and restarts compaction from the beginning', async () => {
+  it('preserves changes to the log start offset and config that are made while the copy replaces the original, and restarts compaction from the beginning', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 10);
@@ -145,7 +148,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('keeps a first batch that DeleteRecords has partly deleted, even after a crash', async () => {
+  it('keeps the first batch if DeleteRecords has deleted only part of it, even after a crash', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));
@@ -244,7 +247,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('accepts appends while copying starts over because the log was truncated just before the swap', async () => {
+  it('keeps accepting appends if a last-minute truncation forces the copy to start over', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));

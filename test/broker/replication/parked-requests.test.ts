@@ -10,7 +10,7 @@ function parked(clock = new SimulatedClock()) {
   return { clock, requests, completed, park };
 }
 
-describe('parked requests', () => {
+describe('parked (delayed) requests', () => {
   it('complete exactly once when an event on a watched key satisfies their condition', async () => {
     const { clock, requests, completed, park } = parked();
     let isThere = false;
@@ -72,7 +72,7 @@ describe('parked requests', () => {
     expect(requests.sizes.Fetch).toBe(0);
   });
 
-  it('complete when the broker stops, and immediately if parked after that', () => {
+  it('complete when the broker stops, or immediately if the broker has already stopped', () => {
     const { requests, completed, park } = parked();
     park('first', ['a-0'], 500, () => false);
     requests.close();

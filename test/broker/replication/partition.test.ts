@@ -48,14 +48,14 @@ async function bench(config: Partial<LogConfig> = {}) {
   return { fs, log, partition, append, brokers, proposals };
 }
 
-/** The base offset and leader epoch of each batch in the log. */
+/** Returns the base offset and leader epoch of each batch in the log. */
 async function stamps(log: Log): Promise<[number, number][]> {
   const { records } = await log.read(0, { maxBytes: 1024 ** 2, minOneMessage: true, isolation: 'logEnd' });
   return [...batches(Buffer.concat(records))].map((each) => [each.baseOffset, each.partitionLeaderEpoch]);
 }
 
 describe('a re-elected leader', () => {
-  it('starts its epoch after the in-flight writes', async () => {
+  it('starts its new epoch at the offset that follows any in-flight writes', async () => {
     const { fs, log, partition, append } = await bench();
     await append('a');
     const writing = fs.hold('write');
@@ -114,17 +114,20 @@ describe('a re-elected leader', () => {
     expect(proposals).toMatchObject([{ leaderEpoch: 2, newIsr: [{ brokerId: BROKER }, { brokerId: 2 }] }]);
   });
 
-  it.each(['write', 'sync'] as const)('counts a message once while its %s is still pending', async (operation) => {
-    const { fs, partition, append } = await bench({ flushMessages: 1 });
-    await append('a');
-    const held = fs.hold(operation);
-    const appended = append('b', 'c');
-    await held;
-    partition.update(ledIn(2));
-    fs.release();
-    await appended;
-    expect(partition.traffic.messagesIn).toBe(3);
-  });
+  it.each(['write', 'sync'] as const)(
+    'does not count a message twice while its %s operation is still pending',
+    async (operation) => {
+      const { fs, partition, append } = await bench({ flushMessages: 1 });
+      await append('a');
+      const held = fs.hold(operation);
+      const appended = append('b', 'c');
+      await held;
+      partition.update(ledIn(2));
+      fs.release();
+      await appended;
+      expect(partition.traffic.messagesIn).toBe(3);
+    },
+  );
 });
 
 describe('a follower that is elected', () => {
@@ -173,7 +176,7 @@ describe('a leader that loses leadership', () => {
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 0]);
   });
 
-  it('rejects queued appends, and keeps in-flight writes', async () => {
+  it('rejects queued appends, but lets in-flight writes complete', async () => {
     const { fs, log, partition, append } = await bench();
     const writing = fs.hold('write');
     const first = append('a');

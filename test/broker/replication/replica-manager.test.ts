@@ -32,7 +32,7 @@ function imageWith(brokerIds: readonly number[], epoch = 1): MetadataImage {
   };
 }
 
-/** Broker 1 with two empty log directories, after it has applied `image`. */
+/** Starts broker 1 with two empty log directories and applies `image` to it. */
 async function start(image: MetadataImage, followedImage = emptyImage('cluster')) {
   const clock = new SimulatedClock(NOW);
   const fs = new MemoryFileSystem();
@@ -86,7 +86,7 @@ it('the replica manager removes the replicas and logs of a deleted topic', async
   expect([namesOf(replicas), [...logs.all()]]).toEqual([[], []]);
 });
 
-it('a log directory failure notifies only the requests waiting on its partitions', async () => {
+it('a log directory failure wakes only the requests that are waiting on partitions in that directory', async () => {
   const { replicas, fs } = await start(imageWith([1, 1]));
   fs.inject({ operation: 'write', path: /^\/a\//, code: 'EIO' });
   await expect(replicas.get(ORDERS).append(batch(['a']), 'client')).rejects.toMatchObject({

@@ -77,11 +77,14 @@ export class Replicas {
   readonly partitions = new Map<number, Partition>();
   /** ISR changes that the controller has not responded to. */
   readonly proposals: Proposal[] = [];
-  /** Shared by the fetches of all brokers. */
+  /** The memory budget for fetch responses, shared by all brokers in the test. */
   readonly fetchMemory = new FetchMemory(1024 ** 2);
-  /** Parked fetches, by the broker that received them. */
+  /** The fetches that are waiting for data, keyed by the ID of the broker that received them. */
   readonly #parked = new Map<number, ParkedRequests>();
-  /** As in a fetch session, a repeated fetch reuses the same object. */
+  /**
+   * Caches the per-partition fetch objects, so that a repeated fetch reuses the same object, as it would in a fetch
+   * session.
+   */
   readonly #wanted = new Map<string, FetchPartition>();
   registration: PartitionRegistration;
 

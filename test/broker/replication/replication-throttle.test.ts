@@ -51,7 +51,7 @@ it.each([
   expect(throttle(replicas, 'follower', 1, () => 1).concerns(replicas.leader)).toBe(false);
 });
 
-it('a leader throttles followers outside the ISR, and their fetches stay parked', async () => {
+it('a leader throttles followers that are outside the ISR by making their fetches wait', async () => {
   const replicas = await Replicas.open(3, { isr: [1, 2], config: ONLY_LEADER });
   await replicas.append('a');
   const limit = throttle(replicas, 'leader', 1, () => 1000);

@@ -20,7 +20,7 @@ async function start(configs: Record<string, string> = {}): Promise<EmbeddedBrok
   return broker;
 }
 
-test('the retry of a message with a cancel header does not cancel another retry', async () => {
+test('retrying a message that has a cancel header does not cancel the retry of another message', async () => {
   const broker = await start();
   const jobs = broker.queue('jobs');
   const worker = jobs.process(() => Promise.reject(new Retry('later', { delayMs: HOUR_MS })));
@@ -43,7 +43,7 @@ function recordWith(headers: Record<string, string>) {
   return { timestamp: 1000, key: null, value: Buffer.alloc(100), headers: entries };
 }
 
-test('a schedule header on the original record does not delay its dead letter', async () => {
+test('a record with a schedule header is dead-lettered without delay', async () => {
   // With this config, the broker stores the schedule header without acting on it, as a mirror or Apache Kafka would.
   const broker = await start({ 'samsa.log.check.compressed.records': 'false' });
   const record = recordWith({ 'samsa-delay-ms': String(HOUR_MS), trace: 'a' });
@@ -64,20 +64,26 @@ function throttle({ client }: EmbeddedBroker, entityName: string) {
   });
 }
 
-test.each(['broker-gateway', 'broker-1'])('a client with the ID %s is throttled', async (clientId) => {
-  const broker = await start(LONG_QUOTA_WINDOW);
-  await throttle(broker, clientId);
-  const batch = buildBatch(Array(100).fill(recordWith({})));
-  expect((await produce(broker, batch, clientId)).throttleTimeMs).toBeGreaterThan(0);
-});
+test.each(['broker-gateway', 'broker-1'])(
+  'a client cannot avoid throttling by using the client ID %s',
+  async (clientId) => {
+    const broker = await start(LONG_QUOTA_WINDOW);
+    await throttle(broker, clientId);
+    const batch = buildBatch(Array(100).fill(recordWith({})));
+    expect((await produce(broker, batch, clientId)).throttleTimeMs).toBeGreaterThan(0);
+  },
+);
 
-test.each([0, SCHEDULER_REQUEST_OFFSET])('scheduling counts towards the quota (base offset %i)', async (baseOffset) => {
-  const broker = await start(LONG_QUOTA_WINDOW);
-  await throttle(broker, 'shop');
-  const batch = buildBatch(Array(100).fill(recordWith({ 'samsa-delay-ms': String(HOUR_MS) })), { baseOffset });
-  const { errorCode, throttleTimeMs } = await produce(broker, batch, 'shop');
-  expect([errorCode, throttleTimeMs > 0]).toEqual([ErrorCode.NONE, true]);
-});
+test.each([0, SCHEDULER_REQUEST_OFFSET])(
+  "scheduled messages count towards the producer's quota (base offset %i)",
+  async (baseOffset) => {
+    const broker = await start(LONG_QUOTA_WINDOW);
+    await throttle(broker, 'shop');
+    const batch = buildBatch(Array(100).fill(recordWith({ 'samsa-delay-ms': String(HOUR_MS) })), { baseOffset });
+    const { errorCode, throttleTimeMs } = await produce(broker, batch, 'shop');
+    expect([errorCode, throttleTimeMs > 0]).toEqual([ErrorCode.NONE, true]);
+  },
+);
 
 test('a client cannot schedule an unlimited number of messages by sending batches that look like duplicates', async () => {
   const broker = await start({ 'samsa.scheduler.max.messages': '40' });
@@ -152,7 +158,7 @@ test('counts() requires no permission on the retry topic', async () => {
   expect(await jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });
 });
 
-test('a running worker that is granted access to the retry topic receives the retries that it writes', async () => {
+test('a queue worker that is granted access to the retry topic while it is running starts to receive its retries', async () => {
   const { jobs, allow } = await restrictedQueue();
   const seen: number[] = [];
   const worker = jobs.process(({ deliveryCount }) => {

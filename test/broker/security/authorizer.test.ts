@@ -103,7 +103,7 @@ describe('an authorizer', () => {
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);
   });
 
-  it('checks whether an operation is allowed on any resource of a type', () => {
+  it('can check whether an operation is allowed on at least one resource of a given type', () => {
     const somewhere = (acls: Partial<Acl>[]) => authorizer(acls).isAllowedSomewhere(alice, WRITE, TOPIC);
     expect(somewhere([])).toBe(false);
     expect(somewhere([{ operation: WRITE }])).toBe(true);

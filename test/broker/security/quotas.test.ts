@@ -66,12 +66,12 @@ describe('a client quota', () => {
     expect([begin().maxFetchBytes, produce(2000)]).toEqual([50, 10_000]);
   });
 
-  it('is shared by all client IDs of a user, while a default applies to each user separately', () => {
+  it("for a user is shared by all of that user's client IDs, whereas a default quota applies to each user separately", () => {
     const { produce } = withQuotas([{ user: null }, { producer_byte_rate: 100 }]);
     expect([produce(1000, 'alice', 'a'), produce(100, 'alice', 'b'), produce(1000, 'bob', 'a')]).toEqual([0, 1000, 0]);
   });
 
-  it('is shared by all users of a client ID, even an empty client ID', () => {
+  it('for a client ID is shared by all users with that client ID, even if the ID is empty', () => {
     const { produce } = withQuotas([{ 'client-id': null }, { producer_byte_rate: 100 }]);
     expect([produce(1000, 'alice', ''), produce(100, 'bob', ''), produce(1000, 'bob', 'b')]).toEqual([0, 1000, 0]);
   });
@@ -85,7 +85,7 @@ describe('a client quota', () => {
     expect([begin(), quotas.usage()]).toEqual([null, []]);
   });
 
-  it('uses bounded memory regardless of the client IDs in use', () => {
+  it('uses a bounded amount of memory, however many client IDs are in use', () => {
     const { produce, quotas } = withQuotas([{ 'client-id': null }, { producer_byte_rate: 100 }]);
     for (let i = 0; i < 12_000; i++) produce(1, 'alice', `${i}`.padEnd(300, 'x'));
     expect(quotas.usage().length).toBeLessThanOrEqual(10_000);
@@ -108,7 +108,7 @@ describe('a producer', () => {
     expect(produce(100_000_000)).toBe(2_147_483_647);
   });
 
-  it('is paused every time it is throttled; each occurrence is counted, but only one is logged', () => {
+  it('is paused every time it is throttled; every pause is counted, but only one is logged', () => {
     const { produce, quotas, pauses, lines } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     for (const bytes of [1000, 100, 200]) produce(bytes);
     expect(pauses).toEqual([1000, 3000]);
@@ -135,8 +135,8 @@ describe('a consumer', () => {
   });
 });
 
-describe('request time', () => {
-  it('includes only time spent on the event loop, and throttles a client for at most one quota window', async () => {
+describe('the request time quota', () => {
+  it('counts only time spent on the event loop, and throttles a client for at most one quota window', async () => {
     const { begin, clock } = withQuotas([{ user: 'alice' }, { request_percentage: 1 }]);
     const waiting = begin();
     waiting.suspend();
@@ -150,7 +150,7 @@ describe('request time', () => {
     expect(working.finish(0)).toBe(1000);
   });
 
-  it('is not charged for requests from other nodes', async () => {
+  it('does not count requests from other nodes', async () => {
     const { begin, clock } = withQuotas([{ user: null }, { request_percentage: 1 }]);
     const request = begin();
     request.exempt();
@@ -165,7 +165,7 @@ describe('partition mutations', () => {
     const { begin, clock, pauses } = withQuotas([{ user: 'alice' }, { controller_mutation_rate: 2 }]);
     begin().mutate(30, true);
     expect(() => begin().mutate(1, true)).toThrow(expect.objectContaining({ error: 'THROTTLING_QUOTA_EXCEEDED' }));
-    // The bucket had 22 tokens.
+    // The token bucket held 22 tokens before the request.
     expect(pauses).toEqual([4000]);
     await clock.advance(4000);
     expect(begin().mayMutate(1)).toBe(true);
@@ -178,7 +178,7 @@ describe('partition mutations', () => {
   });
 });
 
-it('connections are counted per IP address, which a quota may specify by host name', async () => {
+it('connections are counted per IP address, and a quota can identify the address by host name', async () => {
   const { quotas, clock } = withQuotas(
     [{ ip: 'db.example' }, { connection_creation_rate: 1 }],
     [{ ip: null }, { connection_creation_rate: 2 }],

@@ -1,4 +1,4 @@
-/** Dead-letter topics of share groups. Headers and rules match Apache Kafka 4.4 (KIP-1191). */
+/** Tests the dead-letter topics of share groups. The headers and rules match Apache Kafka 4.4 (KIP-1191). */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { Log } from '../../../src/broker/log/log.ts';
@@ -17,7 +17,7 @@ function headersOf({ headers }: ConsumedMessage): Record<string, string> {
   return Object.fromEntries(headers.map(({ key, value }) => [key.replace('__dlq.errors.', ''), `${value}`]));
 }
 
-it('records that are rejected or exceed the delivery limit are dead-lettered with their original position', () =>
+it('records that are rejected or exceed the delivery limit are dead-lettered, with headers that identify their original position', () =>
   Scene.of({ group: GROUP }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(5);
@@ -39,7 +39,7 @@ it('records that are rejected or exceed the delivery limit are dead-lettered wit
     expect(await scene.completed()).toBe(5);
   }));
 
-it('dead letters include the key and value if they fit max.message.bytes, even after the member has left', () =>
+it('a dead letter includes the original key and value if they fit within max.message.bytes, even after the member has left the group', () =>
   Scene.of({ group: COPYING, topic: { 'compression.type': 'gzip' } }, async (scene) => {
     await scene.createTopic(DLQ, { ...ENABLED, 'max.message.bytes': '1000' });
     const values = Array.from({ length: 20 }, (_, i) => (i === 7 ? 'x'.repeat(2000) : `value ${i}`));

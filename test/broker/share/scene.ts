@@ -93,8 +93,8 @@ export class Scene {
   }
 
   /**
-   * Returns how many records of partition 0 are persisted as completed: the start offset plus the number of completed
-   * records after it.
+   * Returns the number of records in partition 0 that the persisted share state marks as completed: the start offset
+   * plus the completed records after it.
    */
   async completed(): Promise<number> {
     const topics = [{ topicId: this.topicId, partitions: [{ partition: 0, leaderEpoch: 0 }] }];

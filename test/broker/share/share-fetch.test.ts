@@ -1,5 +1,6 @@
 /**
- * ShareFetch and ShareAcknowledge on one broker, in virtual time. Expected values come from KIP-932 and Apache Kafka.
+ * Tests ShareFetch and ShareAcknowledge on one broker, in virtual time. The expected values come from KIP-932 and
+ * Apache Kafka.
  */
 import { assert, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
@@ -17,7 +18,7 @@ const LONG = { maxWaitMs: 300_000 };
 const AT_ONCE_MS = 15;
 
 describe('record acquisition', () => {
-  it('delivers each record to one member, in whole batches except in record_limit mode', () =>
+  it('delivers each record to only one member, and acquires whole batches except in record_limit mode', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(4, 4, 4, 4, 4);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -32,7 +33,7 @@ describe('record acquisition', () => {
       expect(await b.take()).toBe('');
     }));
 
-  it('stops at share.partition.max.record.locks until the oldest record is completed', () =>
+  it('pauses once share.partition.max.record.locks is reached, until the oldest record is completed', () =>
     Scene.of({ group: { 'share.partition.max.record.locks': '100' } }, async (scene) => {
       await scene.produce(50, 50, 50, 50);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -107,7 +108,7 @@ describe('record acquisition', () => {
         await scene.world.sleep(2000);
         await scene.send([{ key: 'c', value: 'c' }]);
         await scene.world.sleep(40_000);
-        // A read stops at the end of its segment.
+        // Two fetches are needed, because a read does not cross a segment boundary.
         expect([await a.take(), await a.take()]).toEqual(['1-1#2 3-3#1', '4-4#1']);
         await a.say([1, 1, ACCEPT], [3, 4, ACCEPT]);
         expect(await scene.completed()).toBe(5);
@@ -144,8 +145,8 @@ describe('record acquisition', () => {
     }));
 });
 
-describe('a waiting member is woken immediately', () => {
-  it('by an append, a released record, a closed connection or an expired lock', () =>
+describe("a member's waiting fetch returns immediately", () => {
+  it('when a record is appended or released, a connection closes, or a lock expires', () =>
     Scene.of({ group: { 'share.delivery.count.limit': '10' } }, async (scene) => {
       const [a, b, c] = [await scene.member(), await scene.member(), await scene.member()];
       const woken = async (waiting: Promise<string>, event: () => unknown) => {
@@ -167,7 +168,7 @@ describe('a waiting member is woken immediately', () => {
       expect(await c.say([1, 1, ACCEPT])).toBe('INVALID_RECORD_STATE');
     }));
 
-  it('by its own next request, whose response would otherwise be queued behind the fetch', () =>
+  it('when the member sends another request, whose response would otherwise be queued behind the fetch', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(1);
       const a = await scene.member();
@@ -178,7 +179,7 @@ describe('a waiting member is woken immediately', () => {
     }));
 });
 
-describe('acknowledgement', () => {
+describe('an acknowledgement', () => {
   it('persists the outcome, including the delivery counts of released records, before responding', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(6);
@@ -201,7 +202,7 @@ describe('acknowledgement', () => {
       expect(await a.take()).toBe('0-1#2');
     }));
 
-  it('keeps the records acquired if the write fails, unless their lock has expired in the meantime', () =>
+  it('leaves the records acquired if it cannot be persisted, unless their locks have expired in the meantime', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -222,7 +223,7 @@ describe('acknowledgement', () => {
       expect([await b.take(LONG), await failing]).toEqual(['1-1#2', 'COORDINATOR_NOT_AVAILABLE']);
     }));
 
-  it('rejects malformed batches', () =>
+  it('is rejected if its batches are malformed', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(5);
       const a = await scene.member();
@@ -238,7 +239,7 @@ describe('acknowledgement', () => {
       expect(responses[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_REQUEST);
     }));
 
-  it('renews only the specified locks, unless the group disables renewal', () =>
+  it('of type RENEW extends only the specified locks, unless the group has disabled renewal', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -265,7 +266,7 @@ describe('acknowledgement', () => {
       expect(await scene.completed()).toBe(8);
     }));
 
-  it('is fenced after the offsets are altered, and the next fetch starts at the new offset', () =>
+  it("is fenced if the group's offsets have been altered, and the next fetch starts at the new offset", () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2, 2);
       const a = await scene.member();
@@ -312,7 +313,7 @@ describe('the redelivery delay', () => {
     }),
   );
 
-  it('persists after the last session closes, but is reset when the offsets are altered', () =>
+  it("still applies after the last session closes, but is reset when the group's offsets are altered", () =>
     Scene.of(
       { group: { 'share.release.backoff.mode': 'fixed', 'share.release.backoff.ms': '60000' } },
       async (scene) => {

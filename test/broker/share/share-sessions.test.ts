@@ -1,4 +1,4 @@
-/** Share sessions on one broker, in virtual time. */
+/** Tests share sessions on one broker, in virtual time. */
 
 import { describe, expect, it } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -11,7 +11,7 @@ import { Scene, TOPIC } from './scene.ts';
 const LONG = { maxWaitMs: 300_000 };
 
 describe('share sessions', () => {
-  it('validate their epochs, and release their records when they are closed', () =>
+  it('reject requests with the wrong session epoch, and release their records when they are closed', () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -49,7 +49,7 @@ describe('share sessions', () => {
       expect(await (await scene.member()).take()).toBe('1-1#1');
     }));
 
-  it('report only partitions that are new or have records or errors, and drop forgotten partitions', () =>
+  it('report only partitions that are new or have records or errors, and drop the partitions that the client asks to forget', () =>
     Scene.of({ partitions: 2 }, async (scene) => {
       const a = await scene.member();
       const told = async (fields = {}) =>

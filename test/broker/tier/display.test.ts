@@ -22,7 +22,7 @@ test('the CLI and the HTTP API show local and remote data, and why uploads fail'
     'rlmm.config.remote.log.metadata.topic.num.partitions': '1',
   });
   const samsa = async (...args: string[]) => (await cli(port, args)).stdout;
-  // Retry, because a busy broker's report can be late.
+  // Retry the command, because a busy broker may be slow to report its state.
   const prints = (args: string[], text: RegExp) => eventually(async () => expect(await samsa(...args)).toMatch(text));
   const tiers = async () => (await call('GET', '/topics/orders')).body.tiers;
   await call('POST', '/topics', { name: 'plain', configs: { 'remote.storage.enable': 'false' } });

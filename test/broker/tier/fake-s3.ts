@@ -22,7 +22,7 @@ export async function listen(serve: Serve): Promise<{ url: string; close(): void
 }
 
 interface FakeS3Options {
-  /** Changes an uploaded body in transit. */
+  /** A hook that modifies the body of an upload, to simulate corruption in transit. */
   readonly tamper?: (body: Buffer) => unknown;
   readonly ignoresMd5?: boolean;
   /** An ETag to return instead of the object's MD5 hash. */

@@ -1,6 +1,6 @@
 /**
- * Golden output of Apache Kafka and Aiven's plugin (`golden/generators/TieredStorage.java`), and the input that
- * produced it.
+ * Loads the reference output of Apache Kafka with Aiven's tiered storage plugin, and the input that produced it (see
+ * `golden/generators/TieredStorage.java`).
  */
 import { readFileSync } from 'node:fs';
 import type { RemoteSegment } from '../../../src/broker/tier/metadata/records.ts';

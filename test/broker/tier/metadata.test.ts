@@ -31,7 +31,7 @@ describe('remote log metadata records', () => {
     );
   });
 
-  test('are decoded without referencing the fetched buffer', () => {
+  test('do not keep a reference to the fetched buffer after they are decoded', () => {
     const buffers = golden.records.map(({ hex }) => Buffer.from(hex, 'hex'));
     const decoded = buffers.map(decodeRemoteRecord);
     for (const buffer of buffers) buffer.fill(0);
@@ -70,7 +70,7 @@ describe('the remote metadata state', () => {
     return { metadata, start, move, states };
   }
 
-  test('lists segments by start offset, and includes each one from when its copy starts until its deletion finishes', () => {
+  test("lists segments in order of start offset, from the time a segment's copy starts until its deletion finishes", () => {
     const { start, move, states } = partition();
     for (const [id, startOffset] of Object.entries({ c: 100, a: 9, b: 20, d: 200 })) start(id, startOffset);
     for (const id of ['a', 'b']) move(id, 'copyFinished');

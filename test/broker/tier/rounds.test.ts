@@ -4,7 +4,7 @@ import { Rounds } from '../../../src/broker/tier/rounds.ts';
 import { seededRandom } from '../../../src/common/platform/random.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
-test('the next round starts immediately if there is more work, but backs off after a failure', async () => {
+test('the next round of tiering work starts immediately if more work remains, but after a backoff if the previous round failed', async () => {
   const clock = new VirtualTime();
   const { config } = loadBrokerConfig({ set: ['remote.log.manager.task.retry.jitter=0'] });
   const startsMs: number[] = [];

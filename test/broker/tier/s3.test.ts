@@ -127,7 +127,7 @@ describe('S3 error handling', () => {
     [{ samsaRemoteStorageS3Endpoint: 'https://key:very-secret@host' }, 'must have the form https://host:port'],
     [{ samsaRemoteStorageS3Endpoint: 'host:9000' }, 'must have the form https://host:port'],
     [{ samsaRemoteStorageS3AccessKeyId: null }, 'set both'],
-  ])('rejects the settings %j', async (settings, reason) => {
+  ])('the settings %j are rejected', async (settings, reason) => {
     const { message } = await open(settings).catch((error) => error);
     expect(message).toContain(reason);
     expect(message).not.toContain('very-secret');
@@ -136,7 +136,7 @@ describe('S3 error handling', () => {
 
 describe('uploads', () => {
   const small = Buffer.from('pay 100');
-  /** Large enough to be uploaded in two parts. */
+  /** A payload that is large enough to be uploaded in two parts. */
   const large = Buffer.alloc(9 << 20, 'a pattern of 23 letters');
   const flipBit = (body: Buffer) => body.writeUInt8(body[4]! ^ 8, 4);
   const sizes = [
@@ -169,13 +169,16 @@ describe('uploads', () => {
   test.for([
     [{}, ['PUT', 'HEAD']],
     [{ etag: 'opaque' }, ['PUT', 'HEAD', 'GET']],
-  ] as const)('are read back only if the ETag is not the MD5: %j', async ([options, expected]) => {
-    const s3 = fakeS3(options);
-    const methods: unknown[] = [];
-    const store = await storeOn((request, response) => methods.push(request.method) && s3(request, response));
-    await store.put('a', bytesSource(small));
-    expect(methods).toEqual(expected);
-  });
+  ] as const)(
+    'are read back for verification only if the ETag is not the MD5 hash of the data: %j',
+    async ([options, expected]) => {
+      const s3 = fakeS3(options);
+      const methods: unknown[] = [];
+      const store = await storeOn((request, response) => methods.push(request.method) && s3(request, response));
+      await store.put('a', bytesSource(small));
+      expect(methods).toEqual(expected);
+    },
+  );
 
   test('resend only the part that got a 503 response', async () => {
     setEnvironment({ AWS_MAX_ATTEMPTS: '2' });
@@ -209,7 +212,7 @@ describe('uploads', () => {
 });
 
 describe('proxies', () => {
-  test('HTTP_PROXY forwards requests, unless NO_PROXY names the host', async () => {
+  test('requests go through HTTP_PROXY unless NO_PROXY lists the host', async () => {
     const s3 = fakeS3();
     const seen: string[] = [];
     const proxy = await serve((request, response) => {

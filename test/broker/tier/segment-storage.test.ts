@@ -93,7 +93,7 @@ describe("compatibility with Aiven's plugin", () => {
   test.each([
     ['plain', 'log', 'is shorter than its metadata indicates'],
     ['plain', 'rsm-manifest', 'is not a valid segment manifest'],
-  ])('reports a %s segment with a truncated .%s object', async (name, suffix, reason) => {
+  ])('reports an error for a %s segment whose .%s object is truncated', async (name, suffix, reason) => {
     const { storage, segment, run, bucket } = await withObjectsOf(name);
     for (const [key, bytes] of bucket.objects) if (key.endsWith(suffix)) bucket.objects.set(key, bytes.subarray(0, -1));
     await expect(run(storage.read(segment, 0, 10))).rejects.toThrow(reason);
@@ -111,7 +111,7 @@ describe('remote segment reads', () => {
     expect(storage.stats).toEqual({ downloadedBytes: 1000, misses: 3, hits: 1 });
   });
 
-  test('receive their part of a shared download before its buffer is reused', async () => {
+  test('each receive their part of a shared download before its buffer is reused', async () => {
     const { storage, run, upload } = await setUp({ blockBytes: 32_768, cacheBytes: 0 });
     const { segment, log } = await upload(1, 100_000);
     const parts = await run(Promise.all([0, 20_000, 40_000, 60_000].map((at) => storage.read(segment, at, 20_000))));
@@ -151,7 +151,7 @@ describe('remote segment reads', () => {
     expect(lines).toEqual([expect.stringContaining('the remote segment cache is failing')]);
   });
 
-  test('recover after a store failure', async () => {
+  test('succeed again once a failed object store recovers', async () => {
     const { storage, run, upload, bucket } = await setUp();
     const { segment, log } = await upload(1, 500);
     bucket.faults.unreachable = true;

@@ -66,7 +66,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
     expect(await store.read('again')).toHaveLength(0);
   });
 
-  test('writes a large object in chunks whose rate is throttled', async () => {
+  test('writes a large object in chunks, at a throttled rate', async () => {
     const paced: number[] = [];
     await store.put('large', bytesSource(large), { pace: async (bytes) => void paced.push(bytes) });
     expect(paced).toEqual([MIB, MIB, MIB / 2]);
@@ -105,7 +105,7 @@ describe.each(Object.keys(stores))('%s', (name) => {
   });
 });
 
-describe('a failing directory store', () => {
+describe('a directory store on a faulty disk', () => {
   const settings = { samsaRemoteStorage: 'file:///share/tier' };
 
   test('never leaves a partial object after a power failure, and keeps every object whose put has resolved', async () => {
@@ -139,7 +139,7 @@ describe('a failing directory store', () => {
     );
   });
 
-  test('suggests a fix when it is full', async () => {
+  test('fails with an error that suggests a fix when the disk is full', async () => {
     const fs = new MemoryFileSystem();
     fs.capacityBytes = 2;
     const message = 'cannot write a in file:///share/tier: ENOSPC. Free up space there, or shorten topic retention';

@@ -51,13 +51,13 @@ test.each([
   [2, 2, true, 1],
   [2, 1, true, 1],
 ])(
-  'min.insync.replicas %i with replication factor %i (shrinking: %s) becomes %i',
+  'min.insync.replicas=%i with a replication factor of %i (shrinking: %s) is adjusted to %i',
   (present, factor, isShrinking, wanted) => {
     expect(followingMinIsr(present, factor, isShrinking)).toBe(wanted);
   },
 );
 
-test('topic alter is all-or-nothing for the topics that match a pattern', async () => {
+test('topic alter changes either all of the topics that match a pattern or none of them', async () => {
   const { samsa, json, topic, becomes, fails } = await started(3);
   for (const each of ['orders -p 2', 'orders.eu -p 4', 'other -p 1']) await samsa(`topic create ${each} -r 1`);
   await fails('topic alter orders* -p 3', 1, 'INVALID_PARTITIONS');

@@ -43,7 +43,7 @@ async function lopsided(replicas: number[], configs = {}) {
   return { cluster, client, samsa, partitions, moving, until, throttles, values, indexes };
 }
 
-test('cluster balance prints its plan and evens out replicas and leaders; a second run is a no-op', async () => {
+test('cluster balance prints its plan and distributes replicas and leaders evenly, and running it again changes nothing', async () => {
   const { cluster, samsa, partitions, until, throttles, values, indexes } = await lopsided([1, 2]);
   await cluster.produce(
     'orders',
@@ -103,7 +103,7 @@ test('throttled reassignments are cancelled by a signal or by --stop', { tags: [
   }
 });
 
-test('cluster remove drains a broker, can be resumed, and rejects impossible removals', async () => {
+test('cluster remove moves all replicas off a broker, can be resumed, and refuses if the broker cannot be removed', async () => {
   const { cluster, samsa, partitions, values, indexes } = await lopsided([4, 1]);
   await cluster.produce(
     'orders',

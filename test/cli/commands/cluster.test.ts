@@ -11,7 +11,7 @@ afterAll(() => cluster.close());
 
 const portOf = (address: string) => Number(address.split(':')[1]);
 
-test('lists nodes with their roles, leaders and replicas before and after a node dies', async () => {
+test("samsa cluster lists each node's roles, leader count and replica count, before and after a node fails", async () => {
   // On a busy machine, another controller may take over at any time.
   const [asked, other] = cluster.brokers;
   const port = portOf(asked!.address);
@@ -58,7 +58,7 @@ const brokers = (live: number[], down: number[] = []) => ({
   registered: new Set([...live, ...down]),
 });
 
-test('reports a leaderless partition and advises restarting the last in-sync broker', () => {
+test('samsa cluster reports a leaderless partition and advises restarting the last in-sync broker', () => {
   const topics = [topic('orders', partition(-1, [1, 2], [2]), partition(1, [1, 2], [1]))];
   expect(partitionFindings(topics, NONE, brokers([1]))).toMatchObject([
     { status: 'problem', text: expect.stringContaining('broker 2 is down, and has 2 replicas'), cause: 'brokers-down' },
@@ -72,7 +72,7 @@ test('reports a leaderless partition and advises restarting the last in-sync bro
   ]);
 });
 
-test('lists each consequence under its own root cause', () => {
+test('samsa cluster groups each symptom under the problem that caused it', () => {
   const topics = [
     topic('slow', partition(1, [1, 3], [1])),
     topic('disk', { ...partition(-1, [2], [2]), offlineReplicas: [2] }),
@@ -96,12 +96,15 @@ test.each([
   { state: 'the only replica down', led: partition(-1, [3], [3]), commands: ['replace 3'] },
   { state: 'an out-of-sync replica up', led: partition(-1, [1, 3], [3]), commands: ['elect --unclean'] },
   { state: 'no quorum', led: partition(-1, [1, 3], [3]), isActive: false, commands: [] },
-])('suggests only commands that would work, with $state', ({ led, isActive = true, staticVoters = [], commands }) => {
-  const topics = [topic('orders', led), topic('single', partition(1, [1], [1]))];
-  const controllers = { isActive, staticVoters: new Set(staticVoters) };
-  const advice = partitionFindings(topics, NONE, brokers([1, 2], [3]), controllers).map((each) => each.advice);
-  expect(advice.join('.').match(/samsa [^.]+/g) ?? []).toEqual(commands.map((each) => `samsa cluster ${each}`));
-});
+])(
+  'samsa cluster suggests only commands that would work in the current situation ($state)',
+  ({ led, isActive = true, staticVoters = [], commands }) => {
+    const topics = [topic('orders', led), topic('single', partition(1, [1], [1]))];
+    const controllers = { isActive, staticVoters: new Set(staticVoters) };
+    const advice = partitionFindings(topics, NONE, brokers([1, 2], [3]), controllers).map((each) => each.advice);
+    expect(advice.join('.').match(/samsa [^.]+/g) ?? []).toEqual(commands.map((each) => `samsa cluster ${each}`));
+  },
+);
 
 test.each([
   { live: [1], offlineReplicas: [2], advice: /^Start broker 2, or repair its disk\. If the data is unrecoverable/ },
@@ -111,11 +114,14 @@ test.each([
     advice: /^Repair the offline log directory of broker 2\. If the data is unrecoverable/,
   },
   { live: [1, 2], offlineReplicas: [], advice: /^Their brokers are running, .* samsa cluster elect --unclean\.$/ },
-])('never advises starting a live broker (live: $live, offline: $offlineReplicas)', ({ live, advice, ...offline }) => {
-  const topics = [topic('orders', { ...partition(-1, [1, 2], []), ...offline })];
-  const found = partitionFindings(topics, NONE, brokers(live)).find(({ text }) => text.includes('without a leader'));
-  expect(found?.advice).toMatch(advice);
-});
+])(
+  'samsa cluster never advises starting a broker that is already running (live: $live, offline: $offlineReplicas)',
+  ({ live, advice, ...offline }) => {
+    const topics = [topic('orders', { ...partition(-1, [1, 2], []), ...offline })];
+    const found = partitionFindings(topics, NONE, brokers(live)).find(({ text }) => text.includes('without a leader'));
+    expect(found?.advice).toMatch(advice);
+  },
+);
 
 test('reports a partition below min.insync.replicas as a problem', () => {
   const minIsrs = new Map([['orders', '2']]);
@@ -208,7 +214,7 @@ test('an offline or nearly full log directory is reported as a problem, with adv
   ]);
 });
 
-test('reports a controller that no longer replicates from the active controller', () => {
+test('a controller that has stopped replicating from the active controller is reported', () => {
   expect(quorum([voter(1), voter(2, 99_000), voter(3, 99_500)])).toMatchObject([{ status: 'ok' }]);
   expect(quorum([voter(1), voter(2, 99_000), voter(3, 80_000)])).toMatchObject([
     { status: 'warning', text: '1 of 3 controllers are out of sync with the active controller: 3' },
@@ -216,7 +222,7 @@ test('reports a controller that no longer replicates from the active controller'
   expect(quorum([voter(1), voter(2)])).toMatchObject([{ status: 'warning' }]);
 });
 
-test('reports a controller with a new directory ID as a non-voter, even if it is caught up', () => {
+test('a controller with a new directory ID is reported as a non-voter, even if it is caught up', () => {
   const voteless = [voter(3, NOW_MS, 'new')];
   expect(quorum([voter(1), voter(2), voter(3, 99_000)], { voteless })).toMatchObject([
     {
@@ -231,7 +237,7 @@ test('reports a controller with a new directory ID as a non-voter, even if it is
   ]);
 });
 
-test('reports non-voting controllers and a cluster that depends on a single controller', () => {
+test('non-voting controllers are reported, and so is a cluster that depends on a single controller', () => {
   expect(quorum([voter(1)], { voteless: [voter(2)], nodeCount: 3 })).toMatchObject([
     { text: 'node 2 is a controller but not a voter' },
     { text: 'the cluster has one controller' },

@@ -32,7 +32,7 @@ describe('samsa topic', () => {
     expect(JSON.parse((await cli(port, ['topic', 'list', '--json'])).stdout)).toEqual([]);
   });
 
-  test('delete prompts for confirmation on a terminal, and requires --yes otherwise', async () => {
+  test('asks for confirmation before deleting a topic on a terminal, and requires --yes otherwise', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 'a']);
     const typing = (text: string) => ({ stdin: Object.assign(Readable.from([text]), { isTTY: true }) });
@@ -45,7 +45,7 @@ describe('samsa topic', () => {
     expect((await cli(port, ['topic', 'delete', 'a'], typing('yes\n'))).stdout).toBe('a deleted\n');
   });
 
-  test('prints the Kafka error name and message, and exits with a non-zero code', async () => {
+  test('prints the Kafka error name and message if a request fails, and exits with a non-zero code', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 'a']);
     const again = await cli(port, ['topic', 'create', 'a']);
@@ -69,7 +69,7 @@ describe('samsa topic', () => {
 });
 
 describe('samsa produce and consume', () => {
-  test('keyed lines are partitioned by murmur2 and can be consumed', async () => {
+  test('lines with keys are assigned to partitions by their murmur2 hash, and can be consumed again', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't', '-p', '3']);
     const lines = Array.from({ length: 10 }, (_, i) => `k${i + 1}:v${i + 1}`);

@@ -58,11 +58,14 @@ test("only Samsa's own colour codes reach a terminal unescaped", () => {
 test.each([
   ['a terminal', true, ESCAPED],
   ['a pipe', false, HOSTILE],
-])('records and dump-log output are escaped only on a TTY (writing to %s)', async (_name, isTTY, shown) => {
-  const out = stream(isTTY);
-  await new Output(out, false).raw(Buffer.from(`${HOSTILE}\t\r\n`));
-  const lines = new LineWriter(out);
-  await lines.line(HOSTILE);
-  await lines.flush();
-  expect(out.text()).toBe(`${shown}\t\r\n${shown}\n`);
-});
+])(
+  'control characters in records and dump-log output are escaped only on a terminal (writing to %s)',
+  async (_name, isTTY, shown) => {
+    const out = stream(isTTY);
+    await new Output(out, false).raw(Buffer.from(`${HOSTILE}\t\r\n`));
+    const lines = new LineWriter(out);
+    await lines.line(HOSTILE);
+    await lines.flush();
+    expect(out.text()).toBe(`${shown}\t\r\n${shown}\n`);
+  },
+);

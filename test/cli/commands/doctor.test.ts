@@ -58,15 +58,18 @@ describe('samsa doctor', () => {
   test.each([
     [{}, 'warning', /^broker 1 is the only broker and does not flush .* power failure/],
     [{ 'log.flush.interval.messages': '1' }, 'ok', /^broker 1 flushes records before it acknowledges them/],
-  ])('reports whether a single broker with %o is durable', async (settings, status, text) => {
-    const { port } = await startTestBroker(settings);
-    const { stdout, code } = await cli(port, ['doctor', '--json']);
-    expect(code).toBe(0);
-    const findings: Finding[] = JSON.parse(stdout);
-    expect(findings.filter((finding) => /flush/.test(finding.text))).toMatchObject([
-      { status, text: expect.stringMatching(text) },
-    ]);
-  });
+  ])(
+    'reports whether a single broker with the settings %o protects its records against a power failure',
+    async (settings, status, text) => {
+      const { port } = await startTestBroker(settings);
+      const { stdout, code } = await cli(port, ['doctor', '--json']);
+      expect(code).toBe(0);
+      const findings: Finding[] = JSON.parse(stdout);
+      expect(findings.filter((finding) => /flush/.test(finding.text))).toMatchObject([
+        { status, text: expect.stringMatching(text) },
+      ]);
+    },
+  );
 
   test('diagnoses missing, wrong and correct credentials on a SASL listener', async () => {
     const { port } = await startTestBroker({
@@ -136,7 +139,7 @@ describe('samsa doctor', () => {
     expect((await problem(port, ...short)).advice).toMatch(/^The broker may be hung or still starting.* Its log shows/);
   });
 
-  test('detects a controller listener', async () => {
+  test('detects that the address belongs to a controller listener', async () => {
     const { broker } = await startTestBroker(WITH_CONTROLLER);
     const { port } = broker.boundListeners.find(({ name }) => name === 'CONTROLLER')!;
     expect((await problem(port)).text).toContain('is a controller listener');
@@ -194,7 +197,7 @@ describe('samsa doctor', () => {
     });
   });
 
-  test('detects SASL settings used against a non-SASL listener', async () => {
+  test('detects that the client is configured for SASL but the listener is not', async () => {
     const { port } = await startTestBroker();
     const sasl = ['security.protocol=SASL_PLAINTEXT', 'sasl.mechanism=PLAIN', 'sasl.username=a', 'sasl.password=b'];
     expect((await problem(port, ...sasl)).advice).toContain('This listener does not use SASL');

@@ -1,4 +1,4 @@
-/** `samsa schema`, and the behaviour that all commands share. */
+/** Tests `samsa schema`, and the behaviour that all commands have in common. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ const order = (...fields: object[]) => ({
   fields: [{ name: 'id', type: 'int' }, ...fields],
 });
 
-test('samsa schema registers, checks, lists and shows schemas, in the topic that the broker uses', async () => {
+test('samsa schema registers, checks, lists and shows schemas, using the same schemas topic as the broker', async () => {
   const { samsa, json, directory } = await start({ 'schema.registry.topic': '_own' });
   const file = join(directory, 'order.avsc');
   writeFileSync(file, JSON.stringify(order()));
@@ -50,14 +50,14 @@ test('samsa schema registers, checks, lists and shows schemas, in the topic that
   expect((await samsa('topic list --internal')).stdout).toMatch(/^_own /m);
 });
 
-test('samsa schema register does not write to the topic of another registry', async () => {
+test('samsa schema register does not write to a schemas topic that belongs to another registry', async () => {
   const { samsa, json } = await start({ 'schema.registry': 'read-only' });
   const refused = await samsa('schema register a - --type avro', '"int"');
   expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('schema.registry=read-only') });
   expect(await json('schema list')).toEqual([]);
 });
 
-test('configs and quotas accept durations and sizes', async () => {
+test('config and quota values can be given with duration and size units', async () => {
   const { samsa, json } = await start();
   await samsa('topic create t -c retention.ms=7d -X request.timeout.ms=1m');
   await samsa('topic alter t -c retention.bytes=1GB');
@@ -104,7 +104,7 @@ test('every command reports a missing topic in the same way', async () => {
     'cluster throttle set 1MB --topic typo',
     `backup --to ${directory} --topics typo`,
   ]) {
-    // `produce` waits this long for the topic to be created automatically.
+    // `produce` waits for the topic to be auto-created until `default.api.timeout.ms` expires, so shorten that timeout.
     const result = await samsa(line === 'produce typo' ? `${line} -X default.api.timeout.ms=1ms` : line, 'x\n');
     expect.soft(result.code, line).toBe(1);
     expect.soft(result.stderr.split(/^/m).at(-1), line).toBe(stderr);

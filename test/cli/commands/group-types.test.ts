@@ -18,7 +18,7 @@ async function start() {
   return { client, group };
 }
 
-test('a consumer group shows its target assignment, and group lists can be filtered', async () => {
+test("samsa group shows a consumer group's target assignment, and can filter the list of groups", async () => {
   const { client, group } = await start();
   const join = { groupId: 'g', rebalanceTimeoutMs: 60_000, subscribedTopicNames: ['orders'], topicPartitions: [] };
   for (const memberId of ['a', 'b']) await client.request(api.consumerGroupHeartbeat, 1, { ...join, memberId });
@@ -33,7 +33,7 @@ test('a consumer group shows its target assignment, and group lists can be filte
   expect((await group('list', '--type', 'classic')).slice(1)).toEqual(['']);
 });
 
-test('a streams group shows its tasks and their input partitions', async () => {
+test("samsa group shows a streams group's tasks and their input partitions", async () => {
   const { client, group } = await start();
   const topology = { subtopologies: [{ subtopologyId: '0', sourceTopics: ['orders'] }] };
   const tasks = { activeTasks: [], standbyTasks: [], warmupTasks: [] };

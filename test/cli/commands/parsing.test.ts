@@ -32,7 +32,7 @@ describe('message format strings', () => {
     expect(messageFormat('\\xff%%\\x25s')(message)).toEqual(Buffer.from('ff25' + '2573', 'hex'));
   });
 
-  test('an unknown token is named in the error', () => {
+  test('an unknown placeholder causes an error that names it', () => {
     expect(() => messageFormat('%s %q')).toThrow("'%q' is not a format token");
     expect(() => messageFormat('50%')).toThrow("'%' is not a format token");
   });

@@ -13,7 +13,7 @@ test('existing replicas stay in place, and new replicas are spread across broker
   ]);
 });
 
-test('a new replica goes to another rack if there is one', () => {
+test('a new replica is placed in a different rack from the existing replicas if possible', () => {
   expect(replicasFor([[1], [1]], brokers('a', 'a', 'b'), 2)).toEqual([
     [1, 3],
     [3, 1],

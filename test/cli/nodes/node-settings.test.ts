@@ -14,7 +14,7 @@ function configOf(...set: readonly string[]): BrokerConfig {
   return loadBrokerConfig({ set: ['log.dirs=/data', ...set] }).config;
 }
 
-/** The configuration of each node, as its own process reads it. */
+/** Returns the configuration that each node's process would load. */
 function nodesOf(brokers: number, ...set: readonly string[]): BrokerConfig[] {
   return planNodes(configOf(...set), brokers).map(({ settings }) => configOf(...set, ...settings));
 }
@@ -80,7 +80,7 @@ test.each([
   expect(new Set(ports).size).toBe(ports.length);
 });
 
-test('rejects ports that would exceed the valid range', () => {
+test('a cluster is rejected if its nodes would need port numbers above the valid range', () => {
   expect(() => nodesOf(3, 'listeners=PLAINTEXT://localhost:65530')).toThrow(
     /would go up to 65551, above the maximum of 65535/,
   );

@@ -13,7 +13,7 @@ const MAIN = join(import.meta.dirname, '../../../dist/cli/main.js');
 const ADD_ALICE = '--add-scram SCRAM-SHA-256=[name=alice,password=secret]';
 const JAAS = 'org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="secret";';
 
-/** A directory with a `server.properties` in which every listener uses SCRAM. */
+/** Creates a project directory with a `server.properties` in which every listener uses SCRAM. */
 async function project() {
   const cwd = mkdtempSync(join(tmpdir(), 'samsa-scram-'));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));

@@ -10,7 +10,7 @@ async function start(configs = {}) {
   return cluster;
 }
 
-test('a worker with concurrency 1 fetches from three leaders in turn and does not prefetch', {
+test('a worker with concurrency 1 fetches from three partition leaders in turn and does not prefetch', {
   tags: 'long',
 }, async () => {
   const cluster = await start();
@@ -93,7 +93,7 @@ test('a worker fails over from an isolated leader, whether or not that leader st
       'jobs',
       [0, 1, 2].map((partition) => ({ partition, value: `${partition}` })),
     );
-    // The test would time out if the worker had to wait for two requests to this broker to time out.
+    // The test would time out if the worker had to wait out the timeouts of two requests to the isolated broker.
     await cluster.waitFor(() => done.size === 3, POLL_TIMEOUT_MS);
   };
   await Promise.all([run(false), run(true)]);

@@ -67,7 +67,7 @@ test('a queue works with TLS and SASL, even across a broker reset', async () => 
   expect([first, second]).toEqual(['before', 'after']);
 });
 
-test('recovers from a temporary failure of the token function', async () => {
+test('a queue recovers if its OAuth token callback fails temporarily', async () => {
   const part = (json: object) => Buffer.from(JSON.stringify(json)).toString('base64url');
   let calls = 0;
   const token = async (): Promise<string> => {
@@ -98,7 +98,7 @@ test('a missing ssl or sasl option, or an unreachable broker, triggers an immedi
   expect(await warningOf({ brokers: '127.0.0.1:1' })).toContain('Nothing is listening on local port 1:');
 });
 
-test('Read permission on the group and topic is sufficient, unless the queue has settings', async () => {
+test('Read permission on the group and topic is enough to use a queue, unless the queue has custom settings', async () => {
   const asAlice = { ssl, sasl: login('alice') };
   await broker.createTopic('hers');
   await expect(failureOf('hers', asAlice)).rejects.toMatchObject({ error: 'GROUP_AUTHORIZATION_FAILED' });
@@ -128,7 +128,7 @@ test('a worker with long retry delays does not start without the Read permission
   await failureOf('long', options);
 });
 
-test('a worker reports the missing ACL if it would be unable to read dead letters that are retried', async () => {
+test('a worker reports the missing ACL if it would not be able to read the dead letters that are sent back for a retry', async () => {
   const options = { ...(await withoutRetryTopic('dead')), deadLetterTopic: 'dlq.dead' };
   await letAlice(AclOperation.ALL, ResourceType.TOPIC, 'dlq.dead');
   const worker = open('dead', options).process(() => {});

@@ -13,7 +13,7 @@ beforeAll(async () => {
 afterEach(() => broker.reset());
 afterAll(() => broker.close());
 
-test("a dead letter has the handler's last error, and the headers and timestamp of the original", async () => {
+test("a dead letter contains the handler's last error, and the headers and timestamp of the original message", async () => {
   const jobs = broker.queue('jobs', SETTINGS);
   const headers = { trace: 'a', '__dlq.errors.group': 'forged', 'samsa-dlq-error': 'forged' };
   await jobs.send(['failing', 'rejected', 'long'].map((value) => ({ value, headers, timestamp: 1_700_000_000_000 })));
@@ -56,7 +56,7 @@ test.each([
   expect(message).not.toMatch(/share\.|samsa\.|errors\./);
 });
 
-/** A queue with these dead letters and no worker. */
+/** Creates a queue that has one dead letter for each of `values`, and no running worker. */
 async function withDeadLetters(values: readonly number[], name = 'jobs') {
   const jobs = broker.queue<number>(name, SETTINGS);
   for (const value of values) await jobs.add(value, { headers: { trace: 'a' } });
@@ -78,7 +78,7 @@ async function drain(name = 'jobs') {
   return seen.sort();
 }
 
-test('concurrent retries deliver each dead letter once, and only to its queue', async () => {
+test('retrying dead letters concurrently redelivers each one only once, and only to the queue that it came from', async () => {
   await withDeadLetters([9], 'other');
   const jobs = await withDeadLetters([1, 2, 3]);
   const [first, second] = await jobs.deadLetters({ limit: 2 });
@@ -107,7 +107,7 @@ test('a client that crashes before committing a retry causes the job to be neith
   expect(await drain()).toEqual(['1 a 1']);
 });
 
-test('retrying dead letters that do not contain a copy of the original record keeps only a few megabytes of those records in memory', async () => {
+test('when dead letters have no copy of their original records, retrying them loads only a few megabytes of the originals at a time', async () => {
   const jobs = await withDeadLetters([0]);
   await jobs.discardDeadLetters('all');
   for (let offset = 1; offset <= 7; offset++) {

@@ -102,7 +102,7 @@ test('a worker whose lock renewals never reach the broker loses its message to a
   expect((await next(cutOff, 'lost')).detail).toBe(message.signal.reason);
 });
 
-test('a disconnect during an acknowledgement emits a lost event, and the message is redelivered', async () => {
+test("a worker emits the 'lost' event if it is disconnected during an acknowledgement, and the message is redelivered", async () => {
   const jobs = broker.queue('jobs');
   broker.faults.inject({ api: 'ShareAcknowledge', disconnect: true, count: 1 });
   const worker = jobs.process(() => {});
@@ -147,7 +147,7 @@ test('a message is not reported as completed if the fetch that carries its ackno
   expect(events.sort()).toEqual([...[0, 1, 2, 3, 4].map((value) => `completed ${value}`), 'lost 3']);
 });
 
-test('close() with a backlog pending waits for the last acknowledgement and acquires no more messages', async () => {
+test('close() waits for the last acknowledgement and acquires no more messages, even if the queue has a backlog', async () => {
   const { jobs } = await backlogOf(6);
   const completed: number[] = [];
   const worker: Worker<number> = jobs.process((message) => void (message.json() === 3 && worker.close()));
@@ -193,7 +193,7 @@ test('add() recreates a topic that was deleted just after the previous add()', a
   expect(await jobs.add(2)).toMatchObject({ offset: 0 });
 });
 
-test('a forced close immediately redelivers the message to another worker', async () => {
+test('when a worker is closed forcibly, its message is immediately redelivered to another worker', async () => {
   const jobs = broker.queue('jobs');
   const { handle, nth } = heldHandler();
   const first = jobs.process(handle);
@@ -206,7 +206,7 @@ test('a forced close immediately redelivers the message to another worker', asyn
   expect((await nth(1)).message.deliveryCount).toBe(2);
 });
 
-test('a reset closes workers, and a queue with the same name then starts afresh', async () => {
+test('a broker reset closes all workers, and a new queue with the same name starts out empty', async () => {
   const { handle, nth } = heldHandler();
   const before = broker.queue('jobs', { attempts: 2 });
   const closed = once(before.process(handle), 'closed');
@@ -226,7 +226,7 @@ test('a reset closes workers, and a queue with the same name then starts afresh'
   expect([`${letter!.value}`, `${letter!.headers['__dlq.errors.delivery.count']}`]).toEqual(['"new"', '3']);
 });
 
-test('handler failures produce a single warning if there is no listener for the failed event', async () => {
+test("handler failures are logged as a single warning if nothing listens for the 'failed' event", async () => {
   const warnings: string[] = [];
   const jobs = broker.queue('jobs');
   const worker = jobs.process(({ deliveryCount }) => {

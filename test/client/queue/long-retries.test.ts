@@ -80,7 +80,7 @@ test('a job that waits for a short retry does not hold up the jobs behind it', a
   expect(await jobs.counts()).toEqual({ waiting: 0, active: 0, delayed: 1, dead: 0 });
 });
 
-test('retries for jobs that fail at the same time are scheduled in shared requests', async () => {
+test('retries of jobs that fail at the same time are scheduled together, rather than with one request each', async () => {
   const jobs = broker.queue('jobs', { retryDelayMs: HOUR_MS });
   await jobs.send(Array.from({ length: 50 }, () => ({ value: 'failing' })));
   const produces = broker.faults.inject({ api: 'Produce', clientId: 'samsa-queue', delayMs: 0 });

@@ -1,4 +1,4 @@
-/** A fault in one worker or caller must not affect other messages. */
+/** Checks that an error caused by one worker or caller does not affect other messages. */
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { type EmbeddedBroker, type Message, startBroker } from '../../../src/index.ts';
 import { produceEach } from '../../../src/services/http/produce-each.ts';

@@ -10,7 +10,7 @@ import { GROUP, Scene, TOPIC } from '../../broker/share/scene.ts';
 
 const RECORD_LIMIT = 1;
 const JOBS = 200;
-/** A position in the backlog by which the worker has started prefetching. */
+/** A message far enough into the backlog that the worker is already prefetching when it gets there. */
 const MIDDLE = 120;
 const OPTIONS = { broker: { 'offsets.topic.num.partitions': '1' } };
 const offsetsFrom = (first: number) => Array.from({ length: JOBS - first }, (_, at) => first + at);
@@ -100,7 +100,7 @@ test('after a crash, the redelivered messages are not prefetched again', () =>
     expect(taken).toMatch(/^(\d+)-\1#2$/);
   }));
 
-test('consecutive calls of add() take one request each', () =>
+test('consecutive add() calls each need only one request', () =>
   Scene.of(OPTIONS, async (scene) => {
     const jobs = open(scene);
     await jobs.add(0);

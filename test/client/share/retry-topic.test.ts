@@ -2,7 +2,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { retryTopicOf, toRetry } from '../../../src/client/share/retry-topic.ts';
 import { startBroker } from '../../../src/index.ts';
 
-test('retry topics are valid and distinct for any queue name', () => {
+test('the retry topic name is valid for any queue name, and different queues get different retry topics', () => {
   expect(retryTopicOf('emails')).toBe('samsa.retry.emails');
   const topics = ['a.b', 'a_b', 'a b', 'a/b', 'x'.repeat(300), 'x'.repeat(301)].map(retryTopicOf);
   for (const topic of topics) expect(topic).toMatch(/^[a-zA-Z0-9._-]{1,249}$/);

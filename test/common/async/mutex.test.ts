@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { KeyedMutex, Mutex } from '../../../src/common/async/mutex.ts';
 import { Semaphore } from '../../../src/common/async/semaphore.ts';
 
-/** Jobs that record when they start, and finish only when the test completes them. */
+/** Creates jobs that record when they start, and that finish only when the test completes them. */
 function jobs() {
   const started: string[] = [];
   const ends = new Map<string, (failure?: Error) => void>();
@@ -63,7 +63,7 @@ test('a keyed mutex serializes the tasks for each key and removes idle keys', as
   expect([mutex.isLocked('a'), started.at(-1)]).toEqual([false, 'settled']);
 });
 
-test('a semaphore starts tasks in order up to its current limit and skips aborted tasks', async () => {
+test('a semaphore starts tasks in order until it reaches its current limit, and skips tasks that were aborted', async () => {
   const { started, job, end } = jobs();
   let size = 2;
   const semaphore = new Semaphore(() => size);

@@ -16,13 +16,13 @@ const sources = ['src', 'console']
 const filesWith = (pattern: RegExp): string[] =>
   sources.filter(({ text }) => pattern.test(text)).map(({ path }) => path);
 
-test('the sources use `sleep` instead of hand-written timer promises', () => {
+test('the source code uses `sleep` instead of hand-written timer promises', () => {
   expect(filesWith(/new Promise(<void>)?\(\(?\w+\)? =>[\s{]*(void )?([\w.#]+\.after|setTimeout)\(.*\w\)[);]/)).toEqual(
     [],
   );
 });
 
-test('the sources use `Mutex` instead of hand-written promise chains', () => {
+test('the source code uses `Mutex` instead of hand-written promise chains', () => {
   expect(filesWith(/ ([\w.#]+) = \1\.then\(|(\w+) = ([\w.#]+)\.then\([\s\S]*? \3 = \2\.(catch|then)\(/)).toEqual([
     'src/broker/replication/fetching/fetcher.ts',
   ]);

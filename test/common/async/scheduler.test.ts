@@ -3,7 +3,7 @@ import { Scheduler } from '../../../src/common/async/scheduler.ts';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { SimulatedClock } from '../../support/simulated-clock.ts';
 
-it('runs one long work item per event loop turn, in FIFO order', async () => {
+it('the scheduler runs one long work item per event loop turn, in FIFO order', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: string[] = [];
   const work = (name: string, parts: number): void => {
@@ -18,7 +18,7 @@ it('runs one long work item per event loop turn, in FIFO order', async () => {
   }
 });
 
-it('runs several short work items in the same turn as a long one, and runs the remaining items in order in later turns', async () => {
+it('the scheduler runs several short work items in the same turn as a long one, and runs the remaining items in order in later turns', async () => {
   const scheduler = new Scheduler(new SystemClock());
   const ran: number[] = [];
   let longParts = 0;
@@ -52,7 +52,7 @@ it('a work item that throws does not block the remaining items', () => {
   expect([hasRun, turns.length]).toEqual([true, 0]);
 });
 
-it('stepwise work runs until its time slice is used up', async () => {
+it('a task that is split into steps keeps running until its time slice is used up', async () => {
   let nowMs = 0;
   const clock = Object.assign(new SimulatedClock(), { monotonic: () => nowMs });
   const scheduler = new Scheduler(clock);

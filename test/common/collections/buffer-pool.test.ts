@@ -5,7 +5,7 @@ import { BufferPool, MIN_POOLED_BYTES } from '../../../src/common/collections/bu
 const KIB = 1024;
 
 describe('BufferPool', () => {
-  it('reuses a buffer once its last owner has released it, whichever view of the buffer is released', () => {
+  it('reuses a buffer once its last owner has released it, no matter which view of the buffer was used to release it', () => {
     const pool = new BufferPool();
     const first = pool.take(64 * KIB);
     const memory = first.buffer;
@@ -19,7 +19,7 @@ describe('BufferPool', () => {
     expect([again.buffer === memory, again.length, pool.freeBytes]).toEqual([true, 60 * KIB, 0]);
   });
 
-  it('throws on a double release', () => {
+  it('throws if a buffer is released twice', () => {
     const pool = new BufferPool();
     const buffer = pool.take(64 * KIB);
     pool.release(buffer);
@@ -61,7 +61,7 @@ describe('BufferPool', () => {
     expect(pool.take(64 * KIB).buffer).toBe(used.buffer);
   });
 
-  it('ignores unpooled buffers of any size', () => {
+  it('ignores the release of a buffer that did not come from the pool, whatever its size', () => {
     const pool = new BufferPool();
     for (const foreign of [Buffer.from('small'), Buffer.alloc(64 * KIB), pool.take(100), pool.take(65 * KIB * KIB)]) {
       expect(pool.owns(foreign)).toBe(false);

@@ -32,7 +32,7 @@ describe('FairPool', () => {
     expect(pool.tryTake('b')).toBe(false);
   });
 
-  test('take() may exceed the capacity, and release() restores it', () => {
+  test('take() may exceed the capacity, and release() makes the capacity available again', () => {
     const pool = new FairPool(10);
     pool.take('a', 25);
     expect([pool.used, pool.available('b')]).toEqual([25, 0]);
@@ -47,7 +47,7 @@ describe('FairPool', () => {
   });
 });
 
-test('FairMemory: a client that exceeds its share blocks only itself', () => {
+test('FairMemory blocks a client that exceeds its share without blocking other clients', () => {
   const memory = new FairMemory(1000);
   memory.take('a', 5000);
   expect([memory.heldBytes, memory.available('a'), memory.available('b')]).toEqual([5000, 0, 160]);
@@ -63,7 +63,7 @@ test('poolClient() shortens principals that are so long that V8 would hash them 
   expect(a).not.toBe(b);
 });
 
-test('poolClient() returns the principal, or the address of an anonymous client', () => {
+test('poolClient() identifies a client by its principal, or by its address if it is anonymous', () => {
   expect(poolClient('User:alice', '192.0.2.1')).toBe('User:alice');
   expect(poolClient('User:ANONYMOUS', '192.0.2.1')).toBe('192.0.2.1');
   expect(poolClient(undefined, '192.0.2.1')).toBe('192.0.2.1');

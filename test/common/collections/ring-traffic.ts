@@ -47,7 +47,7 @@ class Messages {
   }
 }
 
-/** FNV-1a of everything except the checksum field. */
+/** Computes the FNV-1a hash of the whole message except its checksum field. */
 function checksum(message: Buffer): number {
   let hash = 0x811c9dc5;
   for (let at = 0; at < message.length; at++) {
@@ -56,7 +56,7 @@ function checksum(message: Buffer): number {
   return hash >>> 0;
 }
 
-/** Writes the messages in batches. Yields the required size whenever the ring is full. */
+/** Writes the messages in batches. Whenever the ring is full, yields the number of bytes that it needs. */
 export function* writing(writer: RingWriter, { seed, count }: Traffic): Generator<number, void, boolean> {
   const messages = new Messages(seed, writer.maxMessageBytes);
   const random = seededRandom(seed + 1);

@@ -38,7 +38,7 @@ test.for([`{"${LONG}":1}`, `{"a\\"":"\\\\","${LONG}"\n:1}`])('rejects a long JSO
   expect(() => checkPropertyNames(text)).toThrow('a property name has 16400 characters');
 });
 
-test('the schema registry skips a record with a long subject', () => {
+test('the schema registry skips a stored record whose subject name is too long', () => {
   const state = new RegistryState();
   for (const subject of ['orders', LONG]) {
     const key = JSON.stringify({ keytype: 'SCHEMA', subject, version: 2 ** 30, magic: 1 });
@@ -48,7 +48,7 @@ test('the schema registry skips a record with a long subject', () => {
   expect(state.version('orders', 2 ** 30)?.id).toBe(1);
 });
 
-test('long names evict cached authorization decisions sooner than short ones', () => {
+test('the authorization cache evicts entries sooner if their names are long', () => {
   const isStillCached = (nameLength: number): boolean => {
     const acls = new Map();
     const authorizer = new Authorizer({ acls: () => acls, superUsers: new Set(), allowIfNoAcl: false });

@@ -24,7 +24,7 @@ describe('a shared ring', () => {
     expect([writer.length, writer.sizeInBytes]).toEqual([0, 0]);
   });
 
-  it('exposes only published messages, at their committed length', () => {
+  it('exposes a message to the reader only after it is published, with the length that the writer committed', () => {
     const { writer, reader } = ring(256);
     writer.reserve(100)!.write('abcdef');
     writer.commit(3);
@@ -132,7 +132,7 @@ describe('a shared ring', () => {
     expect(writer.offer(Buffer.alloc(24))).toBe(1);
   });
 
-  it('returns messages written before the writer closed, then end-of-stream', async () => {
+  it('returns the remaining messages after the writer has closed, and then signals the end of the stream', async () => {
     const { writer, reader } = ring(128);
     writer.offer(Buffer.from('last'));
     writer.close();

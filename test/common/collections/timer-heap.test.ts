@@ -43,7 +43,7 @@ describe('timers in a heap', () => {
     expect(fired.slice(2)).toEqual(['b at 20', 'c at 20']);
   });
 
-  it('use one underlying timer, and none when the heap is empty', async () => {
+  it('share a single underlying timer, which is cancelled when the heap is empty', async () => {
     const clock = new CountedClock();
     const timers = new TimerHeap(clock);
     const made = [30, 10, 20].map((ms) => timers.after(ms, () => {}));
@@ -55,7 +55,7 @@ describe('timers in a heap', () => {
     expect([clock.set, timers.size]).toEqual([0, 0]);
   });
 
-  it('fire after pending I/O if a blocked event loop made them late', () => {
+  it('fire only after pending I/O has been handled, if a blocked event loop has delayed them', () => {
     let nowMs = 0;
     let alarm = (): void => {};
     const turns: (() => void)[] = [];
@@ -81,7 +81,7 @@ describe('timers in a heap', () => {
     expect(events).toEqual(['on time', 'heartbeat is read', 'session ends']);
   });
 
-  it('fire after fractional-millisecond delays, including in a simulation', async () => {
+  it('support delays that are a fraction of a millisecond, also with a simulated clock', async () => {
     for (const delayMs of [0.1, 0.7, 33.3, 1e-9]) {
       const clock = new SimulatedClock();
       const timers = new TimerHeap(clock);

@@ -14,13 +14,16 @@ const golden: readonly Golden[] = JSON.parse(
   readFileSync(join(import.meta.dirname, '../../golden/jaas-files.json'), 'utf8'),
 );
 
-test.each(golden.map((each) => [each.text, each] as const))('parses %j like Java', (text, { modules, error }) => {
-  if (error !== undefined) {
-    expect(() => parseJaasFile(text)).toThrow(JaasError);
-    return;
-  }
-  const entries = parseJaasFile(text).get('KafkaServer') ?? [];
-  expect(entries.map(({ loginModule, options }) => ({ loginModule, options: Object.fromEntries(options) }))).toEqual(
-    modules,
-  );
-});
+test.each(golden.map((each) => [each.text, each] as const))(
+  'the JAAS file %j is parsed as Java parses it',
+  (text, { modules, error }) => {
+    if (error !== undefined) {
+      expect(() => parseJaasFile(text)).toThrow(JaasError);
+      return;
+    }
+    const entries = parseJaasFile(text).get('KafkaServer') ?? [];
+    expect(entries.map(({ loginModule, options }) => ({ loginModule, options: Object.fromEntries(options) }))).toEqual(
+      modules,
+    );
+  },
+);

@@ -27,7 +27,7 @@ function entryOf(text: string): Golden {
 }
 
 test.each(golden.map((each) => [each.text, each] as const))(
-  'parses %j like Apache Kafka',
+  'the JAAS config %j is parsed as Apache Kafka parses it',
   (text, { error, ...entry }) => {
     if (error === undefined) expect(entryOf(text)).toEqual(entry);
     else if (error.includes('JndiLoginModule is not allowed')) expect(parseJaas(text)).toHaveLength(1);

@@ -15,7 +15,7 @@ test('a dynamic update overrides its key and leaves other keys unchanged', () =>
   expect(settings.value('num.partitions')).toBe(3);
 });
 
-test('a dynamic update overrides a synonymous config that uses a different unit', () => {
+test('a dynamic update also overrides a synonym of the config that uses a different unit', () => {
   const settings = altered({ 'log.retention.hours': '2' }, { 'log.retention.minutes': '5' });
   expect(settings.originals.has('log.retention.hours')).toBe(false);
   expect(settings.value('log.retention.hours')).toBe(168);

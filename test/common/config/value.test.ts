@@ -76,7 +76,7 @@ describe('parseValue', () => {
     });
   });
 
-  test('errors include the key, the value and the valid values, but never a password', () => {
+  test('throws errors that include the key, the given value and the valid values, but never a password', () => {
     expect(() => parseValue('num.partitions', brokerKeys['num.partitions'], '0')).toThrow(
       'num.partitions=0 is not allowed: Value must be at least 1. Valid values: a 32-bit integer, at least 1.',
     );

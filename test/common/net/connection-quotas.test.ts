@@ -32,7 +32,7 @@ function withLimits(
   return { quotas, clock, admitted, refused, connect };
 }
 
-it("connections above the broker's creation rate are delayed, except those from other brokers", async () => {
+it("new connections that exceed the broker's connection creation rate are delayed, unless they come from other brokers", async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 5 });
   connect(900);
   // A new listener may accept a burst of up to ten quota windows' worth of connections.
@@ -67,7 +67,7 @@ it('brokers can connect when clients have exhausted max.connections', () => {
   expect([admitted.length, refused]).toEqual([2, ['max.connections of 1 is reached']]);
 });
 
-it('a connection above its per-IP rate is delayed and then closed, without delaying others', async () => {
+it('a connection that exceeds the connection rate for its IP address is delayed and then closed, without delaying other connections', async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 1 }, (ip) =>
     ip === '10.0.0.1' ? 300 : 0,
   );
@@ -78,7 +78,7 @@ it('a connection above its per-IP rate is delayed and then closed, without delay
   expect([admitted.length, refused.length]).toEqual([10, 50]);
 });
 
-it('the wait queue is bounded, and stop() closes each queued connection once', async () => {
+it('the queue of delayed connections is bounded, and stop() closes each queued connection exactly once', async () => {
   const { connect, admitted, refused, quotas, clock } = withLimits({ maxCreationRate: 1 });
   connect(2000);
   expect(refused.length).toBe(2000 - 10 - 1024);
@@ -105,7 +105,7 @@ it.each([
   expect(admitted).toHaveLength(181);
 });
 
-it('addresses in the same IPv6 /64 network count as one client when connections are shared out fairly', () => {
+it("addresses in the same IPv6 /64 network count as one client when each client's fair share of connections is computed", () => {
   const { connect, admitted } = withLimits({ maxConnections: 100 });
   for (let i = 0; i < 100; i++) connect(1, clients, `2001:db8:0:0:0:0:0:${i}`);
   expect(admitted).toHaveLength(80);

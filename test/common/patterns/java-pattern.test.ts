@@ -25,12 +25,15 @@ test.each([
   expect(new JavaPattern(pattern).matches(text)).toBe(isMatch);
 });
 
-test.each(['a{', 'a{,3}', 'a{1,2', 'a{1, 2}', '{a', '(?!b)a{,3}', '[]'])('rejects %s, as Java does', (pattern) => {
-  expect(() => new JavaPattern(pattern)).toThrow(SyntaxError);
-});
+test.each(['a{', 'a{,3}', 'a{1,2', 'a{1, 2}', '{a', '(?!b)a{,3}', '[]'])(
+  'the pattern %s is rejected, as it is in Java',
+  (pattern) => {
+    expect(() => new JavaPattern(pattern)).toThrow(SyntaxError);
+  },
+);
 
 test.each(['a(?i)+', 'a(?-i)+', 'a(?-i){2}', '(a)[\\1]'])(
-  'rejects %s, which the regex engines would interpret differently from Java',
+  "the pattern %s is rejected, because Samsa's regex engines would interpret it differently from Java",
   (pattern) => {
     expect(() => new JavaPattern(pattern)).toThrow(SyntaxError);
   },
@@ -43,7 +46,8 @@ test('a pattern may compile to at most 100,000 instructions', () => {
 });
 
 test('an unclosed character class is rejected quickly, however many escapes it contains', () => {
-  // If each escape could be tokenized in two ways, these 32 escapes would exceed the test timeout.
+  // If the tokenizer could match each escape in two ways, backtracking over these 32 escapes would exceed the test
+  // timeout.
   expect(() => new JavaPattern(`[${'\\.'.repeat(32)}`)).toThrow(SyntaxError);
 });
 

@@ -50,7 +50,7 @@ it.each<[code: string, what: string, command: string, more: Partial<DiskFacts>]>
   expect(adviceFor(code, '/data', { ...facts, ...more })).toContain(command);
 });
 
-it("returns advice based on an error's cause, and undefined for non-disk errors", () => {
+it("disk advice is derived from an error's cause, and is undefined for errors that are unrelated to disks", () => {
   const refused = Object.assign(new Error('EIO: i/o error, write'), { code: 'EIO' });
   const failure = new Error('cannot append', { cause: new Error('cannot write', { cause: refused }) });
   expect(diskAdvice(failure, '/data')).toContain('fsck');

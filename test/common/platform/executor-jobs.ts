@@ -39,7 +39,7 @@ export const eat: Job<null, void> = {
   },
 };
 
-/** Signals that it is running, then waits for the latch to open. */
+/** A job that signals that it has started, and then blocks until the test opens the latch. */
 export const hold: Job<Int32Array, string> = {
   name: 'hold',
   *run(latch) {

@@ -46,7 +46,7 @@ describe.each<[string, () => Executor]>([
   ['worker threads', () => workers()],
   ['the event loop', () => new InlineExecutor({ clock: new SystemClock() })],
 ])('an executor on %s', (_, open) => {
-  it('returns the matching result for each job', async () => {
+  it('resolves each job with its own result', async () => {
     const executor = open();
     const responses = await Promise.all(Array.from({ length: 50 }, (_each, n) => executor.run(double, n)));
     expect(responses).toEqual(Array.from({ length: 50 }, (_each, n) => 2 * n));
@@ -80,7 +80,7 @@ describe.each<[string, () => Executor]>([
 });
 
 describe('a worker thread executor', () => {
-  it('copies the input only when a job starts, and transfers the copy', async () => {
+  it("copies a job's input only when the job starts, and transfers the copy to the worker", async () => {
     const executor = workers({ threads: 1 });
     const copies: Uint8Array[] = [];
     const copy = (bytes: Uint8Array) => {
@@ -108,7 +108,7 @@ describe('a worker thread executor', () => {
     expect(await executor.run(double, 21)).toBe(42);
   });
 
-  it('limits concurrent short jobs, and runs long jobs on additional threads', async () => {
+  it('limits the number of concurrent short jobs, and runs long jobs on additional threads', async () => {
     const executor = workers({ threads: 2 });
     const short = latch();
     const long = latch();
@@ -135,7 +135,7 @@ describe('a worker thread executor', () => {
     expect(order).toEqual([2, 4, 6]);
   });
 
-  it('runs large jobs one at a time alongside short jobs, and terminates their threads', async () => {
+  it('runs large jobs one at a time, in parallel with short jobs, and terminates their threads afterwards', async () => {
     const executor = workers({ threads: 1 });
     const [first, second] = [latch(), latch()];
     const held = [first, second].map(({ words }) => executor.run(hold, words, { isLarge: true }));
@@ -210,12 +210,15 @@ describe('a worker thread executor', () => {
   });
 });
 
-it.each([false, true])('schedules queued jobs round-robin by client (large: %s)', async (isLarge) => {
-  const executor = workers({ threads: 1 });
-  const finished: string[] = [];
-  const clients = ['mallory', 'mallory', 'mallory', 'mallory', 'alice'];
-  await Promise.all(
-    clients.map((client) => executor.run(double, 1, { client, isLarge }).then(() => finished.push(client))),
-  );
-  expect(finished.indexOf('alice')).toBeLessThanOrEqual(2);
-});
+it.each([false, true])(
+  'the executor schedules queued jobs round-robin across clients (large jobs: %s)',
+  async (isLarge) => {
+    const executor = workers({ threads: 1 });
+    const finished: string[] = [];
+    const clients = ['mallory', 'mallory', 'mallory', 'mallory', 'alice'];
+    await Promise.all(
+      clients.map((client) => executor.run(double, 1, { client, isLarge }).then(() => finished.push(client))),
+    );
+    expect(finished.indexOf('alice')).toBeLessThanOrEqual(2);
+  },
+);

@@ -6,7 +6,10 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { lockFile } from '../../../src/common/platform/files/file-lock.ts';
 
-/** A separate process that acquires the OS lock directly, prints `locked` or the errno, and keeps running. */
+/**
+ * A script for a separate process that acquires the OS lock directly, prints `locked` or the errno, and then keeps
+ * running.
+ */
 const OTHER_PROCESS = `
   const fs = require('node:fs');
   const koffi = require('koffi');
@@ -52,7 +55,7 @@ describe('a file lock', () => {
     expect((await otherProcess(path)).says).toBe('locked');
   });
 
-  test('reports the owner’s PID while another process holds it, and is released by kill -9', async () => {
+  test('reports the owner’s PID while another process holds it, and is released when that process is killed with SIGKILL', async () => {
     const path = await lockPath();
     const { child, says } = await otherProcess(path);
     expect(says).toBe('locked');

@@ -85,7 +85,8 @@ describe.each<[string, FileSystem]>([
     await file.write([bytes], 0);
     const [whole, tail] = [Buffer.alloc(bytes.length), Buffer.alloc(100)];
     let count = file.readNow(whole, 0);
-    // The first read triggers the device lookup, which goes through the thread pool like the read that follows.
+    // The first read also looks up the file's device. That lookup runs in the thread pool, so retry after an
+    // asynchronous read, which uses the same pool.
     for (let asked = 0; count === 0 && asked < 10; asked++) {
       await file.read(tail, 0, tail.length, 0);
       count = file.readNow(whole, 0);
@@ -173,7 +174,7 @@ describe('the in-memory file system', () => {
     expect(String(await fs.readFile('/f'))).toBe('early');
   });
 
-  it('throws injected faults', async () => {
+  it('throws an error when a fault has been injected', async () => {
     const fs = new MemoryFileSystem();
     await fs.writeFile('/f', 'x');
     const stop = fs.inject({ operation: 'write', path: /^\/f$/, code: 'ENOSPC', times: 1 });

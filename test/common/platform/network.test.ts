@@ -60,7 +60,7 @@ test.each(networks)('%s network carries bytes both ways, in order', async (_name
   client.write('one ');
   client.end('two');
   expect((await allOf(server)).toString()).toBe('one two');
-  // The connection is only half-closed.
+  // The connection is only half-closed, so the server can still send data.
   server.end('three');
   expect((await allOf(client)).toString()).toBe('three');
 });

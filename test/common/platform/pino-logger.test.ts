@@ -32,7 +32,7 @@ test('pretty lines include the time, level, message and fields', async () => {
   );
 });
 
-test("a client's escape sequences do not reach the terminal", async () => {
+test('terminal escape sequences sent by a client are not written to the terminal', async () => {
   const destination = sink();
   const logger = await createPinoLogger({ level: 'info', pretty: true, destination });
   const clientId = '\x1b[2J\x9b2J\u202e';

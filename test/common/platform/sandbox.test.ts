@@ -85,7 +85,8 @@ test('time during which the process is stalled does not count towards the timeou
   const before = process.cpuUsage();
   const outcome = await sandbox.run(stall, 400, { ...alice, timeoutMs: 200 }).catch(() => 'terminated');
   const { user, system } = process.cpuUsage(before);
-  // The test runner's own threads may have used up the CPU time limit.
+  // Check the outcome only if the process used little CPU time, because the test runner's own threads also count
+  // towards the task's limit.
   if (user + system < 200_000) expect(outcome).toBe('timed-out');
 });
 

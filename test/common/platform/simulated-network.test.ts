@@ -4,7 +4,7 @@ import { seededRandom } from '../../../src/common/platform/random.ts';
 import { SimulatedNetwork } from '../../../src/common/platform/simulation/simulated-network.ts';
 import { VirtualTime } from '../../support/virtual-time.ts';
 
-/** Two connected hosts, one of which runs an echo server on port 9092. */
+/** Creates two connected hosts, one of which runs an echo server on port 9092. */
 async function world() {
   const time = new VirtualTime();
   const network = new SimulatedNetwork({ clock: time, random: seededRandom(7), delayMs: [1, 5] });

@@ -56,11 +56,11 @@ const SETTINGS = {
 export class BrokerProcess {
   readonly #home = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
   readonly directory = join(this.#home, 'data');
-  /** Signs the tokens that the broker accepts. */
+  /** The key used to sign the tokens that the broker accepts. */
   readonly key = signingKey('fuzz');
   readonly #authority = authority();
   readonly certificate = this.#authority.issue({ CN: 'localhost' });
-  /** Ports by listener name, plus `http`. */
+  /** The port of each listener, keyed by listener name. The HTTP port is stored under `http`. */
   readonly ports: Record<string, number> = {};
   /** How many times the fuzzer performed each action, for the final report. */
   readonly counts = new Map<string, number>();
@@ -160,7 +160,7 @@ export class BrokerProcess {
     return this.#problems.splice(0);
   }
 
-  /** Stops or kills the broker, and starts it on the same directory. */
+  /** Stops or kills the broker, then restarts it with the same data directory. */
   async restart(signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
     this.#child?.kill(signal);
     await inTime('the stop', this.#closed);

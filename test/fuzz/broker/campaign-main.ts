@@ -23,7 +23,7 @@ async function campaign(): Promise<boolean> {
       /** A comma-separated list of fuzz targets to run for the duration given by `minutes`. */
       targets: { type: 'string', default: 'blind' },
       seed: { type: 'string', default: '1' },
-      /** Number of concurrent rounds. */
+      /** The number of fuzzing rounds that run concurrently. */
       clients: { type: 'string', default: '8' },
       /** Prints error counts per API, which show how far the inputs get through request validation. */
       counts: { type: 'boolean', default: false },
@@ -52,7 +52,7 @@ async function campaign(): Promise<boolean> {
   const frames = () => broker.counts.get('frames') ?? 0;
   let nextSeed = Number(values.seed);
 
-  /** Runs one phase of the campaign, and resolves with whether the well-behaved client was served in time. */
+  /** Runs one phase of the campaign. Resolves to true if the broker responded to the well-behaved client in time. */
   async function phase(title: string, names: readonly string[], goesOn: () => boolean): Promise<boolean> {
     if (isInterrupted || !goesOn()) return true;
     const healthy = new Worker(new URL(import.meta.url), { workerData: broker.ports.PLAINTEXT });

@@ -18,7 +18,7 @@ export interface Health {
   readonly maxMs: number;
 }
 
-/** Runs until the parent sends a message, then replies with a `Health`. */
+/** Runs the client until the parent thread sends a message, then replies with a `Health` report. */
 export async function runHealthyClient(port: number): Promise<void> {
   const client = await RawClient.connect(port);
   client.socket.setNoDelay();

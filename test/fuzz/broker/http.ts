@@ -18,7 +18,7 @@ function damagedPath(random: FuzzRandom, path: string): string {
   if (random.oneIn(8)) return `${path}&${path.split('?')[1]}`;
   const parts = path.split(/([/?&=])/);
   const odd = random.oneIn(2) ? String(random.one(NUMBERS)) : random.one(STRINGS).slice(0, 1000);
-  // The first segment and any wait time are left unchanged.
+  // Never change the first path segment or the value of the `timeout` parameter.
   const at = Math.min(parts.length - 1, 4 + 2 * random.below(parts.length / 2 - 2));
   if (parts[at - 2] !== 'timeout') parts[at] = random.oneIn(8) ? odd : encodeURIComponent(odd);
   return parts.join('');
@@ -59,7 +59,7 @@ async function call(broker: BrokerProcess, request: Buffer, then?: Buffer): Prom
   return response;
 }
 
-/** Returns a function that fills in the placeholders of the corpus. */
+/** Returns a function that replaces the placeholders in a corpus request with real names. */
 async function namesOf(broker: BrokerProcess, name: string): Promise<(text: string) => string> {
   const client = await broker.connect();
   const { clusterId } = await client.request(api.metadata, 12, { topics: [] }).finally(() => client.close());

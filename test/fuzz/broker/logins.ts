@@ -40,7 +40,7 @@ function damagedText(random: FuzzRandom, text: string): Buffer {
   return Buffer.from(parts.join(''));
 }
 
-/** A token with a valid signature, so that unusual claims get past signature verification. */
+/** Builds a token with a valid signature, so that its unusual claims get past signature verification. */
 function token(broker: BrokerProcess, random: FuzzRandom): string {
   const part = (value: object, odds: number) =>
     Buffer.from(random.oneIn(odds) ? damagedJson(random, value) : JSON.stringify(value)).toString('base64url');

@@ -1,4 +1,4 @@
-/** Fuzzes all APIs and versions that a broker serves. Each round has its own topics, group and producer. */
+/** Fuzzes every API and version that a broker serves. Each fuzzing round uses its own topics, group and producer. */
 import { errorName } from '../../../protocol/errors.ts';
 import { decodeResponse, encodeRequest } from '../../../protocol/frames.ts';
 import { apis } from '../../../protocol/schema/requests.ts';
@@ -108,7 +108,8 @@ class Round {
     const fixed = { ...waits, ...HARMLESS_BY_API[key] };
     this.#known = { ...this.#known, byName, fixed, oddness: random.one([3, 10, 30, 100]) };
     const body: Record<string, unknown> = { ...bodyOf(random, request.fields, version, this.#known) };
-    // Broker configs and default quotas would also affect the healthy client.
+    // Only validate changes to broker configs and default quotas, because applying them would also affect the
+    // well-behaved client.
     if ([33, 44, 49].includes(key) && /"resourceType":[48]\b|"entityName":null/.test(JSON.stringify(body))) {
       body.validateOnly = true;
     }
@@ -164,7 +165,7 @@ const shown = (value: object): string =>
     return typeof inner === 'string' && inner.length > 200 ? `${inner.slice(0, 80)}… (${inner.length})` : inner;
   });
 
-/** Creates two topics named after this round, and deletes them after `use`. */
+/** Creates two topics for this fuzzing round, calls `use`, and then deletes the topics. */
 export async function withScene(
   broker: BrokerProcess,
   random: FuzzRandom,
@@ -213,7 +214,7 @@ function roundOf(keysOf: (random: FuzzRandom) => () => number, damage: Damage) {
           const isAbandoned = random.oneIn(200);
           const made = round.make(nextKey(), isAbandoned ? {} : WAITS);
           broker.count('frames');
-          // Produce with acks=0 has no response.
+          // The broker does not respond to a Produce request with acks=0.
           if (isAbandoned || made.body.acks === 0) await alone((other) => other.sendBytes(framed(made.frame)));
           else if (WAITING.includes(made.key) || [17, 36].includes(made.key))
             await alone((other) => round.ask(other, made));

@@ -7,7 +7,10 @@
 export const MAX_HASHED_LENGTH = 16_383;
 export const COLLIDING_LENGTH = 16_400;
 
-/** Names of the same length differ only at the end, so comparing two of them scans both in full. */
+/**
+ * Returns a long name that is unique to `index`. These names differ only in their last characters, so comparing two of
+ * them requires scanning both in full.
+ */
 export const longName = (index: number, length = COLLIDING_LENGTH): string => String(index).padStart(length, 'x');
 
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, i) => make(i));
@@ -18,7 +21,7 @@ export const PATTERNS: Readonly<Record<string, string>> = {
   backtracking: '(.*)*(.*)*(.*)*!',
 };
 
-/** JSON texts of about `bytes` bytes. */
+/** Generators for differently shaped JSON documents, each about `bytes` bytes long. */
 export const JSON_SHAPES = {
   'long keys': (bytes: number) => `{${times(Math.floor(bytes / (COLLIDING_LENGTH + 5)), (i) => `"${longName(i)}":1`)}}`,
   'many keys': (bytes: number) => `{${times(Math.floor(bytes / 10), (i) => `"k${i.toString(36)}":1`)}}`,
@@ -32,7 +35,7 @@ export interface HostileSchema {
   readonly schema: string;
   /** A value that is expensive to validate or to encode with the schema. */
   readonly value: unknown;
-  /** Number of records per request that carry the value. Default: 1. */
+  /** The number of records in each request that contain the value. Defaults to 1. */
   readonly records?: number;
 }
 
@@ -53,7 +56,10 @@ function doubling(level: number): unknown {
   ]);
 }
 
-/** Schemas stay below 1 MB, the largest record that the registry can store by default. */
+/**
+ * The number of long names in a schema. It is chosen to keep each schema below 1 MB, the largest record that the
+ * registry can store by default.
+ */
 const LONG_NAMES = 55;
 
 export const SCHEMAS: Readonly<Record<string, () => HostileSchema>> = {

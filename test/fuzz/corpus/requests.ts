@@ -23,7 +23,10 @@ export const THEMES = {
   admin: [19, 20, 29, 30, 31, 32, 33, 34, 35, 37, 38, 39, 40, 41, 43, 44, 45, 48, 49, 50, 51, 71, 72],
 } as const;
 
-/** The names that one round uses, and the values that the broker has returned, by field name. */
+/**
+ * The state of one fuzzing round: the names that it uses, and the values that the broker has returned so far, keyed by
+ * field name.
+ */
 export interface Scene {
   readonly name: string;
   readonly directory: string;
@@ -165,7 +168,9 @@ export function fittingOfApi(key: number, { name, learnt }: Scene, isFirst: bool
   return byKey[key] ?? (key >= 76 && key <= 92 ? share : {});
 }
 
-/** Request wait times. They are short, so a missing response indicates a hang. */
+/**
+ * Values for the timeout and wait fields of requests. They are kept short so that a missing response indicates a hang.
+ */
 export const WAITS: Values = {
   maxWaitMs: [0, 0, 1, -1],
   timeoutMs: [1000, 1000, 1000, 0, -1],

@@ -1,6 +1,9 @@
 /** Edge-case values known to break programs. They can be used for any field of any target. */
 
-/** Placeholders that `requests.ts` sends as the int64 limits, which a JavaScript number cannot represent. */
+/**
+ * Placeholders for the maximum and minimum int64 values, which a JavaScript number cannot represent. `requests.ts`
+ * substitutes the real values when it sends a request.
+ */
 export const HIGHEST_INT64 = Number.MAX_SAFE_INTEGER - 1;
 export const LOWEST_INT64 = Number.MIN_SAFE_INTEGER + 1;
 

@@ -48,7 +48,7 @@ function simple(count: number): NewRecord[] {
 }
 
 describe.each(CODECS)('a batch with compression %s', (compression) => {
-  it('round-trips its records and header', () => {
+  it('keeps its records and header fields when it is encoded and decoded', () => {
     fc.assert(
       fc.property(
         fc.array(newRecord, { minLength: 1, maxLength: 20 }),
@@ -109,7 +109,7 @@ describe.each(CODECS)('a batch with compression %s', (compression) => {
 });
 
 describe.each(LEGACY_CODECS)('legacy messages with compression %s', (compression) => {
-  it.each([0, 1] as const)('round-trip their records with magic %d', (magic) => {
+  it.each([0, 1] as const)('keep their records when they are encoded and decoded with magic %d', (magic) => {
     fc.assert(
       fc.property(fc.array(newRecord, { minLength: 1, maxLength: 10 }), fc.nat(), (list, baseOffset) => {
         const views = [...batches(buildLegacy(list, { magic, baseOffset, compression }))];
@@ -163,7 +163,7 @@ describe('batch header setters', () => {
     expect(batch.bytes()).toEqual(buildBatch(simple(3), { compression: 'lz4' }));
   });
 
-  it('require magic 2', () => {
+  it('reject batches whose magic is not 2', () => {
     const [message] = batches(buildLegacy(simple(1), { magic: 1 }));
     expect(() => message!.setBaseOffset(1)).toThrowError(TypeError);
   });
@@ -176,7 +176,7 @@ describe('sequence numbers', () => {
     expect([...records(batch)].map((record) => record.sequence)).toEqual([2 ** 31 - 2, 2 ** 31 - 1, 0, 1]);
   });
 
-  it('are −1 without a producer ID', () => {
+  it('are −1 if the batch has no producer ID', () => {
     const batch = one(buildBatch(simple(2)));
     expect([batch.baseSequence, batch.lastSequence, [...records(batch)][1]!.sequence]).toEqual([-1, -1, -1]);
   });

@@ -49,7 +49,7 @@ describe('compression types', () => {
     expect([0, 1, 2, 3, 4].map(compressionType)).toEqual(ALL);
   });
 
-  it.each([5, 6, 7])('reject unknown codec ID %d', (code) => {
+  it.each([5, 6, 7])('cannot be looked up with the unknown codec ID %d', (code) => {
     expect(() => compressionType(code)).toThrowError(
       expect.objectContaining({ error: 'UNSUPPORTED_COMPRESSION_TYPE' }),
     );
@@ -100,7 +100,7 @@ describe.each(CODECS)('%s decompression', (type) => {
     );
   });
 
-  it('either rejects input with a corrupted byte or keeps the output within the limit', () => {
+  it('either rejects input that contains a corrupted byte, or decompresses it without exceeding the size limit', () => {
     for (let at = 0; at < compressed.length; at++) {
       const hostile = Buffer.from(compressed);
       hostile[at] = hostile[at]! ^ 0xff;
@@ -122,7 +122,7 @@ describe.each(CODECS)('%s decompression', (type) => {
 });
 
 describe('gzip', () => {
-  it('honours the compression level and reads concatenated members', () => {
+  it('honours the compression level, and decompresses several concatenated gzip members', () => {
     const [fast, small] = [1, 9].map((level) => compress('gzip', text, { level }));
     expect(small!.length).toBeLessThan(fast!.length);
     expectSame(decompress('gzip', Buffer.concat([fast!, small!])), Buffer.concat([text, text]));
@@ -175,7 +175,7 @@ describe('lz4 at a non-default level', () => {
 });
 
 describe('lz4', () => {
-  it('reads linked blocks', () => {
+  it('decompresses frames with linked blocks, which refer to data in earlier blocks', () => {
     expectSame(decompress('lz4', lz4Linked), text);
   });
 
@@ -186,7 +186,7 @@ describe('lz4', () => {
     expect(() => decompress('lz4', wrong)).toThrowError(/checksum/);
   });
 
-  it('includes the frame magic in the header checksum for magic 0 messages, as Kafka did', () => {
+  it("includes the frame's magic number in the header checksum when the message format is v0, as Kafka did", () => {
     // Both headers come from Kafka's golden vectors: flags 0x60, block descriptor 0x40.
     expect(compress('lz4', Buffer.from('a'), { magic: 0 }).subarray(0, 7).toString('hex')).toBe('04224d1860401a');
     expect(compress('lz4', Buffer.from('a'), { magic: 2 }).subarray(0, 7).toString('hex')).toBe('04224d18604082');
@@ -207,7 +207,7 @@ describe('lz4', () => {
     );
   });
 
-  it('reads matches that overlap their own output, at every short distance', () => {
+  it('decompresses matches that overlap their own output, for every small match offset', () => {
     for (let period = 1; period < 12; period++) {
       for (const length of [...Array.from({ length: 30 }, (_, at) => 5 + at), 47, 300]) {
         const bytes = Buffer.concat([
@@ -219,9 +219,9 @@ describe('lz4', () => {
     }
   });
 
-  it('preserves bytes that represent NaN or −0 as a float', () => {
+  it('preserves byte sequences that would be NaN or −0 if they were interpreted as floats', () => {
     for (const hex of ['010000000000f07f', 'efbeadde0000f8ff', 'ffffffffffffffff', '0000000000000080']) {
-      // The word appears once as a literal, and is then repeated by a match.
+      // The byte pattern is encoded once as an LZ4 literal, and its repetitions are encoded as a match.
       const bytes = Buffer.concat([Buffer.alloc(96, hex, 'hex'), Buffer.from('mnopqrstuvwxyz')]);
       expectSame(decompress('lz4', lz4.compressFrameSync(bytes)), bytes);
     }
@@ -265,11 +265,14 @@ describe('zstd', () => {
     },
   );
 
-  it.each(implementations)('reads any implementation’s output at any level (implementation %#)', (zstd) => {
-    for (const writer of implementations) {
-      for (const level of [-5, 1, 3, 19]) expectSame(zstd.decompress(writer.compress(text, level), 1 << 20), text);
-    }
-  });
+  it.each(implementations)(
+    'decompresses the output of every implementation at every compression level (implementation %#)',
+    (zstd) => {
+      for (const writer of implementations) {
+        for (const level of [-5, 1, 3, 19]) expectSame(zstd.decompress(writer.compress(text, level), 1 << 20), text);
+      }
+    },
+  );
 
   it.each(implementations)('remains usable after decompression failures (implementation %#)', (zstd) => {
     const broken = Buffer.from(zstdStream);
@@ -289,7 +292,7 @@ describe('zstd', () => {
     for (const zstd of implementations) expect(() => zstd.decompress(liar, 1 << 20)).toThrowError(invalid);
   });
 
-  it.each([-131073, 23, 1.5])('rejects level %d', (level) => {
+  it.each([-131073, 23, 1.5])('rejects the invalid compression level %d', (level) => {
     expect(() => compress('zstd', text, { level })).toThrowError(expect.objectContaining({ error: 'INVALID_CONFIG' }));
   });
 });

@@ -34,7 +34,7 @@ describe('KRaft control batches', () => {
   it.each([
     ['the log', EPOCH_START, ['leaderChange', 'kraftVersion', 'kraftVoters']],
     ['a snapshot', SNAPSHOT_START, ['snapshotHeader', 'kraftVersion', 'kraftVoters']],
-  ])('written by Kafka to %s are decoded and rebuilt byte for byte', (_, hex, types) => {
+  ])('that Kafka wrote to %s can be decoded and rebuilt byte for byte', (_, hex, types) => {
     const [batch] = batches(Buffer.from(hex, 'hex'));
     const all = [...records(batch!)];
     expect(batch!.isValid()).toBe(true);
@@ -48,7 +48,7 @@ describe('KRaft control batches', () => {
     expect(built.toString('hex')).toBe(hex);
   });
 
-  it('start a leader epoch with a leader change record', () => {
+  it('contain a leader change record at the start of a leader epoch', () => {
     const [batch] = batches(
       buildKRaftControlBatch([{ type: 'leaderChange', version: 0, value: { leaderId: 3, voters: [{ voterId: 3 }] } }], {
         baseOffset: 9,

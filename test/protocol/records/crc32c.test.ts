@@ -5,7 +5,7 @@ import { crc32, crc32c } from '../../../protocol/records/crc32c.ts';
 const check = Buffer.from('123456789');
 
 describe('crc32c', () => {
-  it('matches the CRC-32C check value and the RFC 3720 test vectors', () => {
+  it('matches the standard CRC-32C check value and the RFC 3720 test vectors', () => {
     expect(crc32c(check)).toBe(0xe3069283);
     expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa);
     expect(crc32c(Buffer.alloc(32, 0xff))).toBe(0x62a8ab43);
@@ -23,7 +23,7 @@ describe('crc32c', () => {
     );
   });
 
-  it('is correct around the sizes at which the native library switches to three parallel lanes', () => {
+  it('is correct for input sizes near the thresholds at which the native library starts to process three blocks in parallel', () => {
     crc32c(Buffer.alloc(128 * 1024));
     const data = Buffer.from(Array.from({ length: 100_000 }, (_, i) => Math.imul(i, 0x9e3779b1) >>> 24));
     for (const part of [767, 768, 769, 1024, 4096, 24_575, 24_576, 24_577, 65_536, 99_999]) {
@@ -38,7 +38,7 @@ describe('crc32', () => {
   });
 });
 
-/** Bit-by-bit reference implementation. */
+/** A reference implementation that computes the checksum one bit at a time. */
 function bitwise(bytes: Uint8Array): number {
   let crc = 0xffffffff;
   for (const byte of bytes) {

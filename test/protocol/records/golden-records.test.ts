@@ -28,7 +28,7 @@ describe('Kafka’s golden record sets', () => {
     expect(vectors).toHaveLength(45);
   });
 
-  it.each(vectors)('$name can be decoded', ({ hex, batches: expected }) => {
+  it.each(vectors)('include $name, which decodes correctly', ({ hex, batches: expected }) => {
     const bytes = Buffer.from(hex, 'hex');
     const views = [...batches(bytes)];
     expect(views.map(toJson)).toEqual(expected);
@@ -36,7 +36,7 @@ describe('Kafka’s golden record sets', () => {
     expect(views.reduce((sum, view) => sum + view.sizeInBytes, 0)).toBe(bytes.length);
   });
 
-  it.each(vectors)('$name can be re-encoded', ({ hex, batches: expected }) => {
+  it.each(vectors)('include $name, which can be re-encoded', ({ hex, batches: expected }) => {
     const bytes = Buffer.from(hex, 'hex');
     const views = [...batches(bytes)];
     const built = Buffer.concat(views.map(rebuild));

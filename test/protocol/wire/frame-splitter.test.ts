@@ -136,7 +136,7 @@ describe('frame splitter', () => {
     expect(memory.released).toEqual(memory.taken.slice(0, -1));
   });
 
-  test('copies a trusted sender’s frame only once', () => {
+  test('copies a frame only once if its sender is trusted', () => {
     const memory = new NotedMemory();
     const splitter = new FrameSplitter(MAX, memory, true);
     const stream = framed(Buffer.alloc(500_000, 7));
@@ -152,7 +152,7 @@ describe('frame splitter', () => {
     expect(memory.taken.map(({ length }) => length)).toEqual([4096, 500_000]);
   });
 
-  test('reports the buffered bytes and the bytes missing from a partial frame', () => {
+  test('reports how many bytes are buffered and how many are still needed to complete the frame', () => {
     const splitter = new FrameSplitter(MAX);
     const bytes = framed(Buffer.alloc(100));
     splitter.push(bytes.subarray(0, 3));
@@ -166,7 +166,7 @@ describe('frame splitter', () => {
     expect([splitter.bufferedBytes, splitter.missingBytes]).toEqual([0, 0]);
   });
 
-  test('accepts a frame of the maximum size and rejects one byte more', () => {
+  test('accepts a frame of the maximum size and rejects a frame that is one byte larger', () => {
     const splitter = new FrameSplitter(10);
     splitter.push(framed(Buffer.alloc(10)));
     expect(splitter.next()?.length).toBe(10);
@@ -186,7 +186,7 @@ describe('frame splitter', () => {
     },
   );
 
-  test('allocates in proportion to the bytes received, not the declared length', () => {
+  test('allocates memory in proportion to the number of bytes received, not to the declared frame length', () => {
     const before = process.memoryUsage().arrayBuffers;
     const splitters = Array.from({ length: 20 }, () => {
       const splitter = new FrameSplitter(100 * MAX);
@@ -200,7 +200,7 @@ describe('frame splitter', () => {
   });
 });
 
-/** Records allocations and releases. */
+/** A `FrameMemory` that records which buffers are allocated and released. */
 class NotedMemory implements FrameMemory {
   readonly taken: Buffer[] = [];
   readonly released: Buffer[] = [];

@@ -33,7 +33,7 @@ function as(authorization: string, { url }: TestHttp) {
 }
 
 describe('configs', () => {
-  test('topic configs include their source, unit, choices and explanation', async () => {
+  test('of a topic include their source, unit, allowed values and explanation', async () => {
     const http = await withTopic({ 'segment.bytes': '100 MB' });
     expect(await configOf(http, '/topics/t', 'segment.bytes')).toMatchObject({
       ...{ value: '104857600', source: 'topic', isSet: true, inherited: '1073741824', unit: 'bytes' },
@@ -59,12 +59,12 @@ describe('configs', () => {
     expect(await own()).toEqual({});
     expect(await change('36h')).toEqual({ configs, changed: true });
     expect(await own()).toEqual({ 'retention.ms': '129600000' });
-    // The default is `log.retention.hours=168`.
+    // Removing the override restores the default, which comes from `log.retention.hours=168`.
     expect((await change(null)).configs).toEqual([{ name: 'retention.ms', from: '129600000', to: '604800000' }]);
     expect(await own()).toEqual({});
   });
 
-  test('per-broker configs override the cluster-wide defaults that topics inherit', async () => {
+  test('of an individual broker override the cluster-wide defaults that topics inherit', async () => {
     const http = await withTopic();
     const set = (id: string, value: string) =>
       http.call('PATCH', `/cluster/brokers/${id}/configs`, { configs: { 'log.retention.ms': value } });
@@ -261,7 +261,7 @@ test('a broker returns its metrics history only when DescribeConfigs requests it
   expect(JSON.parse(report!.value!)).toMatchObject({ intervalMs: 10_000 });
 });
 
-test('internal topics cannot be expanded, emptied or deleted', async () => {
+test('internal topics cannot be deleted, emptied or given more partitions', async () => {
   const http = await startHttp();
   expect((await http.call('POST', '/transaction', { records: [{ topic: 't' }] })).status).toBe(200);
   const responses = [

@@ -95,7 +95,7 @@ describe('HTTP authentication', () => {
     expect(JSON.stringify(lines)).not.toMatch(/alice|hunter2/);
   });
 
-  test('logs one warning if used over http:// on a non-loopback address', async () => {
+  test('causes one warning to be logged if it is used over plain HTTP on a non-loopback address', async () => {
     const warnings: string[] = [];
     const warn = (_: object, message: string): void => void warnings.push(message);
     const logger: Logger = { debug: () => {}, info: () => {}, warn, error: warn, child: () => logger };
@@ -108,7 +108,7 @@ describe('HTTP authentication', () => {
     expect(warnings).toEqual([expect.stringMatching(/^passwords are sent unencrypted to http:\/\/0\.0\.0\.0:0:/)]);
   });
 
-  test('releases its http.max.in.flight.requests slot when the client disconnects', async () => {
+  test("releases a request's http.max.in.flight.requests slot if the client disconnects", async () => {
     const http = await startSasl({ 'http.max.in.flight.requests': '1' });
     await alterScramUser(http, 'carol', 'one');
     // Passwords are hashed sequentially, so the last request is still queued when its client disconnects.
@@ -179,7 +179,7 @@ describe('the request principal', () => {
     expect((await ask(http, '/metrics', BOB)).status).toBe(200);
   });
 
-  test('applies to event streams, WebSockets and their groups, and REST Proxy records', async () => {
+  test('also applies to event streams, WebSockets, the consumer groups that they use, and REST Proxy records', async () => {
     const http = await startWithAcls();
     await ask(http, '/topics', BOB, { name: 'his' });
     await ask(http, '/produce', BOB, { topic: 'hers', value: 'x' });
@@ -206,7 +206,7 @@ describe('the request principal', () => {
     expect([hers.body.error_code, his.body.error_code]).toEqual([200, 40301]);
   });
 
-  test('can differ between requests on one connection, as with proxies', async () => {
+  test('can differ between requests on the same connection, for example when a proxy shares the connection between users', async () => {
     const http = await startWithAcls();
     await ask(http, '/topics', BOB, { name: 'his' });
     const socket = connect(http.httpPort, '127.0.0.1');
@@ -252,11 +252,14 @@ describe('the request principal', () => {
   });
 });
 
-test.each(['/brokers', '/v3/clusters'])('unauthenticated requests to %s get a REST Proxy error', async (path) => {
-  const { status, headers, body } = await ask(await startSasl(), path);
-  expect([status, body.error_code, typeof body.message]).toEqual([401, 40101, 'string']);
-  expect(headers.get('www-authenticate')).toMatch(/^Basic /);
-});
+test.each(['/brokers', '/v3/clusters'])(
+  'unauthenticated requests to %s are rejected with an error in the REST Proxy format',
+  async (path) => {
+    const { status, headers, body } = await ask(await startSasl(), path);
+    expect([status, body.error_code, typeof body.message]).toEqual([401, 40101, 'string']);
+    expect(headers.get('www-authenticate')).toMatch(/^Basic /);
+  },
+);
 
 describe('a web page with cached browser credentials', () => {
   const EVIL = 'http://evil.example';

@@ -12,7 +12,7 @@ import { LONG_WAITS, sharedHttp } from './support.ts';
 
 const startHttp = sharedHttp();
 
-test('GET /broker returns the addresses and disks', async () => {
+test("GET /broker returns the broker's addresses and log directories", async () => {
   const { call, port, httpPort, directory, broker } = await startHttp();
   await call('POST', '/topics', { name: 't', partitions: 2 });
   await call('POST', '/produce', { topic: 't', value: 'x' });
@@ -25,7 +25,7 @@ test('GET /broker returns the addresses and disks', async () => {
     roles: ['broker', 'controller'],
     listeners: [{ name: 'PLAINTEXT', protocol: 'PLAINTEXT', address: `127.0.0.1:${port}` }],
     http: [`http://127.0.0.1:${httpPort}`],
-    // The batch header is 61 bytes, and this record is 8.
+    // The batch header takes 61 bytes, and the record takes 8 bytes.
     logDirs: [{ path: directory, usedBytes: 61 + 8, partitions: 2, error: null }],
   });
   expect(Math.abs(body.startedMs - Date.now())).toBeLessThan(600_000);
@@ -34,8 +34,8 @@ test('GET /broker returns the addresses and disks', async () => {
   expect(usableBytes).toBeGreaterThan(0);
 });
 
-describe('history', () => {
-  test('records rates and latencies every ten seconds for the last hour', async () => {
+describe('the metrics history', () => {
+  test('contains the rates and latencies of the last hour, sampled every ten seconds', async () => {
     const clock = new SimulatedClock(0);
     const [traffic, produceTimes, fetchTimes] = [new Traffic(), new TimeHistogram(), new TimeHistogram()];
     const history = new History({ traffic, produceTimes, fetchTimes }, clock);

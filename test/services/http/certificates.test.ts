@@ -46,7 +46,7 @@ function statusFor(port: number, shown?: Issued, authorization?: string): Promis
 }
 
 describe('a client certificate over https://', () => {
-  test('is mapped to a principal by the mapping rules if ssl.client.auth requests certificates', async () => {
+  test('is mapped to a principal by the principal mapping rules if ssl.client.auth is set to request certificates', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
     const { port } = http.listeners[0]!;
     expect(await statusFor(port, alice)).toBe(201);
@@ -55,7 +55,7 @@ describe('a client certificate over https://', () => {
     expect(await statusFor(port, mallory)).toBeNull();
   });
 
-  test('still applies in a resumed TLS session', async () => {
+  test('still authenticates the client in a resumed TLS session', async () => {
     const { http } = await startHttp({ listeners: ANONYMOUS, ...TLS, 'ssl.client.auth': 'requested' });
     const agent = new Agent({ ca: ca.cert, servername: 'localhost', ...alice });
     const ask = () =>
@@ -78,7 +78,7 @@ describe('a client certificate over https://', () => {
     expect(await statusFor(http.listeners[0]!.port, alice)).toBe(403);
   });
 
-  test('is required if the broker listeners require one, in which case http:// requires a password', async () => {
+  test("is required if the broker's listeners require one, in which case plain HTTP clients must use a password", async () => {
     const { http } = await startHttp({
       ...TLS,
       listeners: 'SSL://127.0.0.1:0',
@@ -124,7 +124,7 @@ describe('without a truststore, client certificates are not checked against publ
     },
   );
 
-  test('https:// refuses to start if only another listener has a truststore', async () => {
+  test('the HTTPS listener refuses to start if a truststore is configured only for another listener', async () => {
     const settings = {
       ...mutual,
       'ssl.client.auth': 'required',

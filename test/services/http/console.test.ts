@@ -9,7 +9,7 @@ import { sharedHttp } from './support.ts';
 const directory = join(import.meta.dirname, '../../../dist/console');
 const startHttp = sharedHttp();
 
-test('the content security policy lets the console page load only its own files and connect only to its own origin', async () => {
+test('the content security policy allows the console page to load only its own files and to connect only to its own origin', async () => {
   const { url } = await startHttp();
   const response = await fetch(url);
   expect(response.status).toBe(200);
@@ -54,7 +54,7 @@ test('assets are served precompressed and can be cached forever', async () => {
   }
 });
 
-test('other files in the package are not served', async () => {
+test("package files other than the console's assets are not served", async () => {
   const { url } = await startHttp();
   for (const path of ['..%2findex.js', '%2e%2e%2findex.js', 'index.html', 'main.js', 'main-ABCDEFGH.js']) {
     expect((await fetch(`${url}/console/${path}`)).status, path).toBeGreaterThanOrEqual(400);

@@ -13,7 +13,7 @@ interface Shown {
   readonly value: string;
 }
 
-/** Pages through `query` until it is exhausted. Returns the values in each response. */
+/** Runs `query` and requests further pages until there are none left. Returns the message values of each page. */
 async function pages({ call }: TestHttp, query: string): Promise<string[][]> {
   const found: string[][] = [];
   const parameters = new URLSearchParams(`topic=t&${query}`);
@@ -85,8 +85,8 @@ describe('order=newest', () => {
   });
 });
 
-describe('since', () => {
-  test('starts at the first message at or after the given time', async () => {
+describe('the since parameter', () => {
+  test('starts reading at the first message whose timestamp is at or after the given time', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 2 });
     const records = [1000, 2000, 3000, 4000].map((timestamp) => ({ partition: 0, timestamp, value: `${timestamp}` }));
@@ -151,21 +151,24 @@ describe('search', () => {
     expect(await search('nowhere')).toEqual([]);
   });
 
-  test.each(['oldest', 'newest'])('resumes where it stopped, %s first', async (order) => {
-    const http = await startHttp();
-    await http.call('POST', '/topics', { name: 't', partitions: 2 });
-    const values = numbers(300);
-    await produce(
-      http,
-      values.map((value, at) => ({ value, partition: at % 2, timestamp: 1000 + at })),
-    );
-    const expected = values.filter((value) => value.includes('7'));
-    const found = await pages(http, `search=7&max=10&order=${order}`);
-    expect(found.length).toBeLessThan(8);
-    expect(found.every((page) => page.length <= 10)).toBe(true);
-    if (order === 'newest') expect(found.flat()).toEqual(expected.toReversed());
-    else expect(found.flat().sort()).toEqual(expected.sort());
-  });
+  test.each(['oldest', 'newest'])(
+    'resumes where the previous request stopped when reading the %s messages first',
+    async (order) => {
+      const http = await startHttp();
+      await http.call('POST', '/topics', { name: 't', partitions: 2 });
+      const values = numbers(300);
+      await produce(
+        http,
+        values.map((value, at) => ({ value, partition: at % 2, timestamp: 1000 + at })),
+      );
+      const expected = values.filter((value) => value.includes('7'));
+      const found = await pages(http, `search=7&max=10&order=${order}`);
+      expect(found.length).toBeLessThan(8);
+      expect(found.every((page) => page.length <= 10)).toBe(true);
+      if (order === 'newest') expect(found.flat()).toEqual(expected.toReversed());
+      else expect(found.flat().sort()).toEqual(expected.sort());
+    },
+  );
 
   test('waits for the first matching message', async () => {
     const http = await startHttp(LONG_WAITS);

@@ -4,7 +4,7 @@ import { ConsumerInstance } from '../../../src/services/http/rest-proxy/v2/consu
 import { startTestBroker } from '../../support/test-broker.ts';
 import { watchedClient } from '../../support/watched-client.ts';
 
-test('a partition that is assigned again starts at the committed offset, even if it had no leader before', async () => {
+test('a reassigned partition is consumed from its committed offset, even if the partition previously had no leader', async () => {
   const { broker } = await startTestBroker();
   const client = broker.localClient({ clientId: 't', clientHost: '127.0.0.1', clientPort: 1 });
   await client.produce('t', [{ value: 'a' }, { value: 'b' }]);

@@ -69,16 +69,19 @@ test('an allowed origin can open WebSockets, but other origins cannot', async ()
   expect(error.message).toBe('Unexpected server response: 403');
 });
 
-test.each([{}, ALLOWED])('other origins are rejected with an error that names the config: %j', async (settings) => {
-  const http = await startHttp(settings);
-  const response = await preflight(http, 'http://evil.example');
-  expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([403, null]);
-  expect(((await response.json()) as { detail: string }).detail).toContain('access.control.allow.origin');
-  const read = await fetch(`${http.url}/topics`, { headers: { origin: 'http://evil.example' } });
-  expect(read.headers.get('access-control-allow-origin')).toBeNull();
-});
+test.each([{}, ALLOWED])(
+  'requests from other origins are rejected with an error that names the CORS config (settings: %j)',
+  async (settings) => {
+    const http = await startHttp(settings);
+    const response = await preflight(http, 'http://evil.example');
+    expect([response.status, response.headers.get('access-control-allow-origin')]).toEqual([403, null]);
+    expect(((await response.json()) as { detail: string }).detail).toContain('access.control.allow.origin');
+    const read = await fetch(`${http.url}/topics`, { headers: { origin: 'http://evil.example' } });
+    expect(read.headers.get('access-control-allow-origin')).toBeNull();
+  },
+);
 
-test('* allows every origin, but without credentials', async () => {
+test('the wildcard * allows requests from every origin, but does not allow credentials', async () => {
   const http = await startHttp({ 'access.control.allow.origin': '*' });
   const { headers } = await preflight(http, 'http://any.example');
   expect(headers.get('access-control-allow-origin')).toBe('*');

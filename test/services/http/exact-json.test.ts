@@ -52,27 +52,27 @@ describe('JSON is stored verbatim', () => {
         return client.next();
       },
     ],
-  ])('through %s', async (_name, produce) => {
+  ])('when it is sent through %s', async (_name, produce) => {
     await createTopic();
     const response = await produce();
     expect(await stored(), JSON.stringify(response)).toEqual([['9007199254740993', EXACT]]);
   });
 
-  test('in headers, including one named json', async () => {
+  test('when it is sent in headers, including a header named "json"', async () => {
     const number = '{"json":1.0}';
     await send('/produce', `{"topic":"t","headers":{"json":${number},"a":[${number}]}}`);
     await send('/produce', `{"topic":"t","headers":[{"key":"json","value":${number}},{"key":"a","value":${number}}]}`);
     expect((await send('/consume?topic=t')).text.match(/"headers":\{"json":"1\.0","a":"1\.0"\}/g)).toHaveLength(2);
   });
 
-  test('with a schema', async () => {
+  test('when it is produced with a schema', async () => {
     const price = { type: 'bytes', logicalType: 'decimal', precision: 20, scale: 2 };
     await ask('POST /subjects/s/versions', avro([{ name: 'price', type: price }]));
     await send('/produce', '{"topic":"t","value":{"json":{"price":123456789012345678.91}},"valueSchema":{"id":1}}');
     expect((await broker.records('t'))[0]?.value?.toString('hex')).toBe('00000000011200ab54a98ceb1f0ad3');
   });
 
-  test('and requests that differ only in a large number have different idempotency fingerprints', async () => {
+  test('so requests that differ only in a large number have different idempotency fingerprints', async () => {
     const produce = (id: string) =>
       send('/produce', `{"topic":"t","value":{"json":${id}}}`, { 'idempotency-key': 'k' });
     expect((await produce('9007199254740992')).status).toBe(200);
@@ -97,12 +97,12 @@ describe('JSON is returned verbatim', () => {
     expect(await consume()).toContain(`:${EXACT}`);
   });
 
-  test('and the REST Proxy does not treat invalid UTF-8 as JSON', async () => {
+  test('but the REST Proxy does not treat invalid UTF-8 as JSON', async () => {
     await broker.produce('t', { value: Buffer.from('22ff22', 'hex') });
     expect(JSON.parse(await consumeV2())).toMatchObject({ error_code: 50_002 });
   });
 
-  test('and a decoded message with its schema ID in a header can be produced again', async () => {
+  test('so a decoded message whose schema ID is in a header can be produced again', async () => {
     await ask('POST /subjects/t-value/versions', avro(['city']));
     await broker.produce('t', { value: '\x08Graz', headers: { __value_schema_id: '\0\0\0\0\x01' } });
     await samsa('produce t --json --schema t-value', (await samsa('consume t -e --json --decode')).stdout);

@@ -9,7 +9,7 @@ import { Client } from './websocket-client.ts';
 const startHttp = sharedHttp();
 const startSasl = sharedSasl();
 
-/** A topic `t` with three messages in partition 0 and one in partition 1. */
+/** Creates topic `t` with three messages in partition 0 and one message in partition 1. */
 async function withMessages(http: TestHttp): Promise<TestHttp> {
   await http.call('POST', '/topics', { name: 't', partitions: 2 });
   const records = [0, 0, 0, 1].map((partition, at) => ({ partition, value: 'x', timestamp: 1000 * at }));
@@ -36,7 +36,7 @@ async function join({ url }: TestHttp, group: string): Promise<string> {
 }
 
 describe('GET /groups', () => {
-  test('with a topic filter, lists the groups that consume the topic and their lag on it', async () => {
+  test('lists the groups that consume a topic, and their lag on that topic, when a topic filter is given', async () => {
     const http = await withMessages(await startHttp());
     await http.call('POST', '/produce', { topic: 'other', records: [{ value: 'x' }, { value: 'y' }] });
     await commit(http, 'both', 1, 0);
@@ -73,7 +73,7 @@ describe('GET /groups', () => {
     expect(requests.length).toBeLessThan(10);
   });
 
-  test('lists groups whose type the broker cannot describe', async () => {
+  test('includes groups of a type that the broker cannot describe', async () => {
     const shared = { groupId: 'shares', protocolType: 'share', groupState: 'Stable', groupType: 'Share' };
     const onClient = (client: Parameters<typeof watchedClient>[0]): void => {
       watchedClient(client, async (request) =>
@@ -155,7 +155,7 @@ describe('POST /groups/{group}/offsets', () => {
     expect((await reset({ topic: 't', partition: 1 })).body).toEqual({ offsets: moves, changed: true });
   });
 
-  test('is rejected while the group has members, except as a preview', async () => {
+  test('is rejected while the group has members, unless the request is only a preview', async () => {
     const http = await withMessages(await startHttp());
     await join(http, 'readers');
     const reset = (preview: boolean) =>
@@ -193,7 +193,7 @@ test('groups and topics that the user may not access are omitted from lists, and
   });
   const reset = await ask(http, '/groups/hers/offsets', ALICE, { to: 0, topic: 't' });
   expect(reset.body).toMatchObject({ status: 403, error: 'TOPIC_AUTHORIZATION_FAILED' });
-  // DESCRIBE on the cluster reveals the names of all groups.
+  // The DESCRIBE permission on the cluster allows a user to see the names of all groups.
   await allowAlice(http, [[ResourceType.CLUSTER, CLUSTER_NAME, AclOperation.DESCRIBE]]);
   expect(await seen()).toEqual([
     { ...group, group: 'hers' },

@@ -55,7 +55,7 @@ test.for(['none', 'gzip'] as const)(
   },
 );
 
-test('the newest of many records with headers is found without reading all earlier records', async () => {
+test('the newest record in a partition that has many records with headers is found without reading all the earlier records', async () => {
   const http = await holding(Array.from({ length: 20 }, (_, at) => record(`${at}`, 10_000)));
   const run = vi.spyOn(http.broker.executor, 'run');
   const { body } = await http.call('GET', '/consume?topic=t&order=newest&max=100');
@@ -81,7 +81,7 @@ test('all partitions in a read share one byte limit, and no partition is starved
   ]);
 });
 
-test('a queue defers records that exceed the byte limit of a read, without counting a delivery attempt', async () => {
+test("a queue leaves records that exceed a read's byte limit for a later read, without counting a delivery attempt", async () => {
   const http = await holding(new Array(60).fill(record('', 10_000)));
   const consumer = new ShareConsumer(http.broker.localClient({}).cluster, { groupId: 'q', topics: ['t'] });
   const attempts = new Map<string, number>();
@@ -96,13 +96,13 @@ test('a queue defers records that exceed the byte limit of a read, without count
   expect([...attempts.values()]).toEqual(new Array(60).fill(1));
 });
 
-test('unreadable records in a queue do not use up a delivery attempt of the next record', async () => {
+test('unreadable records in a queue do not increase the delivery count of the record that follows them', async () => {
   const http = await holding([...new Array(5).fill(record('', 10_001)), record('innocent')]);
   const { body } = await http.call('POST', '/queues/t/receive?max=6&wait=20000');
   expect(body.messages).toMatchObject([{ value: 'innocent', deliveryCount: 1 }]);
 });
 
-test('an oversized record in an aborted transaction does not fail a read_committed reader', async () => {
+test('an oversized record in an aborted transaction does not cause a read_committed read to fail', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const client = await http.connect();
@@ -128,7 +128,7 @@ test('an oversized record in an aborted transaction does not fail a read_committ
   expect(body.messages).toMatchObject([{ offset: 1, value: 'after' }]);
 });
 
-test('a worker thread receives only the bytes of its message, not the whole fetch', async () => {
+test('a worker thread receives only the bytes of the message that it processes, not the whole fetch response', async () => {
   const http = await holding(new Array(10).fill(record(Buffer.alloc(70_000, 'x'))));
   const run = vi.spyOn(http.broker.executor, 'run');
   expect((await http.call('GET', '/consume?topic=t')).body.messages).toHaveLength(10);

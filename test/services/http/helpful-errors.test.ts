@@ -1,4 +1,4 @@
-/** The response to an invalid request names the mistake and suggests a fix. */
+/** Checks that the response to an invalid request identifies the mistake and suggests a fix. */
 import { expect, test } from 'vitest';
 import { type HandlerResponse, sharedHttp, type TestHttp } from './support.ts';
 import { Client } from './websocket-client.ts';
@@ -64,7 +64,7 @@ test('the error for a misspelled topic config suggests the correct name', async 
   expect(body).toMatchObject({ status: 400, error: 'INVALID_CONFIG', detail });
 });
 
-test('an invalid WebSocket producer frame gets the same error as an invalid body', async () => {
+test('an invalid frame from a WebSocket producer is rejected with the same error as an invalid HTTP request body', async () => {
   const { url } = await startHttp();
   const producer = await Client.open(`${url}/topics/t/produce/ws`);
   producer.send({ vaule: 'v' });
@@ -86,7 +86,7 @@ test.each([
   expect(problem.detail).toBe(detail);
 });
 
-/** Posts as curl does, without browser headers. */
+/** Sends a POST request as curl does, without the headers that a browser would add. */
 async function post({ url }: TestHttp, path: string, type: string, body: string, more = {}): Promise<HandlerResponse> {
   const response = await fetch(`${url}${path}`, { method: 'POST', headers: { 'content-type': type, ...more }, body });
   return { status: response.status, headers: response.headers, body: await response.json() };
@@ -109,7 +109,7 @@ test('a POST without a body is rejected with an explanation', async () => {
   }
 });
 
-test('a request that needs no body may send an empty one with a JSON content type', async () => {
+test('a request that needs no body is accepted if it has an empty body and a JSON content type', async () => {
   const { url, call } = await startHttp();
   await call('POST', '/topics', { name: 't' });
   const headers = { 'content-type': 'application/json' };
@@ -137,7 +137,7 @@ test.each([{ origin: 'http://evil.example' }, { origin: 'null' }, { 'sec-fetch-s
   },
 );
 
-test('the REST Proxy responds to form bodies as Confluent does', async () => {
+test("the REST Proxy responds to form-encoded bodies in the same way as Confluent's REST Proxy", async () => {
   const http = await startHttp();
   const [{ cluster_id: cluster }] = (await http.call('GET', '/v3/clusters')).body.data;
   const response = await post(http, `/v3/clusters/${cluster}/topics`, FORM, '{"topic_name":"t"}');

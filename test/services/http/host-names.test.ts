@@ -33,7 +33,7 @@ test('host names that anyone could register in public DNS are rejected', async (
   }
 });
 
-test('IP addresses and names that cannot be registered are accepted', async () => {
+test('IP addresses are accepted, as are host names that cannot be registered in public DNS', async () => {
   const http = await startHttp();
   const own = [
     '127.0.0.1',
@@ -80,7 +80,7 @@ test('the Host header is also checked for non-local clients, such as those behin
   expect(await bodyFor('evil.example:8082')).toContain('add it to http.allowed.hosts');
 });
 
-test('the examples publish container ports on 127.0.0.1 only', () => {
+test('the Docker examples publish container ports only on 127.0.0.1', () => {
   const root = join(import.meta.dirname, '../../..');
   const docs = readdirSync(join(root, 'docs'), { recursive: true, encoding: 'utf8' }).map((path) => join('docs', path));
   const published = ['README.md', ...docs]

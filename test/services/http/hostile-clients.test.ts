@@ -59,7 +59,7 @@ function closeOf(socket: Socket): Promise<void> {
 }
 
 describe('connections', () => {
-  test('a client that occupies every connection with health checks cannot block other clients, even those at the same address', async () => {
+  test('a client that fills every connection slot with health checks cannot block other clients, even those with the same IP address', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     const bystander = await open(http, OTHER_ADDRESS);
     expect(await get(bystander, '/health')).toBe(200);
@@ -73,7 +73,7 @@ describe('connections', () => {
     await eventually(() => expect(flood.filter(({ destroyed }) => !destroyed)).toHaveLength(8));
   });
 
-  test('one user can occupy 80% of the connections with streams and WebSockets, and these are not evicted', async () => {
+  test('one user can fill 80% of the connection slots with streams and WebSockets without having them evicted', async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     await http.broker.localClient().produce('t', [{ value: Buffer.from('x') }]);
     const streams: Socket[] = [];
@@ -189,14 +189,14 @@ describe('requests that declare a body but never send it', () => {
     expect((await Promise.race(sockets.map((socket) => send(socket, post(ALICE, length))))).status).toBe(503);
   }
 
-  test('leave memory for other users, and for small requests from the same user', async () => {
+  test('do not use up the memory needed by other users or by small requests from the same user', async () => {
     const http = await startSasl({}, { clock: new StoppedClock() });
     await stall(http, 17, 4 * 1024 * 1024);
     expect((await send(await open(http), produce(BOB, 500_000))).status).toBe(200);
     expect((await send(await open(http), produce(ALICE, 100))).status).toBe(200);
   });
 
-  test('leave some of the http.max.in.flight.requests slots for other users', async () => {
+  test('cannot occupy all http.max.in.flight.requests slots, so other users are still served', async () => {
     const http = await startSasl({ 'http.max.in.flight.requests': '10' }, { clock: new StoppedClock() });
     await stall(http, 11, 100);
     expect(await get(await open(http), '/topics', BOB)).toBe(200);

@@ -26,7 +26,7 @@ import { LONG_WAITS, sharedHttp, startHttp as startOwnHttp } from './support.ts'
 const startHttp = sharedHttp();
 
 describe('produce and consume', () => {
-  test('a record round-trips unchanged', async () => {
+  test('a produced record is consumed unchanged', async () => {
     const { call } = await startHttp();
     const record = { key: 'en', value: 'Hello', headers: { trace: 'a1' }, timestamp: 1_700_000_000_000 };
     const produced = await call('POST', '/produce', { topic: 'greetings', ...record });
@@ -57,7 +57,7 @@ describe('produce and consume', () => {
     expect(body.offsets.map(({ partition }: { partition: number }) => partition)).toEqual(expected);
   });
 
-  test('bytes, JSON and null are distinguished', async () => {
+  test('binary, JSON and null values remain distinguishable', async () => {
     const { call } = await startHttp();
     const records = [
       { value: { base64: 'AP+A' } },
@@ -234,14 +234,14 @@ describe('errors are returned as problem details that include the Kafka error na
 });
 
 describe('limits', () => {
-  test('http.max.in.flight.bytes: an oversized response is sent if no other request is in flight', async () => {
+  test('a response larger than http.max.in.flight.bytes is still sent if no other request is in flight', async () => {
     const { call } = await startHttp({ 'http.max.in.flight.bytes': '20000' });
     const value = 'x'.repeat(15_000);
     await call('POST', '/produce', { topic: 't', value });
     expect(await call('GET', '/consume?topic=t')).toMatchObject({ status: 200, body: { messages: [{ value }] } });
   });
 
-  test('http.max.in.flight.requests: a request above the limit is rejected with a Retry-After header', async () => {
+  test('a request that exceeds http.max.in.flight.requests is rejected with a Retry-After header', async () => {
     const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 'quiet' });
     const hold = new AbortController();
@@ -323,7 +323,7 @@ describe('hostile input', () => {
 });
 
 describe('the server', () => {
-  test('reports ready and serves its OpenAPI document', async () => {
+  test('reports that it is ready, and serves its OpenAPI document', async () => {
     const { call, url } = await startHttp();
     expect((await call('GET', '/ready')).body).toEqual({ status: 'ready' });
     const { body } = await call('GET', '/openapi.json');
@@ -350,7 +350,7 @@ describe('the server', () => {
 });
 
 describe('request IDs', () => {
-  test('are echoed from the client, or generated if missing or invalid', async () => {
+  test("are copied from the request to the response, or generated if the client's ID is missing or invalid", async () => {
     const { url } = await startHttp();
     const idOf = async (given?: string): Promise<string | null> =>
       (await fetch(`${url}/none`, given === undefined ? {} : { headers: { 'x-request-id': given } })).headers.get(
@@ -373,7 +373,7 @@ describe('request IDs', () => {
   });
 });
 
-test('https:// uses the broker’s certificate, including for WebSockets and streams', async () => {
+test('the HTTPS listener uses the broker’s certificate, including for WebSockets and streams', async () => {
   const { private: key, cert } = await generate([{ name: 'commonName', value: 'localhost' }]);
   const directory = await mkdtemp(join(tmpdir(), 'samsa-keystore-'));
   onTestFinished(() => rm(directory, { recursive: true }));
@@ -400,7 +400,7 @@ test('https:// uses the broker’s certificate, including for WebSockets and str
   expect(JSON.parse(frame.toString())).toMatchObject({ id: 1, offset: 0 });
 });
 
-test('https:// presents an updated certificate to new connections and rejects an unusable one', {
+test('the HTTPS listener presents an updated certificate to new connections, and rejects an update to an unusable certificate', {
   tags: 'long',
 }, async () => {
   const ca = authority();
@@ -443,7 +443,7 @@ test('https:// presents an updated certificate to new connections and rejects an
   expect(await shown()).toBe('another');
 });
 
-test('https:// without a certificate fails with an error that names the configs to set', async () => {
+test('an HTTPS listener without a certificate fails to start, with an error that names the configs to set', async () => {
   await expect(startOwnHttp({ 'http.listeners': 'https://127.0.0.1:0', 'ssl.keystore.type': 'PEM' })).rejects.toThrow(
     'set ssl.keystore.location, or ssl.keystore.certificate.chain and ssl.keystore.key',
   );

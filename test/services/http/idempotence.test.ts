@@ -100,7 +100,7 @@ describe('Idempotency-Key', () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const body = { topic: 't', records: [{ value: 'a' }, { value: 'b' }] };
-    // Retry concurrently, then again later.
+    // Send the request twice concurrently, then retry it once more after both have completed.
     const [first, second] = await Promise.all([produceWith(http.url, 'k1', body), produceWith(http.url, 'k1', body)]);
     const third = await produceWith(http.url, 'k1', body);
     const responses = await Promise.all([first!, second!, third].map((each) => each.json()));
@@ -124,7 +124,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(1);
   });
 
-  test('cannot be reused for a different request', async () => {
+  test('a key cannot be reused for a different request', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     await produceWith(http.url, 'k', { topic: 't', value: 'a' });
@@ -179,7 +179,7 @@ describe('Idempotency-Key', () => {
     expect(await lengthOf(http)).toBe(7);
   });
 
-  test('a request that is retried after a closed broker connection is appended only once', async () => {
+  test('a request that is retried after the connection to the broker has closed is appended only once', async () => {
     let produces = 0;
     const onClient = (client: LocalClient): void => {
       const request = client.request.bind(client);
@@ -230,7 +230,9 @@ describe('Idempotency-Key', () => {
     expect([producers, await lengthOf(http)]).toEqual([2, 5]);
   });
 
-  test('also applies if the client disconnects while the records are being written', { tags: 'long' }, async () => {
+  test('a retry is deduplicated even if the client disconnected while the records were being written', {
+    tags: 'long',
+  }, async () => {
     const http = await startHttp();
     // Each batch is repeatedly rejected and split, so the write takes a while.
     await http.call('POST', '/topics', { name: 't', partitions: 1, configs: { 'max.message.bytes': 200 } });

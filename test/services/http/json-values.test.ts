@@ -15,7 +15,7 @@ describe('base64', () => {
     },
   );
 
-  test('a 24 MB value is written, and the broker stays responsive', { tags: 'long' }, async () => {
+  test('a 24 MB value can be written without making the broker unresponsive', { tags: 'long' }, async () => {
     const { call, url } = await startHttp({
       'http.request.max.bytes': '33554432',
       'message.max.bytes': '33554432',

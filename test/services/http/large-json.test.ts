@@ -57,7 +57,7 @@ test.each([
   '',
 ])('skeletonOf rejects %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
 
-test('a JSON skeleton omits the values that are kept as raw text, and only the remaining values count towards the limits', () => {
+test('a JSON skeleton omits values that are kept as raw text, and the omitted values do not count towards the parsing limits', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
     skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;
@@ -65,7 +65,7 @@ test('a JSON skeleton omits the values that are kept as raw text, and only the r
   expect([within(7, 3), within(8, 2)]).toEqual([undefined, undefined]);
 });
 
-test.each(SHAPES)('record data with %s is kept as text without being parsed', (shape) => {
+test.each(SHAPES)('record data that contains %s is kept as text without being parsed', (shape) => {
   const data = JSON_SHAPES[shape](1_000_000);
   const parse = vi.spyOn(JSON, 'parse');
   onTestFinished(() => parse.mockRestore());
@@ -74,11 +74,11 @@ test.each(SHAPES)('record data with %s is kept as text without being parsed', (s
   expect(stringify(body) === `{"records":[{"value":{"json":${data.replaceAll(' ', '')}}}]}`).toBe(true);
 });
 
-test.each(SHAPES)('JSON with %s outside record data is rejected', (shape) => {
+test.each(SHAPES)('JSON that contains %s outside the record data is rejected', (shape) => {
   expect(() => parseRequestJson(JSON_SHAPES[shape](1_000_000), isJsonValue)).toThrow(/the JSON has more than \d+ /);
 });
 
-test('10,000 records with ten headers each are within the limits', () => {
+test('a request with 10,000 records of ten headers each does not exceed the JSON parsing limits', () => {
   const headers = Object.fromEntries([...'abcdefghij'].map((name) => [name, 'v']));
   const record = { topic: 't', key: 'k', value: { json: { a: [1] } }, partition: 0, timestamp: 1, headers };
   const text = JSON.stringify({ records: Array(10_000).fill(record) });

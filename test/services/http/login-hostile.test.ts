@@ -31,7 +31,7 @@ function asked(line: string, authorization: string, body = ''): string {
 }
 
 describe('a connection that a proxy shares between users', () => {
-  test('uses a separate client for each user, even while requests are in flight', async () => {
+  test('uses a separate local client for each user, even while requests are in flight', async () => {
     const names = Array.from({ length: 30 }, (_, at) => `user${at}`);
     const users = names.map((name) => `user_${name}="x"`).join(' ');
     const http = await startSasl({ ...LONG_WAITS, 'listener.name.sasl.plain.sasl.jaas.config': `${PLAIN} ${users};` });
@@ -68,7 +68,7 @@ describe('a connection that a proxy shares between users', () => {
   });
 });
 
-test('health checks pipelined after a failed login do not use up http.max.in.flight.requests', async () => {
+test('health checks that are pipelined after a failed login do not use up the http.max.in.flight.requests slots', async () => {
   const settings = {
     'connection.failed.authentication.delay.ms': String(NEVER_MS),
     'http.max.in.flight.requests': '1',
@@ -116,7 +116,7 @@ test.each([
 });
 
 describe('deleting a user closes', () => {
-  test('a consumer instance, which leaves its group', async () => {
+  test("the user's consumer instance, and the instance leaves its group", async () => {
     const http = await startSasl({
       ...ENDLESS_SESSIONS,
       'http.stream.heartbeat.ms': '100',
@@ -140,7 +140,7 @@ describe('deleting a user closes', () => {
     await eventually(async () => expect(await members()).toBe(0));
   });
 
-  test('a REST Proxy record stream', async () => {
+  test("the user's REST Proxy record stream", async () => {
     const http = await startSasl();
     await alterScramUser(http, 'carol', 'one');
     await ask(http, '/topics', ALICE, { name: 't' });

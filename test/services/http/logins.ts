@@ -1,4 +1,4 @@
-/** Helpers for an HTTP server on a broker that requires authentication. */
+/** Helpers for testing the HTTP server of a broker that requires authentication. */
 import { expect } from 'vitest';
 import { AclPermission, PatternType } from '../../../protocol/acls.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';
@@ -86,7 +86,7 @@ export const WITH_ACLS = {
   'super.users': 'User:ANONYMOUS;User:bob',
 };
 
-/** Grants alice an operation on each of these resources. */
+/** Grants the user alice permission to perform the given operation on each resource. */
 export async function allowAlice(
   http: TestHttp,
   rules: readonly (readonly [resourceType: number, resourceName: string, operation: number])[],

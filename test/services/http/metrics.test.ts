@@ -20,7 +20,7 @@ function value(families: ReadonlyMap<string, Scraped>, series: string): number |
 }
 
 describe('/metrics', () => {
-  test('counts what was written and read, by topic', async () => {
+  test('counts the data written to and read from each topic', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 'one', partitions: 2 });
     await call('POST', '/topics', { name: 'other', partitions: 1 });
@@ -82,7 +82,7 @@ describe('/metrics', () => {
     expect(value(families, 'kafka_coordinator_group_groups{type="classic",state="Empty"}')).toBe(1);
   });
 
-  test('counts groups by type and state, their rebalances and their offsets', async () => {
+  test('counts groups by type and state, and also counts their rebalances and offsets', async () => {
     const { call, url, broker } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 1 });
     for (const group of ['kept', 'deleted']) await commit(broker, group, 't', 0);
@@ -106,7 +106,7 @@ describe('/metrics', () => {
     expect(found).toEqual(Object.values(expected));
   });
 
-  test('includes the cluster, the quorum, the process and HTTP', async () => {
+  test('includes cluster, quorum, process and HTTP metrics', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 3 });
     await scrape(url);

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { startHttp } from './support.ts';
 
-it('GET /cluster/mirrors lists mirror topics, which HTTP producers cannot write to', async () => {
+it('GET /cluster/mirrors lists the mirror topics, and HTTP producers cannot write to those topics', async () => {
   const samsa = await startHttp();
   expect((await samsa.call('GET', '/cluster/mirrors')).body).toEqual({ mirrors: [] });
   await samsa.call('POST', '/topics', { name: 'orders', configs: { 'samsa.mirror.name': 'old' } });

@@ -22,7 +22,7 @@ describe('JSON nested 20,000 levels deep is returned as text, and later messages
     return http;
   }
 
-  test('by /consume', async () => {
+  test('when they are read through /consume', async () => {
     const { call } = await withDeepRecord();
     const { status, body } = await call('GET', '/consume?topic=t&format=json');
     expect(status).toBe(200);
@@ -30,13 +30,13 @@ describe('JSON nested 20,000 levels deep is returned as text, and later messages
     expect(body.messages[0]).toMatchObject({ key: DEEP, headers: { deep: DEEP } });
   });
 
-  test('by server-sent events', async () => {
+  test('when they are read as server-sent events', async () => {
     const { url } = await withDeepRecord();
     const reader = await EventReader.open(`${url}/topics/t/stream?offset=earliest&format=json`);
     expect((await reader.messages(2)).values).toEqual(expected);
   });
 
-  test('by WebSocket, to a group member that can acknowledge it', async () => {
+  test('when they are read over a WebSocket by a group member, which can acknowledge the nested message', async () => {
     const { url } = await withDeepRecord();
     const client = await Client.open(`${url}/topics/t/consume/ws?group=g&offset=earliest&format=json`);
     client.send({ type: 'permit', count: 10 });
@@ -46,7 +46,7 @@ describe('JSON nested 20,000 levels deep is returned as text, and later messages
     expect((await client.until(({ offset }) => offset === '0:2')).at(-1).type).toBe('position');
   });
 
-  test('by REST Proxy v2', async () => {
+  test('when they are read through REST Proxy v2', async () => {
     const { url, call } = await withDeepRecord();
     const ask = async (method: string, path: string, body?: object) => {
       const headers = { accept: JSON_V2, 'content-type': 'application/vnd.kafka.v2+json' };
@@ -66,7 +66,7 @@ describe('JSON nested 20,000 levels deep is returned as text, and later messages
 describe('a value in JSON format', () => {
   const nested = (depth: number) => `${'['.repeat(depth)}"[[\\"[["${']'.repeat(depth)}`;
 
-  test('is returned as JSON up to 1,000 levels, and as text beyond that', () => {
+  test('is returned as JSON if it is nested at most 1,000 levels deep, and as text otherwise', () => {
     expect(stringify(fromBytes(Buffer.from(nested(1000)), 'json'))).toBe(`{"json":${nested(1000)}}`);
     expect(fromBytes(Buffer.from(nested(1001)), 'json')).toBe(nested(1001));
   });
@@ -75,7 +75,7 @@ describe('a value in JSON format', () => {
     ['brackets in strings', JSON.stringify(['['.repeat(3000), `"${'{'.repeat(3000)}\\`])],
     ['sibling brackets', `[${'[],'.repeat(3000)}{}]`],
     ['brackets in keys', `{${Array.from({ length: 3000 }, (_, i) => `"[{${i}\\"":{}`).join()}}`],
-  ])('is not considered deeply nested because of %s', (_what, text) => {
+  ])('is not mistaken for deeply nested JSON when it contains %s', (_what, text) => {
     expect(stringify(fromBytes(Buffer.from(text), 'json'))).toBe(`{"json":${text}}`);
   });
 });

@@ -150,7 +150,7 @@ describe('the newest messages', () => {
       { numRuns: 100 },
     ));
 
-  test('are found even if each fetch takes longer than the time budget of a read', async () => {
+  test('are found even if each fetch takes longer than the time allowed for a whole read', async () => {
     const large = { gap: 0, times: [1], bytes: 40_000 };
     const broker = new Broker([new Partition(0, Array(20).fill(large), 0)]);
     const clock = new SimulatedClock();

@@ -1,4 +1,7 @@
-/** Cluster operations over HTTP. Their effects are tested through the CLI in `test/cli/commands/admin.test.ts`. */
+/**
+ * Tests the HTTP API for cluster operations. The effects of the operations are tested through the CLI in
+ * `test/cli/commands/admin.test.ts`.
+ */
 import { expect, onTestFinished, test } from 'vitest';
 import { systemRandom } from '../../../src/common/platform/random.ts';
 import { startCluster } from '../../../src/embedded/start-cluster.ts';
@@ -64,7 +67,7 @@ test('operations can be previewed, and keep running after the request that start
   await shows('/cluster/throttles', NO_THROTTLES);
 });
 
-test('stopping an operation or its broker leaves no reassignments or throttles behind', {
+test('stopping an operation, or the broker that runs it, leaves no reassignments or throttles behind', {
   tags: 'long',
 }, async () => {
   const { cluster, through, call, shows, ends } = await started(4);

@@ -14,7 +14,7 @@ function warningsLogger(lines: string[]): Logger {
   return logger;
 }
 
-test('a Kafka client on the HTTP port is logged and disconnected without an HTTP response', async () => {
+test('a Kafka client that connects to the HTTP port is disconnected without an HTTP response, and the attempt is logged', async () => {
   const lines: string[] = [];
   const listeners = 'PLAINTEXT://127.0.0.1:0';
   const advertised = 'PLAINTEXT://broker.example:9092';
@@ -34,7 +34,7 @@ test('a Kafka client on the HTTP port is logged and disconnected without an HTTP
   expect(lines).toEqual([`a Kafka client connected to the HTTP port. Kafka clients must use ${advertised}.`]);
 });
 
-test('a TLS handshake on an http:// address is logged', async () => {
+test('an attempted TLS handshake on a plain HTTP port is logged', async () => {
   const lines: string[] = [];
   const { httpPort } = await startHttp({}, { logger: warningsLogger(lines) });
   const socket = connectTls({ host: '127.0.0.1', port: httpPort, rejectUnauthorized: false }).on('error', () => {});

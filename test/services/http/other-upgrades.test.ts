@@ -32,7 +32,7 @@ async function response(socket: Socket): Promise<{ status: number; body: unknown
 }
 
 describe('a request with an HTTP/2 upgrade is served over HTTP/1.1', () => {
-  test('including its body, and the connection stays usable', async () => {
+  test('with its body intact, and the connection remains usable', async () => {
     const http = await startHttp();
     const socket = await open(http);
     const body = JSON.stringify({ topic: 't', value: 'é'.repeat(50_000) });
@@ -48,7 +48,7 @@ describe('a request with an HTTP/2 upgrade is served over HTTP/1.1', () => {
     expect(await response(socket)).toEqual({ status: 200, body: { status: 'ok' } });
   });
 
-  test('and its connection is counted once', async () => {
+  test('and its connection is counted only once in the metrics', async () => {
     const http = await startHttp();
     const before = await metric(http, 'samsa_http_connections');
     const socket = await open(http);

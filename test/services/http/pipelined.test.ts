@@ -24,7 +24,7 @@ async function hangUp({ httpPort }: TestHttp, path: string, areUnderWay: () => P
   socket.destroy();
 }
 
-describe('requests that were pipelined when their connection closed', () => {
+describe('pipelined requests that are still pending when their connection closes', () => {
   test('release their request slots', async () => {
     const http = await startHttp(LONG_WAITS);
     await http.call('POST', '/topics', { name: 't' });
@@ -36,7 +36,7 @@ describe('requests that were pipelined when their connection closed', () => {
     expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0);
   });
 
-  test('close their streams, only one of which is open at a time', async () => {
+  test('close their streams, and never have more than one stream open at a time', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     await http.call('POST', '/produce', { topic: 't', value: 'x'.repeat(1_000_000) });
@@ -49,7 +49,7 @@ describe('requests that were pipelined when their connection closed', () => {
   });
 });
 
-test('one connection cannot use up the request limit, because only a few pipelined requests may wait behind a stream that never ends', async () => {
+test('one connection cannot use up all request slots, because only a few pipelined requests may be queued behind an endless stream', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});
@@ -59,7 +59,7 @@ test('one connection cannot use up the request limit, because only a few pipelin
   await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_requests')).toBeLessThan(50));
 });
 
-test('invalid HTTP does not affect the response to the preceding request', async () => {
+test('a malformed HTTP request does not affect the response to the preceding request', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't' });
   const socket = connect(http.httpPort, '127.0.0.1').on('error', () => {});

@@ -40,7 +40,7 @@ const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
 
-test('deleting a queue removes its settings but no other group config', async () => {
+test("deleting a queue removes the queue settings but keeps the group's other configs", async () => {
   const ownConfigs = async () => (await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout;
   await cli(broker.port, ['config', 'set', 'group', 'jobs', 'share.session.timeout.ms=50000']);
   await post('settings', { attempts: 3, retryDelayMs: 100, deadLetterTopic: 'dlq.jobs' });
@@ -62,13 +62,14 @@ test('deleting a share group keeps its configs unless it was set up as a queue',
   );
 });
 
-describe('receive, acknowledge, extend', () => {
-  test('the first receive returns existing messages without waiting, each exactly once', async () => {
+describe('receiving messages, acknowledging them and extending their locks', () => {
+  test('the first receive request returns each existing message exactly once, without waiting', async () => {
     await broker.produce('jobs', { key: 'k', value: '{"a":1}', headers: { h: 'v' }, timestamp: broker.clock.now() });
     await add('b', 'c');
     const startMs = performance.now();
     const received = await receive('?format=json');
-    // A fetch waits up to 500 ms for a new queue's state, so an empty response is allowed only after that long.
+    // A fetch waits up to 500 ms for the state of a new queue to load, so an empty response is acceptable only after
+    // 500 ms.
     const mayBeEmpty = received.length === 0 && performance.now() - startMs >= 500;
     const [first] = mayBeEmpty ? await receive(`?format=json&wait=${HTTP_NEVER_MS}`) : received;
     expect(first).toMatchObject({
@@ -97,7 +98,7 @@ describe('receive, acknowledge, extend', () => {
     expect(all.sort()).toEqual(['a 1', 'b 1', `${first.value} 2`].sort());
   });
 
-  test('a lock expires unless it is extended, and its receipt cannot acknowledge the redelivered message', async () => {
+  test('a lock expires unless it is extended, and the receipt for the expired lock cannot be used to acknowledge the redelivered message', async () => {
     await add('kept', 'dropped');
     const [kept, dropped] = await awaitMessages(2);
     await broker.clock.advance(15_000);
@@ -151,7 +152,7 @@ describe('receive, acknowledge, extend', () => {
 });
 
 describe('queue state', () => {
-  test('counts waiting, in-flight and retrying messages, even when no worker is left', async () => {
+  test('counts waiting, in-flight and retrying messages, even after all workers have left', async () => {
     await post('settings', { attempts: 4, retryDelayMs: 60_000 });
     await add('done', 'failing', 'running', 'waiting', 'waiting too');
     const [done, failing, running] = await awaitMessages(3);
@@ -255,7 +256,7 @@ describe('a WebSocket worker', () => {
     expect(await awaitMessages()).toMatchObject([{ value: 'b', deliveryCount: 2 }]);
   });
 
-  test('releases a message with a delay', async () => {
+  test('can release a message so that it is redelivered after a delay', async () => {
     await add('a');
     const client = await connect();
     client.send({ type: 'permit', count: 1 });
@@ -276,7 +277,7 @@ describe('a WebSocket worker', () => {
   });
 });
 
-test('authentication and ACLs apply, and a receipt is valid only for its user', async () => {
+test('queues enforce authentication and ACLs, and a receipt is valid only for the user who received it', async () => {
   const http = await startSasl({ ...WITH_ACLS, 'share.coordinator.state.topic.num.partitions': '1' });
   const as = (user: string | undefined, path: string, body = {}) => ask(http, `/queues/jobs/${path}`, user, body);
   await ask(http, '/produce', BOB, { topic: 'jobs', records: [{ value: 'a' }, { value: 'b' }] });
@@ -295,7 +296,7 @@ test('authentication and ACLs apply, and a receipt is valid only for its user', 
   expect((await as(BOB, 'acknowledge', { receipts: [ofBob.receipt] })).status).toBe(200);
 });
 
-test('reaching http.max.in.flight.bytes does not use up delivery attempts', async () => {
+test('requests rejected because of http.max.in.flight.bytes do not count as delivery attempts', async () => {
   const http = await startHttp({
     'http.max.in.flight.bytes': '20000',
     'share.coordinator.state.topic.num.partitions': '1',

@@ -8,7 +8,7 @@ const startHttp = sharedHttp();
 
 const V2 = 'application/vnd.kafka.v2+json';
 const JSON_V2 = 'application/vnd.kafka.json.v2+json';
-/** Nested deeply enough to overflow the call stack. */
+/** JSON that is nested deeply enough to overflow the call stack. */
 const DEEP = `${'['.repeat(50_000)}${']'.repeat(50_000)}`;
 
 describe('REST Proxy: hostile requests', () => {

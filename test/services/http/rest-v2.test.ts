@@ -179,7 +179,7 @@ describe('REST Proxy v2: consumers', () => {
     const next = await consumer(http, { ...settings, name: undefined });
     await rest(http, 'POST', `${next}/subscription`, { body: { topic_pattern: '^t$' } });
     expect(await records(http, next)).toMatchObject([{ value: { n: 2 }, offset: 1 }]);
-    // A commit without offsets commits everything returned so far.
+    // A commit request that lists no offsets commits all records returned so far.
     await rest(http, 'POST', `${next}/offsets`);
     expect((await rest(http, 'GET', `${next}/offsets`, wanted)).body.offsets).toMatchObject([{ offset: 2 }]);
     await rest(http, 'DELETE', next);
@@ -286,7 +286,7 @@ describe('REST Proxy v2: message delivery', () => {
     return status === 200 ? body.map(({ value }: { value: unknown }) => value) : body.error_code;
   };
 
-  test('messages that were fetched but not delivered survive a subscription change', async () => {
+  test('messages that were fetched but not yet delivered are not lost when the subscription changes', async () => {
     const http = await startHttp();
     await rest(http, 'POST', '/topics/t', json([{ value: 'a' }, { value: 'b' }, { value: 'c' }]));
     const path = await subscribed(http);
@@ -371,12 +371,14 @@ describe('REST Proxy v2: message delivery', () => {
     expect(await values(http, path)).toEqual(['b']);
   });
 
-  test('shutdown does not wait for an instance that is blocked on its group', { tags: 'long' }, async () => {
+  test('shutdown does not wait for a consumer instance that is blocked by a group rebalance', {
+    tags: 'long',
+  }, async () => {
     // Use clocks on which neither the rebalance nor any request can time out.
     const http = await startOwnHttp({}, { clock: new ShortTimersClock(15_000), brokerClock: new StoppedClock() });
     await http.call('POST', '/topics', { name: 't' });
     const path = await subscribed(http);
-    // This returns once the group has a coordinator.
+    // This request returns only once the group has a coordinator.
     await rest(http, 'GET', `${path}/offsets`, { body: { partitions: [{ topic: 't', partition: 0 }] } });
     // A member that joins once and never rejoins stalls the next rebalance, which blocks every member that joins later.
     const raw = await http.connect();

@@ -129,7 +129,7 @@ describe('REST Proxy v3', () => {
     expect((await http.call('GET', `${groups}/nobody`)).status).toBe(404);
   });
 
-  test('links resolve to a member, its assignments and the lag of each partition', async () => {
+  test('returns working links to a group member, its assignments and the lag of each partition', async () => {
     const http = await startHttp();
     const cluster = await clusterOf(http);
     await http.call('POST', '/produce', { topic: 't', value: 'x' });
@@ -303,9 +303,11 @@ describe('REST Proxy v3: producing', () => {
     expect(() => new JsonStream(10).push(Buffer.from('{"a":"0123456789'))).toThrow('too large');
   });
 
-  test('a stream that arrives in many small chunks is parsed in linear time', { tags: 'long' }, () => {
+  test('a stream that arrives in many small chunks is parsed in time proportional to its size', {
+    tags: 'long',
+  }, () => {
     const stream = new JsonStream(2 ** 22);
-    // A quadratic algorithm would take half an hour.
+    // The input is large enough that a parser with quadratic running time would take half an hour.
     const object = `{"a":"${'x'.repeat(2_000_000)}"}`;
     const found: string[] = [];
     for (const char of object) found.push(...stream.push(Buffer.from(char)));

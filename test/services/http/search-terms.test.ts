@@ -1,4 +1,4 @@
-/** The search query language, as described in docs/http.md. */
+/** Tests the search query language that is described in docs/http.md. */
 import { expect, test } from 'vitest';
 import { batchFilterOf, filterOf } from '../../../src/services/http/search/filter.ts';
 import { contentOf } from '../../../src/services/http/search/searched-message.ts';
@@ -65,7 +65,7 @@ test.each<[string, string]>([
   ['"/a"', 'text'],
 ])('the search %s matches [%s]', (search, names) => expect(found(search).join(' ')).toBe(names));
 
-test('an invalid search is rejected with the reason', () => {
+test('an invalid search query is rejected with an error that explains the problem', () => {
   expect(() => filterOf(String.raw`/(a)\1/`)).toThrow(/cannot be used as a regular expression.*put it in quotes/);
   expect(() => filterOf('a '.repeat(21))).toThrow('20 terms');
   expect(() => filterOf('/a/ '.repeat(5))).toThrow('4 regular expressions');

@@ -63,7 +63,7 @@ test('a search stops after half a second, or after the requested wait time', asy
   expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
 });
 
-test('a search examines all fetched messages, even if the fetch exceeded the time budget', async () => {
+test('a search examines all fetched messages, even if fetching them used up its time limit', async () => {
   expect(await find(new EndlessReader(600), 'other')).toEqual({ messages: [], searched: 10 });
 });
 
@@ -84,7 +84,7 @@ test('matching messages do not keep their batch buffers alive, and messages that
   expect(messages.every(({ value }) => value!.buffer !== reader.memory.buffer)).toBe(true);
 });
 
-test('a search is rejected if matching a single message takes too long', async () => {
+test('a search fails with an error if evaluating it against a single message takes too long', async () => {
   const reader = new EndlessReader(1);
   const message = { topic: 't', partition: 0, offset: 7, timestamp: 0, key: null, headers: [] };
   reader.read = async () => [{ ...message, value: Buffer.from('a') }];

@@ -36,7 +36,7 @@ describe('server-sent events', () => {
     expect((await reader.messages(1)).values).toEqual(['after']);
   });
 
-  test('can be filtered by key and partition; the event ID advances past skipped messages', async () => {
+  test('can be filtered by key and partition, and their event IDs advance past the messages that were filtered out', async () => {
     const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': '100' });
     await call('POST', '/topics', { name: 't', partitions: 2 });
     const records = [0, 1].flatMap((partition) =>
@@ -50,7 +50,7 @@ describe('server-sent events', () => {
     expect(await byPartition.messages(2)).toEqual({ values: ['a1', 'b1'], id: '1:2' });
   });
 
-  test('deleting the topic ends the stream with an error event', async () => {
+  test('end with an error event when the topic is deleted', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't' });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
@@ -62,7 +62,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('errors before the first event are returned as problem details', async () => {
+  test('are replaced by a problem details response if an error occurs before the first event', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 't' });
     expect((await call('GET', '/topics/none/stream')).body).toMatchObject({ status: 404 });
@@ -101,7 +101,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('an event ID with 512 partitions fits in a request header', { tags: 'long' }, async () => {
+  test('have IDs that fit in a request header even if the topic has 512 partitions', { tags: 'long' }, async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 520 });
     const wanted = Array.from({ length: 512 }, (_, i) => 8 + i);
@@ -120,7 +120,7 @@ describe('server-sent events', () => {
     expect(third.response.statusCode).toBe(416);
   });
 
-  test('when the request limit is reached, browsers are told when to retry and other clients get a 503', async () => {
+  test('tell browsers when to retry if the request limit has been reached, whereas other clients get a 503 response', async () => {
     const { call, url } = await startHttp({ ...LONG_WAITS, 'http.max.in.flight.requests': '1' });
     await call('POST', '/topics', { name: 't' });
     const waiting = await EventReader.open(`${url}/topics/t/stream`);
@@ -148,7 +148,7 @@ describe('server-sent events', () => {
     });
   });
 
-  test('end on shutdown', async () => {
+  test('stop when the server shuts down', async () => {
     const { call, url, http } = await startOwnHttp();
     await call('POST', '/topics', { name: 't' });
     const reader = await EventReader.open(`${url}/topics/t/stream`);
@@ -157,7 +157,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('a stalled client causes backpressure and later receives all messages', {
+  test('are paused by backpressure while a client is stalled, and are all delivered once it resumes reading', {
     tags: 'long',
   }, async () => {
     let readBytes = 0;

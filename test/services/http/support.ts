@@ -40,7 +40,7 @@ export interface TestHttpOptions {
   readonly finish?: Finish;
 }
 
-/** Settings that allow `wait=${HTTP_NEVER_MS}`. */
+/** Settings that raise the maximum wait time, so that requests can use `wait=${HTTP_NEVER_MS}`. */
 export const LONG_WAITS = { 'http.consume.max.wait.ms': String(HTTP_NEVER_MS) };
 
 /** Settings under which a member's session never expires during the test. */

@@ -70,7 +70,7 @@ test.each([
   expect(topics).toContainEqual(expect.objectContaining({ name: '_mine', internal: false }));
 });
 
-test('a system topic can be repaired and tuned, and --force deletes it', async () => {
+test('a system topic can be repaired and reconfigured, and can be deleted with --force', async () => {
   const { broker, call, samsa } = await started();
   await broker.createTopic('_schemas');
   const configs = { 'cleanup.policy': 'compact', 'segment.ms': 60_000 };

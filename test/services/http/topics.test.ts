@@ -30,7 +30,7 @@ describe('GET /topics?sizes=true', () => {
     expect((await call('GET', '/topics')).body.topics[0]).not.toHaveProperty('messages');
   });
 
-  test('omits what the user is not authorized to see', async () => {
+  test('omits information that the user is not authorized to see', async () => {
     const http = await startSasl(WITH_ACLS);
     for (const name of ['hers', 'his']) await ask(http, '/topics', BOB, { name, partitions: 1 });
     await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);
@@ -42,7 +42,7 @@ describe('GET /topics?sizes=true', () => {
   });
 });
 
-test('GET /topics/{name} requires only DESCRIBE, plus DESCRIBE_CONFIGS for the configs', async () => {
+test('GET /topics/{name} requires only the DESCRIBE permission, but includes the configs only if the user also has DESCRIBE_CONFIGS', async () => {
   const http = await startSasl(WITH_ACLS);
   await ask(http, '/topics', BOB, { name: 'hers', partitions: 1, configs: { 'retention.ms': 5000 } });
   await allowAlice(http, [[ResourceType.TOPIC, 'hers', AclOperation.DESCRIBE]]);

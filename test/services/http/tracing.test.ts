@@ -27,7 +27,7 @@ test('no spans are reported if the application has not configured OpenTelemetry'
   expect(await openTelemetry()).toBeUndefined();
 });
 
-describe('over HTTP', () => {
+describe('tracing over HTTP', () => {
   test('a request span is a child of the caller’s span and the parent of its broker request spans', async () => {
     const exporter = setUp();
     const { url, call } = await startHttp({}, { tracing: (await openTelemetry())! });

@@ -32,7 +32,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'orders', '&group=billing')).toEqual(['milk']);
   });
 
-  test('a consume-and-commit loop with a group processes each message exactly once', async () => {
+  test('lets a consumer group process each message exactly once in a consume-and-commit loop', async () => {
     const http = await startHttp(settings);
     for (const name of ['orders', 'bills']) await http.call('POST', '/topics', { name, partitions: 2 });
     const records = Array.from({ length: 20 }, (_, i) => ({ value: `${i}`, partition: i % 2 }));
@@ -72,7 +72,7 @@ describe('POST /transaction', () => {
     expect(await values(http, 'bills', '&isolation=read_uncommitted')).toEqual([]);
   });
 
-  test('fences a group member after a rebalance', async () => {
+  test('rejects a commit from a group member that was fenced by a rebalance', async () => {
     const http = await startHttp(settings);
     for (const name of ['orders', 'bills']) await http.call('POST', '/topics', { name, partitions: 1 });
     await http.call('POST', '/produce', { topic: 'orders', records: [{ value: 'tea' }] });

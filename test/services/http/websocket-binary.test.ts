@@ -27,13 +27,14 @@ describe('samsa.binary.v1', () => {
   test('produces records and responds in order', async () => {
     const { call, url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/produce/ws`, BINARY);
-    // ID 7, partition 1, timestamp 1700000000000, key 0x00ff, value "a", header h: 0x01
+    // This frame has ID 7, partition 1, timestamp 1700000000000, key 0x00ff, value "a", and a header "h" with the value
+    // 0x01.
     client.socket.send(
       hex('01 00000007 00000001 0000018bcfe56800 00000002 00ff 00000001 61 00000001 00000001 68 00000001 01'),
     );
-    // ID 8, no partition, no timestamp, no key, no value, no headers
+    // This frame has ID 8, and no partition, timestamp, key, value or headers.
     client.socket.send(hex('01 00000008 ffffffff ffffffffffffffff ffffffff ffffffff 00000000'));
-    // ID 9, for a partition that does not exist
+    // This frame has ID 9 and targets a partition that does not exist.
     client.socket.send(hex('01 00000009 00000063 ffffffffffffffff ffffffff ffffffff 00000000'));
     const [first, second, third] = await client.next(3);
     expect(first).toEqual(hex('02 00000007 0000 00000001 0000000000000000 0000018bcfe56800'));

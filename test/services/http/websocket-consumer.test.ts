@@ -21,7 +21,7 @@ const message = (partition: number, offset: number): ConsumedMessage => ({
   value: Buffer.from(`${offset}`),
 });
 
-/** A fake socket whose client either reads everything or reads nothing. */
+/** A fake socket that simulates a client that reads either everything that is sent to it or nothing at all. */
 class OpenSocket extends EventEmitter {
   readonly OPEN = 1;
   readyState = 1;
@@ -136,8 +136,8 @@ describe('for a client that never reads', () => {
   });
 });
 
-describe('an encoding failure does not skip the failed message', () => {
-  test('or other messages from the same read', async () => {
+describe('when a message cannot be encoded', () => {
+  test('neither that message nor the other messages from the same read are skipped', async () => {
     const reads = [
       [message(0, 0), message(0, 1)],
       [message(0, 2), message(0, 3), message(1, 0)],
@@ -151,7 +151,7 @@ describe('an encoding failure does not skip the failed message', () => {
     );
   });
 
-  test('or other messages that were due for redelivery', async () => {
+  test('neither that message nor the other messages that were due for redelivery are skipped', async () => {
     const consumer = await serveUntilUnspeakable(
       [[message(0, 0), message(1, 0)]],
       'nack',
@@ -167,7 +167,7 @@ describe('an encoding failure does not skip the failed message', () => {
 });
 
 describe('the server’s abort signal holds no references to disconnected clients', () => {
-  /** Counts the signals that were derived from a signal with `AbortSignal.any` and that Node still tracks. */
+  /** Counts the dependent signals that `AbortSignal.any` created from `signal` and that Node still tracks. */
   const dependants = (signal: AbortSignal): number => {
     const symbol = Object.getOwnPropertySymbols(signal).find((each) => each.description === 'kDependantSignals');
     return symbol === undefined ? 0 : (Reflect.get(signal, symbol)?.size ?? 0);

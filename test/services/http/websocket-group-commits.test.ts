@@ -5,7 +5,7 @@ import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 import { watchedClient } from '../../support/watched-client.ts';
 
-test('a retried commit does not overwrite a later one', async () => {
+test('a retried offset commit does not overwrite a more recent commit', async () => {
   const { broker } = await startTestBroker();
   const client = broker.localClient();
   await client.produce('t', [{ value: 'a' }]);

@@ -64,7 +64,7 @@ function member({ url }: TestHttp): Promise<Client> {
   return Client.open(`${url}/topics/t/consume/ws?group=readers&offset=earliest`);
 }
 
-/** Intercepts requests to this API and passes them to `serve`, which may forward them to the broker. */
+/** Intercepts requests for the given API and passes them to `serve`, which may forward them to the broker. */
 function atRequest(
   { apiKey }: { readonly apiKey?: number },
   serve: (send: () => Promise<unknown>, body: unknown) => Promise<unknown>,
@@ -80,7 +80,7 @@ function atRequest(
   };
 }
 
-/** The committed offsets on the coordinator, by partition. */
+/** Returns the offsets that the group coordinator has stored for the group, keyed by partition. */
 async function committed({ broker }: TestHttp): Promise<Map<number, number>> {
   const client = broker.localClient();
   const { groups } = await client.request([offsetFetchRequest, offsetFetchResponse], 8, {
@@ -130,7 +130,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     },
   );
 
-  test('that joins later continues at the committed offsets', async () => {
+  test("that joins later resumes from the group's committed offsets", async () => {
     const http = await withMessages(1, 4);
     const first = await member(http);
     first.send({ type: 'permit', count: 100 });
@@ -167,7 +167,8 @@ describe('a group consumer', { tags: 'long' }, () => {
       { type: 'assigned', offset: '1:1' },
       { type: 'message', id: '1:1' },
     ]);
-    // The first member's token from before the rebalance is still valid for its retained partition.
+    // The token that the first member received before the rebalance is still valid for the partition that the member
+    // kept.
     const commit = async (offset: string) => {
       const consumed = [{ group: 'readers', topic: 't', offset, member: name }];
       return (await http.call('POST', '/transaction', { records: [], consumed })).body.error;
@@ -277,7 +278,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     ]);
   });
 
-  test('that acknowledges messages of a revoked partition stays connected', async () => {
+  test('stays connected if it acknowledges messages from a revoked partition', async () => {
     const http = await withMessages(1, 1);
     const client = await member(http);
     client.send({ type: 'ack', id: '0:77' }, { type: 'permit', count: 1 });
@@ -292,7 +293,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     expect((await describeGroup(http)).members).toEqual([]);
   });
 
-  test('leaves immediately if its topic was deleted', async () => {
+  test('leaves its group immediately if its topic has been deleted', async () => {
     // With this clock, the shutdown cannot complete merely because the grace period expires or the retries are
     // exhausted.
     const http = await withMessages(1, 1, { clock: new ShortTimersClock(100) }, startOwnHttp);
@@ -315,7 +316,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     expect(told.problem.detail).toMatch(new RegExp(`^${named} cannot be used with group`));
   });
 
-  test('requires authorization for the group', async () => {
+  test('must be authorized to access the group', async () => {
     const acls = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
     const started = await startHttp({
       ...acls,

@@ -67,7 +67,7 @@ describe('a client that disappears without closing its connection', { tags: 'lon
     const client = await Client.open(`${http.url}/topics/t/consume/ws?group=g`);
     await client.until(({ type }) => type === 'assigned');
     expect(await membersOf(http, 'g')).toBe(1);
-    // A paused client sees neither pings nor the close frame.
+    // While its socket is paused, the client receives neither pings nor the close frame.
     client.socket.pause();
     await eventually(async () => expect(await membersOf(http, 'g')).toBe(0));
     expect(await metric(http, 'samsa_http_websockets')).toBe(0);
@@ -90,7 +90,9 @@ test('an idle client that responds to pings stays connected', { tags: 'long' }, 
   expect(client.socket.readyState).toBe(WebSocket.OPEN);
 });
 
-test('a slow client that does not respond to pings stays connected while it reads', { tags: 'long' }, async () => {
+test('a slow client that does not respond to pings stays connected as long as it keeps reading data', {
+  tags: 'long',
+}, async () => {
   const clock = new StoppedClock();
   const { call, url } = await startHttp({ 'http.stream.heartbeat.ms': '250' }, { clock });
   await call('POST', '/topics', { name: 't', partitions: 1 });
@@ -123,7 +125,8 @@ test('shutdown does not wait for a client that never completes the close handsha
   const { call, url, http } = await startOwnHttp({ 'http.stream.heartbeat.ms': String(NEVER_MS) });
   await call('POST', '/topics', { name: 't' });
   const socket = await silent(`${url}/topics/t/consume/ws`);
-  // Fake the timers, or `ws` would close the connection itself after 30 s. Samsa's clock is not affected.
+  // Use fake timers, because the `ws` library would otherwise close the connection itself after 30 s. Samsa's clock is
+  // not affected.
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   await Promise.all([http.stop(), once(socket.resume(), 'close')]);
@@ -153,14 +156,14 @@ describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () =
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
-  test('a record that exceeds the limit while earlier frames are being written is rejected in order', async () => {
+  test('a record that exceeds the limit is rejected only after the responses to earlier frames that were still being written', async () => {
     let go = (): void => {};
     const gate = new Promise<void>((resolve) => (go = resolve));
     const onClient = (client: LocalClient): void => {
       const produce = client.produce.bind(client);
       client.produce = async (...given) => gate.then(() => produce(...given));
     };
-    // A single client's share is 80% of this limit: 200,000 bytes.
+    // A single client may use 80% of this limit, which is 200,000 bytes.
     const http = await startHttp({ ...settings, 'http.max.in.flight.bytes': '250000' }, { onClient });
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     const client = await Client.open(`${http.url}/topics/t/produce/ws`);

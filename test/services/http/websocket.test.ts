@@ -21,7 +21,7 @@ test.each(['produce', 'consume'])('a cross-origin page cannot open a %s WebSocke
   await once(own, 'open');
 });
 
-describe('a producer', () => {
+describe('a WebSocket producer', () => {
   test('receives responses in frame order, whether the records succeed or fail', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 1 });
@@ -59,7 +59,7 @@ describe('a producer', () => {
   });
 });
 
-describe('a consumer', () => {
+describe('a WebSocket consumer', () => {
   async function withMessages(count: number, settings: Record<string, string> = {}) {
     const started = await startHttp(settings);
     await started.call('POST', '/topics', { name: 't', partitions: 1 });
@@ -81,14 +81,14 @@ describe('a consumer', () => {
     expect((await client.next())[0].value).toBe('new');
   });
 
-  test('is sent the position below which all messages are acknowledged', async () => {
+  test('is notified of the offset up to which it has acknowledged all messages', async () => {
     const { url } = await withMessages(3);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 3 });
     await client.next(3);
     client.send({ type: 'ack', id: '0:1' }, { type: 'ack', id: '0:0' }, { type: 'ack', id: '0:2' });
     const positions = (await client.until(({ offset }) => offset === '0:3')).map(({ offset }) => offset);
-    // Intermediate positions may be skipped, but none is ahead of the acknowledgements.
+    // The server may skip intermediate positions, but never reports a position beyond the acknowledged messages.
     expect(['0:0', '0:2', '0:3']).toEqual(expect.arrayContaining(positions));
     expect(positions).toEqual([...positions].sort());
   });
@@ -134,7 +134,7 @@ describe('a consumer', () => {
     expect(waitsMs.map((ms, at) => ms >= 100 * 2 ** at - 2)).toEqual([true, true, true]);
   });
 
-  test('has its rejected messages counted towards the limit on unacknowledged messages', async () => {
+  test('is subject to a limit on unacknowledged messages that also counts the messages it has rejected', async () => {
     const { url } = await withMessages(1100);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 1000 });
@@ -164,7 +164,7 @@ describe('a consumer', () => {
     await client.until(({ id }) => id === '0:3');
   });
 
-  test('receives its start offset, so that a later connection can resume without loss', async () => {
+  test('receives its start offset, so that it can reconnect later without missing messages', async () => {
     const { call, url } = await startHttp();
     await call('POST', '/topics', { name: 't', partitions: 2 });
     await call('POST', '/produce', { topic: 't', value: 'before', partition: 1 });
@@ -192,7 +192,7 @@ describe('a consumer', () => {
     expect((await client.next(2)).map(({ value }) => value).sort()).toEqual(['added', 'old']);
   });
 
-  test('gets a server error, not a client error, if the broker fails', async () => {
+  test('is sent a server error rather than a client error if the broker fails', async () => {
     const onClient = (client: LocalClient): void => {
       client.topicMetadata = async () => {
         throw new KafkaError('BROKER_NOT_AVAILABLE', 'not now');
@@ -218,7 +218,9 @@ describe('a consumer', () => {
     expect((await call('GET', '/health')).status).toBe(200);
   });
 
-  test('that stalls causes backpressure and later receives all messages', { tags: 'long' }, async () => {
+  test('that stops reading causes backpressure, and receives all messages once it resumes', {
+    tags: 'long',
+  }, async () => {
     let readBytes = 0;
     const { call, url } = await startHttp({}, { onFetched: (bytes) => (readBytes += bytes) });
     await call('POST', '/topics', { name: 't', partitions: 1 });

@@ -76,7 +76,7 @@ describe('a broker', () => {
       expect(others).toEqual([]);
       // The magic byte, schema ID 1, and 250 as a zigzag varint.
       expect((await broker.records('prices')).map(({ value }) => value?.toString('hex'))).toEqual(['0000000001f403']);
-      // A client that uses the same key must reach the same partition.
+      // The seed record must be in the partition that a producer would choose for the same key.
       expect((await broker.produce('orders', { key: 'ada' })).partition).toBe(order!.partition);
       await broker.produce('other', { value: 'x' });
       await broker.reset();
@@ -132,7 +132,7 @@ describe('a broker', () => {
     expect(await contentOf(second)).toEqual([]);
   });
 
-  test('schema versions are registered once, in order', async () => {
+  test('registers the declared schema versions once, in order', async () => {
     const files = directory({
       'price.avsc': JSON.stringify(PRICE),
       'init.json': JSON.stringify(
@@ -166,7 +166,7 @@ describe('a broker', () => {
     expect(broker.warnings).toEqual([expect.stringContaining('schemas[1]: version 2 of s is a different schema')]);
   });
 
-  test('users and ACLs apply to a Kafka client, and a restart keeps the password', async () => {
+  test('applies the declared users and ACLs to Kafka clients, and keeps an existing password on restart', async () => {
     const configs = {
       ...AUTHORIZER,
       'super.users': 'User:admin',
@@ -228,7 +228,7 @@ describe('a broker', () => {
     expect(broker.warnings[0]).toContain(warning);
   });
 
-  test('a startup that is waiting for more brokers can be aborted', async () => {
+  test('can abort its startup while it is waiting for more brokers', async () => {
     const { config } = loadBrokerConfig({ set: [`log.dirs=${directory()}`, 'listeners=PLAINTEXT://127.0.0.1:0'] });
     const stopping = new AbortController();
     const info = (_: object, text: string) =>
@@ -242,7 +242,7 @@ describe('a broker', () => {
   });
 });
 
-test('a cluster with an authorizer has the seed records at startup and after a reset', async () => {
+test('a cluster with an authorizer contains the seed records after startup and after a reset', async () => {
   await using cluster = await startCluster({
     init: { topics: [ORDERS] },
     configs: { ...AUTHORIZER, 'super.users': 'User:admin;User:ANONYMOUS' },
@@ -256,7 +256,7 @@ test('a cluster with an authorizer has the seed records at startup and after a r
 test('records and schemas are written only once if all brokers apply the declared state concurrently', async () => {
   await using cluster = await startCluster();
   const init = await Init.load({ topics: [ORDERS], schemas: [{ subject: 'prices-value', schema: PRICE }] });
-  // Hold the writes until all three brokers have seen all three partitions empty.
+  // Block the writes until all three brokers have found that all three partitions are empty.
   const held = cluster.faults.inject({ api: 'Produce', clientId: 'racer', topic: 'orders', barrier: true });
   const nodes = cluster.brokers as readonly ClusterNode[];
   const applied = Promise.all(

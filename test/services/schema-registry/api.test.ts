@@ -13,7 +13,7 @@ const register = (subject: string, body: object) => response(`POST /subjects/${s
 const [V1, V2] = [avro(['id']), avro(['id', optional('note')])];
 
 describe('subjects', () => {
-  test('a schema has the same ID in all subjects, and a version per subject', async () => {
+  test('a schema has the same ID in every subject, but a separate version number in each', async () => {
     expect(await response('GET /subjects')).toEqual([]);
     await expect(broker.getTopicMetadata('_schemas')).rejects.toMatchObject({ error: 'UNKNOWN_TOPIC_OR_PARTITION' });
     expect(await register('a', V1)).toMatchObject({ id: 1, version: 1 });
@@ -72,7 +72,7 @@ describe('subjects', () => {
     expect(await ask(route, body)).toEqual({ status, body: { error_code: errorCode, message: expect.any(String) } });
   });
 
-  test('normalize ignores the order of properties', async () => {
+  test('schemas that differ only in property order are treated as identical when normalize is set', async () => {
     const [one, other] = [jsonSchema({ type: 'string', title: 'A' }), jsonSchema({ title: 'A', type: 'string' })];
     await register('a', one);
     expect(await code('POST /subjects/a', other)).toBe(40_403);
@@ -92,7 +92,7 @@ describe('subjects', () => {
 });
 
 describe('deletions', () => {
-  test('a soft delete hides versions but keeps IDs, and must precede a permanent delete', async () => {
+  test('a soft delete hides versions but keeps their schema IDs, and is required before a permanent delete', async () => {
     for (const each of [V1, V2]) await register('a', each);
     await response('PUT /config/a', { compatibility: 'FULL' });
     expect(await code('DELETE /subjects/a/versions/1?permanent=true')).toBe(40_407);
@@ -169,16 +169,19 @@ describe('compatibility levels', () => {
     ['FORWARD_TRANSITIVE', false],
     ['FULL', true],
     ['FULL_TRANSITIVE', false],
-  ])('%s reports is_compatible=%s for the third schema', async (compatibility, isAccepted) => {
-    for (const each of versions) await register('a', each);
-    expect(await response('PUT /config', { compatibility })).toEqual({ compatibility });
-    expect(await response('POST /compatibility/subjects/a/versions', avro(['b']))).toEqual({
-      is_compatible: isAccepted,
-    });
-    expect((await ask('POST /subjects/a/versions', avro(['b']))).status).toBe(isAccepted ? 200 : 409);
-  });
+  ])(
+    'compatibility level %s reports is_compatible=%s for the third schema in a sequence',
+    async (compatibility, isAccepted) => {
+      for (const each of versions) await register('a', each);
+      expect(await response('PUT /config', { compatibility })).toEqual({ compatibility });
+      expect(await response('POST /compatibility/subjects/a/versions', avro(['b']))).toEqual({
+        is_compatible: isAccepted,
+      });
+      expect((await ask('POST /subjects/a/versions', avro(['b']))).status).toBe(isAccepted ? 200 : 409);
+    },
+  );
 
-  test('a subject can have its own level, and incompatibility messages name the field', async () => {
+  test('a subject can have its own compatibility level, and incompatibility messages name the offending field', async () => {
     await register('a', V1);
     const check = () => response('POST /compatibility/subjects/a/versions/1?verbose=true', avro(['id', 'note']));
     expect((await check()).messages[0]).toMatch(/READER_FIELD_MISSING_DEFAULT_VALUE.*note of the new schema/);
@@ -197,7 +200,7 @@ describe('compatibility levels', () => {
 });
 
 describe('modes and contexts', () => {
-  test('READONLY rejects changes, but still returns registered schemas', async () => {
+  test('READONLY mode rejects changes, but still returns registered schemas', async () => {
     await register('a', V1);
     expect(await response('PUT /mode', { mode: 'READONLY' })).toEqual({ mode: 'READONLY' });
     expect(await register('a', V1)).toMatchObject({ id: 1 });
@@ -206,7 +209,7 @@ describe('modes and contexts', () => {
     expect(await register('a', V2)).toMatchObject({ id: 2 });
   });
 
-  test('IMPORT preserves IDs and versions, and never overwrites', async () => {
+  test('IMPORT mode preserves the given IDs and versions, and never overwrites existing ones', async () => {
     await response('PUT /mode', { mode: 'IMPORT' });
     expect(await register('a', { ...V1, id: 100, version: 5 })).toMatchObject({ id: 100, version: 5 });
     expect(await code('POST /subjects/b/versions', { ...V2, id: 100 })).toBe(42_205);
@@ -216,7 +219,7 @@ describe('modes and contexts', () => {
     expect(await code('PUT /mode', { mode: 'IMPORT' })).toBe(42_205);
   });
 
-  test('a context has its own IDs and settings', async () => {
+  test('each context has its own schema IDs and settings', async () => {
     await register('a', V1);
     expect(await response('POST /contexts/.test/subjects/b/versions', V2)).toMatchObject({ id: 1 });
     expect(await response('GET /contexts')).toEqual(['.', '.test']);
@@ -237,7 +240,7 @@ describe('modes and contexts', () => {
   });
 });
 
-describe('access', () => {
+describe('access to the schema registry', () => {
   test('schemaRegistry: true opens a dedicated port, and reset() clears the registry', async () => {
     const own = await startBroker({ schemaRegistry: true });
     onTestFinished(() => own.close());

@@ -10,7 +10,7 @@ const blocksOf = (kind: string): string[] =>
     block.slice(kind.length + 4),
   );
 
-test('the commands produce the documented output', async () => {
+test('the commands in docs/schemas.md produce the documented output', async () => {
   const broker = await startBroker({ schemaRegistry: true, configs: { 'http.listeners': 'http://127.0.0.1:0' } });
   onTestFinished(() => broker.close());
   const run = async (command: string): Promise<string> => {

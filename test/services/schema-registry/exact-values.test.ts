@@ -150,7 +150,7 @@ describe('Avro', () => {
       ),
       plain('string', strings),
       plain('bytes', fc.uint8Array({ maxLength: 4 }).map(sized)),
-      // Avoid a leading 0 or 255 byte, which could be redundant sign extension.
+      // Avoid a first byte of 0 or 255, because such a byte may be redundant sign extension and would not be preserved.
       plain(
         'bytes',
         fc

@@ -245,11 +245,11 @@ describe('hostile input', () => {
     expect(() => avro(record({ self: 'R' })).decode(Buffer.alloc(1), 1e6)).toThrow(/nested more than/);
   });
 
-  test('comparisons do not take exponential time', () => {
+  test('comparing schemas does not take exponential time', () => {
     expect(json(doubling('anyOf')).problemsReading(json(doubling('anyOf')))).toEqual([]);
   });
 
-  test('simple patterns do not backtrack, and decoding stops at its limit', () => {
+  test('simple patterns do not cause backtracking, and decoding stops when it reaches its limit', () => {
     expect(() => json({ pattern: '^(a+)+$' }).encode(`"${'a'.repeat(100)}!"`)).toThrow(/must match/);
     const billionNulls = Buffer.from('80a8d6b90700', 'hex');
     expect(() => avro({ type: 'array', items: 'null' }).decode(billionNulls, 1e6)).toThrow(
@@ -261,7 +261,8 @@ describe('hostile input', () => {
     const text = { name: 'text', type: 'string', default: 'x'.repeat(100) };
     const branch = (name: string, type: string) => ({ type: 'record', name, fields: [text, { name: 'n', type }] });
     const schema = avro([branch('A', 'boolean'), branch('B', 'string'), branch('C', 'int')]);
-    // The encoding consists of the branch index, a two-byte length, the text and `n`.
+    // The encoded value consists of the union branch index, a two-byte string length, the string itself and the field
+    // `n`.
     expect(schema.encode('{"n":1}', undefined, 104)).toHaveLength(104);
     expect(() => schema.encode('{"n":1}', undefined, 103)).toThrow(ValueTooLargeError);
   });

@@ -25,11 +25,11 @@ test.each(['text/plain', 'text/plain;json', 'application/x-www-form-urlencoded']
   },
 );
 
-test('the unset fields of a Protobuf message are not expanded', async () => {
+test('decoding a Protobuf message does not fill in its unset fields', async () => {
   const lists = times(900, (at) => `repeated M f${at} = ${at + 2};`).join('');
   await register('a', proto(`message M { map<int32, M> all = 1; ${lists} }`));
   const value = (hex: string) => ({ value: Buffer.from(`000000000100${hex}`, 'hex') });
-  // Empty messages in a list, and map entries without a value.
+  // The first value is a list of empty messages, and the second consists of map entries that have no value.
   await broker.produce('t', [value('1200'.repeat(1000)), value('0a00'.repeat(1000)), value('1200')]);
   expect((await decoded()).map((each: { value: string }) => JSON.parse(each.value))).toEqual([
     { f0: times(1000, () => ({})) },
@@ -47,12 +47,12 @@ test('default values cannot expand a request beyond http.request.max.bytes', asy
   expect((await produce('{}')).status).toBe(200);
 });
 
-test('error messages do not repeat long input in full', async () => {
+test('error messages truncate long input instead of quoting all of it', async () => {
   const { body } = await register('b', avro([{ name: 'f', type: 'x'.repeat(500_000) }]));
   expect(body.message.length).toBeLessThan(5000);
 });
 
-test('values keep their order and schemas across batches', async () => {
+test('values that are converted in several batches keep their order and their schemas', async () => {
   const count = 1000;
   await register('a', avro([{ name: 'n', type: 'int' }]));
   const records = times(count, (n) => (n % 7 === 0 ? { value: null } : { value: `{"n":${n}}` }));
@@ -61,13 +61,13 @@ test('values keep their order and schemas across batches', async () => {
   expect(messages).toMatchObject(records);
 });
 
-test('the broker terminates an endless validation and keeps serving requests', async () => {
+test('the broker terminates a validation that would never finish, and keeps serving requests', async () => {
   await register('a', jsonSchema({ pattern: '^(?=a)(a?){999999999999}$' }));
   expect((await produce('"a"')).body.detail).toContain('too complex');
   expect((await produce('1')).status).toBe(200);
 });
 
-test('many aliases with a long namespace are rejected as too complex', async () => {
+test('a schema with many aliases in a long namespace is rejected as too complex', async () => {
   const aliases = times(20_000, (at) => `a${at}`);
   const schema = JSON.stringify({ type: 'fixed', size: 1, name: 'F', namespace: 'n'.repeat(990), aliases });
   expect((await ask('POST /compatibility/subjects/a/versions', { schema })).body.message).toContain('too complex');

@@ -1,4 +1,4 @@
-/** Keys and values with schemas, over HTTP and on the command line. */
+/** Tests producing and consuming keys and values that have schemas, both over HTTP and on the command line. */
 import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { SystemClock } from '../../../src/common/platform/clock.ts';
 import { cli } from '../../cli/commands/support.ts';
@@ -13,7 +13,7 @@ const consume = async (query: string) => (await ask(`GET /consume?topic=orders&$
 
 beforeEach(async () => void (await ask('POST /subjects/orders-value/versions', ORDER)));
 
-describe('HTTP', () => {
+describe('the HTTP API', () => {
   test('decodes keys and values that have a schema, and leaves the rest unchanged', async () => {
     const { guid } = (await ask('GET /schemas/ids/1')).body;
     const header = Buffer.from(`01${guid.replaceAll('-', '')}`, 'hex');
@@ -57,7 +57,7 @@ describe('HTTP', () => {
     expect(text).toContain('"value":{"json":{"city":"Graz","count":3}}');
   });
 
-  test('encodes keys and values of all formats', async () => {
+  test('encodes keys and values in every schema format', async () => {
     await ask('POST /subjects/p/versions', proto('message A {} message B { int32 n = 1; }'));
     await ask('POST /subjects/j/versions', jsonSchema({ type: 'integer' }));
     await ask('POST /produce', { topic: 'orders', value: '{"city":"Graz","count":3}', valueSchema: { id: 1 } });
@@ -93,14 +93,16 @@ test('samsa produce encodes values with their schema, and samsa consume decodes 
   const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
   await samsa('produce orders --schema orders-value@1', line);
   expect((await broker.records('orders'))[0]?.value).toEqual(GRAZ);
-  expect((await samsa('produce orders --schema 1', `${line}{}\n`)).stderr).toContain('line 2: the value does not match');
+  expect((await samsa('produce orders --schema 1', `${line}{}\n`)).stderr).toContain(
+    'line 2: the value does not match',
+  );
   expect((await samsa('consume orders -e')).stdout).toBe(line);
   expect((await samsa('consume orders -e --no-decode')).stdout).toBe(`${GRAZ}\n`);
   expect(JSON.parse((await samsa('consume orders -e --json')).stdout).value).toBe(GRAZ.toString());
   expect(JSON.parse((await samsa('consume orders -e --json --decode')).stdout)).toMatchObject({ valueSchema });
 });
 
-test('samsa produce does not write decoded messages back without their schema', async () => {
+test('samsa produce refuses to write previously decoded messages without encoding them with their schema', async () => {
   const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
   await broker.produce('orders', { key: GRAZ, value: GRAZ });
   const { stdout: decoded } = await samsa('consume orders -e --json --decode');

@@ -102,7 +102,7 @@ describe('a lookup or a repeated registration', () => {
     expect(await register('a', V1)).toMatchObject({ version: 3, metadata: OWNER, ruleSet: overrideRuleSet });
   });
 
-  test('with an explicit version makes an older schema the latest', async () => {
+  test('makes an older schema the latest version if the request specifies an explicit version number', async () => {
     for (const each of [V1, V2]) await register('a', each);
     const third = { id: 3, version: 3, metadata: { properties: { 'confluent:version': '3' } } };
     expect(await register('a', { ...V1, version: -1 })).toMatchObject(third);
@@ -120,7 +120,7 @@ describe('an invalid Avro default', () => {
     expect(await register('a', avro([invalid('a')]))).toMatchObject({ id: 1 });
   });
 
-  test('may be carried over from an imported version, but not newly added', async () => {
+  test('may be carried over from an imported schema version, but cannot be introduced by a new version', async () => {
     await send('PUT /mode', { mode: 'IMPORT' });
     await register('a', { ...avro([invalid('a')]), id: 1 });
     await send('PUT /mode', { mode: 'READWRITE' });
@@ -130,13 +130,13 @@ describe('an invalid Avro default', () => {
 });
 
 describe('routes', () => {
-  test('may end with a slash', async () => {
+  test('accept a trailing slash', async () => {
     expect(await send('POST /subjects/a/versions/', V1)).toMatchObject({ id: 1 });
     expect(await send('POST /compatibility/subjects/a/versions/', avro(['other']))).toEqual({ is_compatible: false });
     expect(await send('POST /subjects/a/', V1)).toMatchObject({ id: 1 });
   });
 
-  test('/schemas/ids/N returns the timestamp, and the version in the queried subject', async () => {
+  test("/schemas/ids/N returns the schema's timestamp and its version number in the queried subject", async () => {
     await register('a', V2);
     for (const each of [V1, V2]) await register('b', each);
     const ts = (await broker.records('_schemas')).at(-1)?.timestamp;
@@ -152,7 +152,7 @@ describe('routes', () => {
     expect(await send('GET /schemas?aliases=true&subjectPrefix=x')).toMatchObject([{ subject: 'b', aliases: ['x'] }]);
   });
 
-  test('a version is also found in another context, and its references can be qualified', async () => {
+  test('a version lookup also searches other contexts, and referenceFormat=qualified adds the context to each reference', async () => {
     await register(':.other:item', avro([], 'Item'));
     const references = [{ name: 'Item', subject: 'item', version: 1 }];
     await register(':.other:a', { ...avro([{ name: 'item', type: 'Item' }]), references });
@@ -171,7 +171,7 @@ describe('routes', () => {
     });
   });
 
-  test('modes can be removed with null, or for a whole context with recursive=true', async () => {
+  test('a mode can be removed by setting it to null, and recursive=true removes the modes of a whole context', async () => {
     for (const scope of ['a', 'b', ':.other:a']) await send(`PUT /mode/${scope}`, { mode: 'READONLY' });
     await send('PUT /mode/a', { mode: null });
     await send('DELETE /mode/:.other:?recursive=true');
@@ -181,13 +181,13 @@ describe('routes', () => {
 });
 
 describe('settings', () => {
-  test('can be removed with null, and the response lists the remaining settings', async () => {
+  test('can be removed by setting them to null, and the response lists the remaining settings', async () => {
     await send('PUT /config', { compatibilityLevel: 'FULL', compatibilityGroup: 'major' });
     expect(await send('PUT /config', { compatibilityGroup: null })).toEqual({ compatibility: 'FULL' });
     expect(await send('GET /config')).toEqual({ compatibilityLevel: 'FULL' });
   });
 
-  test('validateFields protects reserved names', async () => {
+  test('validateFields rejects a schema that uses a reserved field name or drops a name from the reserved list', async () => {
     const reserving = (names: string) => ({ metadata: { properties: { 'confluent:reserved': names } } });
     await send('PUT /config', { validateFields: true });
     expect(await register('a', { ...V1, ...reserving('note, old') })).toMatchObject({ id: 1 });
@@ -221,7 +221,7 @@ describe('JSON Schema', () => {
     'http://json-schema.org/draft-07/schema#',
     'https://json-schema.org/draft/2019-09/schema',
     'https://json-schema.org/draft/2020-12/schema',
-  ])('the meta-schema %s needs no reference', async ($ref) => {
+  ])('the meta-schema %s can be used without declaring it as a schema reference', async ($ref) => {
     expect(await register('a', jsonSchema({ properties: { rule: { $ref } } }))).toMatchObject({ id: 1 });
     expect([await accepts({ rule: { type: 'string' } }), await accepts({ rule: { type: 5 } })]).toEqual([true, false]);
   });

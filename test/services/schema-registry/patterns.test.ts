@@ -31,19 +31,19 @@ test('a surrogate pair counts as one character', () => {
   expect(patternOf('^(?!a).{2}$')?.('😀😀')).toBe(true);
 });
 
-test('patterns with lookarounds do not backtrack', () => {
+test('patterns with lookarounds are matched without backtracking', () => {
   expect(patternOf('^(?=a)(a+)+$')?.(`${'a'.repeat(100)}!`)).toBe(false);
 });
 
-test.each(['(a)\\1', '(?=', '[b-a]'])('the pattern %s is unsupported', (source) => {
+test.each(['(a)\\1', '(?=', '[b-a]'])('the pattern %s is rejected as unsupported', (source) => {
   expect(patternOf(source)).toBeUndefined();
 });
 
-test('unnecessary escapes are allowed', () => {
+test('a pattern may escape characters that do not need escaping', () => {
   expect(['_', 'b'].map((text) => patternOf('^(?!b)\\_$')?.(text))).toEqual([true, false]);
 });
 
-test('a pattern that would crash the RegExp compiler is unsupported', () => {
+test('a pattern that would crash the RegExp compiler is rejected as unsupported', () => {
   expect(patternOf(`${'(?='.repeat(100_000)}a${')'.repeat(100_000)}`)).toBeUndefined();
 });
 

@@ -84,7 +84,7 @@ test.each([
   expect((await ask('GET /subjects/a/versions')).body).toEqual([1, 2]);
 });
 
-test('an import that only declares options needs no reference, and is not in the descriptor', async () => {
+test('an imported file that only declares options needs no schema reference, and is omitted from the descriptor', async () => {
   const text = proto('import "validate.proto"; message M { string a = 1 [(validate.rules).string.min_len = 1]; }');
   expect(await register('a', text)).toMatchObject({ id: 1, ...text });
   await register('b', proto('message M { string a = 1; }'));
@@ -119,7 +119,7 @@ describe('a map with an explicit entry type', () => {
     return (await ask('GET /consume?topic=t&decode=true&format=json')).body.messages[0].value.json;
   };
 
-  test('equals the map<> form with normalize=true', async () => {
+  test('is treated as identical to the map<> syntax when normalize=true', async () => {
     await register('a', SHORT);
     expect((await ask('POST /subjects/a?normalize=true', LONG)).body).toMatchObject({ id: 1 });
   });
@@ -129,7 +129,7 @@ describe('a map with an explicit entry type', () => {
     expect(await decoded('0000000001' + '00' + '0a050a016b1007')).toEqual({ counts: { k: 7 } });
   });
 
-  test('preserves nested message indexes in a descriptor', async () => {
+  test('keeps the indexes of nested messages unchanged in the serialized descriptor', async () => {
     await register('a', LONG);
     const { id } = await register('b', descriptor(await serialized(1)));
     expect(await decoded(`000000000${id}0400020a0178`)).toEqual({ sku: 'x' });
@@ -158,7 +158,7 @@ test.each([
   expect((await ask(`POST /subjects/a${query}`, proto(wanted))).body).toMatchObject({ id: 1 });
 });
 
-test('a lookup finds a schema in the form to which the Java client normalizes it', async () => {
+test('a lookup finds a schema after the Java client has normalized it', async () => {
   const file = (fallback: string, option: string) =>
     proto(
       `import "google/protobuf/descriptor.proto"; extend google.protobuf.MessageOptions { optional M m = 50000; }

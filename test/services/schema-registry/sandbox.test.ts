@@ -21,7 +21,7 @@ const encoding = (type: string, schema: unknown, json: string) => ({
   maxBytes: 1000,
 });
 
-/** Each definition uses the next one twice, so a value is checked 2^50 times. */
+/** Each definition references the next one twice, so validating a value takes 2^50 checks. */
 const DOUBLING = {
   $ref: '#/$defs/0',
   $defs: { ...times(50, (at) => ({ allOf: times(2, () => ({ $ref: `#/$defs/${at + 1}` })) })), 50: { type: 'number' } },
@@ -71,7 +71,7 @@ function failingOnce(code: SandboxErrorCode): () => Promise<string | undefined> 
   return () => parser.identityOf(new RegistryState(), stored, 'plain');
 }
 
-test('a task that timed out does not have its failure cached', async () => {
+test('a timeout is not cached as the result of a task', async () => {
   const identity = failingOnce('TIMEOUT');
   expect([await identity(), await identity()]).toEqual([undefined, expect.any(String)]);
 });
@@ -80,6 +80,6 @@ test("a task is retried after running out of memory, since other clients' schema
   expect(await failingOnce('OUT_OF_MEMORY')()).toEqual(expect.any(String));
 });
 
-test('a full task queue causes a retriable error instead of an invalid schema error', async () => {
+test('a full task queue causes a retriable error instead of reporting the schema as invalid', async () => {
   await expect(failingOnce('QUEUE_FULL')()).rejects.toMatchObject({ error: 'BROKER_NOT_AVAILABLE' });
 });

@@ -21,7 +21,7 @@ async function recordsOf(of = broker): Promise<Pair[]> {
   return (await of.records('_schemas')).map(({ key, value }) => [String(key), value && String(value)]);
 }
 
-/** Recreates the topic with these records. */
+/** Recreates the `_schemas` topic with the given records. */
 async function load(records: readonly Pair[]): Promise<void> {
   await broker.reset();
   await broker.createTopic('_schemas', COMPACT);
@@ -114,7 +114,7 @@ describe('the _schemas topic', () => {
       else await ask(`POST ${subject}/versions`, avro([optional(`f${below(5)}`)]));
     }
     const seen = async () => [
-      // `load` gives the records new timestamps.
+      // Ignore the timestamps, because `load` gives the records new ones.
       (await ask('GET /schemas?deleted=true&subjectPrefix=:*:')).body.map((each: object) => ({ ...each, ts: 0 })),
       (await ask('POST /subjects/z/versions', V1)).body,
     ];
@@ -136,7 +136,7 @@ describe('the _schemas topic', () => {
     });
   });
 
-  test('is reloaded if the cleaner has removed a tombstone that a broker has not seen', async () => {
+  test('is reloaded if the log cleaner has removed a tombstone that the broker has not read yet', async () => {
     const own = await startBroker({ schemaRegistry: true, configs: { 'log.cleaner.backoff.ms': 10 } });
     onTestFinished(() => own.close());
     const askOwn = registryAt(own.schemaRegistryUrl);

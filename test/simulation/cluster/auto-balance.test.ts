@@ -36,9 +36,13 @@ function command(bytesPerSecond: number) {
   return { told, bytesPerSecond, signal: new AbortController().signal, onEvent, sampleMs: 0 };
 }
 
-test('new brokers get their share of replicas, and a lost broker is replaced', forSeeds(1), async () => {
-  await overSeeds(1, runBalancing);
-});
+test(
+  'new brokers receive their share of the replicas, and a permanently failed broker is replaced',
+  forSeeds(1),
+  async () => {
+    await overSeeds(1, runBalancing);
+  },
+);
 
 test('once enabled, balancing works with SASL, ACLs and a controller-only node', long, async () => {
   const world = new GrowingCluster(1, [9], { ...OFF, ...SECURED }, loginOf('node'));
@@ -60,7 +64,7 @@ test('once enabled, balancing works with SASL, ACLs and a controller-only node',
 test('a new controller resumes the reassignments, and cancels them when balancing is disabled', long, async () => {
   const world = await threeNodes(1, 4, SLOW);
   const before = assignment(world);
-  // A throttle rate set by an operator is left unchanged.
+  // Balancing does not change a throttle rate that an operator has set.
   await world.configure('leader.replication.throttled.rate', '2', 1);
   world.join(4);
   await world.until('moves begin', () => world.isMoving, TIMEOUT_MS);
@@ -157,7 +161,7 @@ test.for(['dies', 'fills up'])('manual balancing cancels reassignments to a brok
   expect(world.leftovers.filter((each) => !each.startsWith('4:4 '))).toEqual([]);
 });
 
-test('a reassignment is not cancelled if the partition needs its new replica', long, async () => {
+test('a reassignment is not cancelled if the partition depends on the newly added replica', long, async () => {
   const world = await threeNodes(1, 1, OFF);
   for (const id of [4, 5]) world.join(id);
   await world.serves(4, 5);
@@ -185,7 +189,8 @@ test('a voter that lost its disk rejoins the quorum and gets its replicas back',
   await world.finish(replacing);
   expect(await plan()).toMatchObject({ isRunning: true, needsVote: false, replicas: 0 });
   expect(world.leftovers).toEqual([]);
-  // Now the quorum needs the new voter for a majority, and acks=all needs the new replicas.
+  // Stop node 1, so that the quorum needs the new voter to form a majority and acks=all writes depend on the new
+  // replicas.
   await world.stop(1);
   await world.configure('samsa.auto.balance', 'false');
   await check();

@@ -49,7 +49,7 @@ test(
     };
     await world.finish(createThin(world, ['a1', 'a2', 'b1', 'c1', 'c2']));
 
-    // A topic is deleted during the reassignment.
+    // Delete a topic while the reassignment is in progress.
     let deleting: Promise<unknown> | undefined;
     const deleteFirst = (): void => {
       deleting ??= world.client.any().then((link) => link.send(api.deleteTopics, { topics: [{ name: 'a1' }] }));
@@ -59,7 +59,7 @@ test(
     await world.run(INTERVAL_MS);
     expect([world.image!.topicsByName.has('a1'), minIsrOf('a2')]).toEqual([false, '2']);
 
-    // The command is aborted right after its last reassignment.
+    // Abort the command immediately after its last reassignment.
     const stop = new AbortController();
     const stopAtEnd = (event: RunEvent): void => {
       if (event.type === 'progress' && event.done === 1) stop.abort(new Error('stopped'));
@@ -143,13 +143,13 @@ test('a replaced controller-only node becomes a voter again', long, async () => 
   world.start(world.machine(9));
   await world.finish(replacing);
   expect(await plan()).toMatchObject({ isRunning: true, needsVote: false });
-  // Now the quorum needs the new voter for a majority.
+  // Stop node 1, so that the quorum needs the new voter to form a majority.
   await world.stop(1);
   await world.configure('samsa.auto.balance', 'false');
 });
 
 test(
-  'replacing a node reports lost records, and is rejected while the empty node could be elected leader',
+  "replacing a node reports any lost records, and is rejected if the node's empty replica could be elected leader",
   long,
   async () => {
     const world = await threeNodes(1, 1, OFF);

@@ -15,7 +15,7 @@ import { runStraddlingAppend } from './straddling-append.ts';
 const SEEDS = seeds(1, 20);
 /** In `npm test`, faults are injected for a shorter time, so that each simulation finishes sooner. */
 const TROUBLE_MS = isLong ? undefined : 1000;
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const PLANTED_SEEDS = 40;
 
 describe('a cluster on simulated machines', () => {

@@ -42,7 +42,7 @@ class Payments extends BrokerCluster {
     for (const machine of this.machines) machine.kill();
   }
 
-  /** Changes the files of a machine that is down. */
+  /** Modifies the files on the disk of a stopped machine. */
   async edit(id: number, change: (disk: MemoryFileSystem) => Promise<unknown>): Promise<void> {
     const copy = new MemoryFileSystem({ now: () => 0 });
     copy.copyFrom(this.machine(id).disk);
@@ -62,7 +62,7 @@ class Payments extends BrokerCluster {
     this.machine(id).losePower();
   }
 
-  /** Starts these machines, and waits until exactly the running ones are unfenced. */
+  /** Starts the given machines, and waits until all running brokers, and no others, are unfenced. */
   async bringBack(...ids: number[]): Promise<void> {
     for (const id of ids) this.start(this.machine(id));
     const running = [1, 2, 3].filter((id) => this.machine(id).isRunning);
@@ -110,7 +110,7 @@ describe('after all brokers are killed', () => {
   });
 });
 
-describe('when no replica is known to be complete', () => {
+describe('when no replica is known to have all committed records', () => {
   /** All machines lose power, and broker `id` keeps `counts[id - 1]` records. */
   async function afterPowerFailure(...counts: number[]): Promise<Payments> {
     const world = await Payments.start(2);
@@ -130,7 +130,7 @@ describe('when no replica is known to be complete', () => {
     await world.expectAllRecords();
   });
 
-  it('the election waits for a replica that had left the ISR and may have the only copy', async () => {
+  it('the election waits for a replica that had left the ISR but may have the only copy of some records', async () => {
     const world = await Payments.start(2);
     world.machine(3).kill();
     await world.until('it has left the ISR', () => world.partition?.isr.length === 2, SOON_MS);

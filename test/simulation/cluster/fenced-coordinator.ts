@@ -36,7 +36,7 @@ export async function runFencedCoordinator(seed: number): Promise<void> {
   const options = { transactionalId: TRANSACTIONAL_ID, transactionVersion: 1, retryTimeoutMs: SOON_MS } as const;
   const producer = new TransactionalProducer(client, { ...options, transactionTimeoutMs: 20_000 });
   await world.finish(producer.init());
-  // A first transaction makes the coordinator connect to the partition leader.
+  // Run an initial transaction so that the coordinator opens a connection to the partition leader.
   await world.finish(producer.send(place, ['before']));
   await world.finish(producer.commit());
   await world.finish(producer.send(place, ['first']));

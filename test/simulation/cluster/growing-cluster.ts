@@ -166,7 +166,10 @@ export class GrowingCluster extends World {
     );
   }
 
-  /** Resolves when the replicas are spread evenly over exactly these brokers and all are in sync. */
+  /**
+   * Resolves when the replicas are spread evenly across the given brokers, with none elsewhere, and all replicas are in
+   * sync.
+   */
   async evenOn(...ids: number[]): Promise<void> {
     const isEven = (): boolean => {
       const counts = ids.map((id) => this.replicasOn(id));

@@ -15,7 +15,7 @@ const METADATA_LOG = '__cluster_metadata-0';
 
 /** Committed records that no replica had when a leader was elected. */
 export interface Loss {
-  /** Formatted as `topic-partition`. */
+  /** The partition name, formatted as `topic-partition`. */
   readonly partition: string;
   readonly leader: number;
   readonly leaderEpoch: number;
@@ -28,7 +28,10 @@ export interface Loss {
 
 export class LossWatch {
   readonly excused: Loss[] = [];
-  /** Set for durable brokers, which must not lose a committed record even if they all lose power. */
+  /**
+   * If true, every loss is a violation. Set this for durable brokers, which must not lose a committed record even if
+   * they all lose power.
+   */
   excusesNothing = false;
   /**
    * The high watermark reached in each leader epoch, by partition name. Topic names are never reused in a simulation.
@@ -67,8 +70,8 @@ export class LossWatch {
   }
 
   /**
-   * Call whenever a replica changes. Throws a `Violation` if a leader lacks committed records and the loss is not
-   * excused.
+   * Call this whenever a replica changes. Throws a `Violation` if a leader is missing committed records, unless that
+   * loss was unavoidable.
    */
   check(node: Node, partition: Partition): void {
     if (partition.isLeader && partition.leader.hasBegun) this.#checkLeader(node, partition);
@@ -91,14 +94,17 @@ export class LossWatch {
     epochs.set(leaderEpoch, Math.max(epochs.get(leaderEpoch) ?? 0, log.highWatermark));
   }
 
-  /** Call when an acks=all write is acknowledged. Throws a `Violation` if it was not yet committed. */
+  /** Call this when an acks=all write is acknowledged. Throws a `Violation` if the write has not been committed yet. */
   checkAcknowledged(partition: string, offset: number): void {
     const committed = Math.max(0, ...(this.#committed.get(partition)?.values() ?? []));
     if (offset < committed || this.took(partition, offset)) return;
     throw new Violation(`early acknowledgement: ${partition}:${offset}, while the high watermark is ${committed}`);
   }
 
-  /** Whether an excused loss affected this partition. If `offset` is given, the loss must include it. */
+  /**
+   * Returns true if this partition suffered an unavoidable loss. If `offset` is given, that offset must be among the
+   * lost ones.
+   */
   took(partition: string, offset?: number): boolean {
     return this.excused.some(
       (loss) => loss.partition === partition && (offset === undefined || (loss.from <= offset && offset < loss.to)),

@@ -20,7 +20,7 @@ export interface OrdinaryClientsOptions {
 }
 
 export class OrdinaryClients {
-  /** What the read_uncommitted readers received. */
+  /** The results of all reads made by the read_uncommitted readers. */
   readonly reads: Read[] = [];
   /** The records that the group consumed, as `topic-partition:offset`. */
   readonly consumed = new Set<string>();
@@ -67,7 +67,7 @@ export class OrdinaryClients {
     }
   }
 
-  /** Reads with read_uncommitted until `isOver`. */
+  /** Reads with read_uncommitted isolation until `isOver` returns true. */
   async read(reader: string, isOver: () => boolean): Promise<void> {
     const { world, recorder, partitions } = this.#options;
     const messages = new PartitionReader(world.newClient(CLIENT_PROPERTIES));

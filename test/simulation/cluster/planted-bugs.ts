@@ -44,7 +44,7 @@ export const plantedBugs = {
     plant: () => replace(Journal.prototype, 'append', () => () => Promise.resolve()),
   },
 
-  /** The leader assumes that its followers have all of its records. */
+  /** With this bug, the leader wrongly assumes that its followers have all of its records. */
   'the high watermark is ahead of the in-sync replicas': {
     run: runCluster,
     violation: /of the in-sync replicas ends at/,

@@ -9,7 +9,7 @@ import { imageOf, LOG_DIR, type Node } from '../broker-cluster.ts';
 
 export class ReplicaWatch {
   readonly #nodes: () => readonly Node[];
-  /** The leader of each partition in each epoch. */
+  /** The ID of the broker that led each partition in each leader epoch. */
   readonly #leaders = new Map<string, number>();
 
   /** @param nodes returns the nodes that are currently serving */
@@ -21,7 +21,9 @@ export class ReplicaWatch {
     return this.#leaders.size;
   }
 
-  /** Call whenever a partition changes on its leader. Throws a `Violation` if an invariant is broken. */
+  /**
+   * Call this whenever the state of a partition changes on its leader. Throws a `Violation` if an invariant is broken.
+   */
   check({ id }: Node, partition: Partition): void {
     const { name, topicId, leaderEpoch, log } = partition;
     const key = `${topicId} ${name} ${leaderEpoch}`;
@@ -46,7 +48,10 @@ export class ReplicaWatch {
   }
 }
 
-/** A partition's records as stored on a disk. Undefined if the disk has no such partition. */
+/**
+ * Returns the bytes of a partition's records as stored on the disk, or undefined if the disk does not contain the
+ * partition.
+ */
 export function bytesOf({ startup }: MemoryFileSystem, partition: string): Buffer | undefined {
   const directory = `${LOG_DIR}/${partition}`;
   if (!startup.list(LOG_DIR).some(({ name }) => name === partition)) return undefined;

@@ -9,7 +9,7 @@ import { Timeout } from '../world.ts';
 import { TIMEOUT_MS, threeNodes } from './growing-cluster.ts';
 import { plantedBugs } from './planted-bugs.ts';
 
-/** Planted bugs that `runBalancing` must detect. */
+/** Bugs that are deliberately injected to verify that `runBalancing` detects them. */
 export const plantedBalancingBugs = {
   'a new replica is in sync before it has the records': {
     run: runBalancing,
@@ -31,7 +31,7 @@ export async function runBalancing(seed: number): Promise<void> {
     'samsa.auto.balance.rest.ms': '3000',
   });
   const check = world.load();
-  // Only one node fails at a time.
+  // Only one node fails at a time, so every partition must always have at least two in-sync replicas.
   world.always(() => {
     const short = world.partitions.find(({ isr }) => isr.length < 2);
     if (short !== undefined) throw new Violation(`partition ${short.partition} has only ${short.isr} in sync`);
@@ -62,7 +62,7 @@ export async function runBalancing(seed: number): Promise<void> {
       throw failure instanceof Timeout ? new Violation(`the lost broker ${lost} still has replicas`) : failure;
     });
   await world.evenOn(...ids.filter((id) => id !== lost));
-  // Ignore the lost broker: its configs can be changed only while it is running.
+  // Ignore the permanently failed broker, because a broker's configs can be changed only while it is running.
   const leftovers = (): string[] => world.leftovers.filter((each) => !each.startsWith(`4:${lost} `));
   await world
     .until('the throttles are removed', () => leftovers().length === 0, TIMEOUT_MS)

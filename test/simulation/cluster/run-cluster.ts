@@ -69,7 +69,10 @@ export interface ClusterRun {
 /** Hooks for running the same simulation on a different kind of cluster. */
 export interface Variant {
   readonly settings: Readonly<Record<string, string>>;
-  /** Whether every append is durable, in which case any loss is a failure. */
+  /**
+   * True if every append is flushed to disk before it is acknowledged, in which case any data loss fails the
+   * simulation.
+   */
   readonly isDurable?: boolean;
   /** Runs once, before the disks are cached as the starting point for all simulation runs. */
   prepare?(world: BrokerCluster): Promise<void>;
@@ -77,7 +80,7 @@ export interface Variant {
   trouble?(world: BrokerCluster): void;
   /** Called when a node starts serving. */
   watch?(world: BrokerCluster, node: Node): void;
-  /** A replica's records. Default: the records on its disk. */
+  /** Returns the records of a replica. By default, they are read from the replica's disk. */
   bytesOf?(world: BrokerCluster, node: Node, partition: string): Buffer | undefined;
   /** Waits for background work to finish. Throws a `Violation` if it never does. */
   settle?(world: BrokerCluster): Promise<void>;
@@ -113,7 +116,7 @@ class WatchedCluster extends TroubledCluster {
  * the same broker incarnation IDs.
  */
 export const PREPARING_SEED = 2 ** 30;
-/** Cached disks of clusters whose topics already exist, by cluster size and settings. */
+/** Cached disk images of clusters whose topics have already been created, keyed by cluster size and settings. */
 const prepared = new Map<string, ReadonlyMap<number, MemoryFileSystem>>();
 
 function idsOf(size: number): number[] {
@@ -134,7 +137,8 @@ async function prepare(size: number, variant: Variant): Promise<ReadonlyMap<numb
   };
   await world.finish(alterConfigs(client, { type: ConfigResourceType.BROKER, name: '' }, [minIsr]));
   for (const name of [ORDERS, COPIES]) {
-    // Frequent flushes make appends queue up, including across leader changes.
+    // Flush frequently so that appends queue up behind the flushes and are sometimes still queued when the leader
+    // changes.
     const configs: Record<string, string> = name === ORDERS && !variant.isDurable ? { 'flush.messages': '3' } : {};
     await world.finish(world.createTopic(world.nodes[0]!, name, REPLICAS, configs, PARTITIONS.length));
   }
@@ -316,7 +320,7 @@ export function incomplete(world: BrokerCluster): string[] {
 
 /** Checks that nodes at the same metadata offset have identical metadata. */
 function checkImages([first, ...others]: readonly Node[]): void {
-  // The controller ID is not part of the committed metadata.
+  // Exclude the controller ID from the comparison, because it is not part of the committed metadata.
   const { controllerId: _, configs: _method, ...image } = imageOf(first!);
   for (const other of others) {
     for (const [field, value] of Object.entries(image)) {
@@ -339,7 +343,7 @@ export function differentEnds(world: BrokerCluster): string[] {
   return [...ends].flatMap(([name, offsets]) => (new Set(offsets).size > 1 ? [`${name}: ${offsets}`] : []));
 }
 
-/** Reads partitions from their first to their last offsets. */
+/** Reads each of the given partitions from beginning to end. */
 async function readAll(
   world: BrokerCluster,
   recorder: Recorder,

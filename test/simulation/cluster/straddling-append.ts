@@ -36,7 +36,8 @@ export async function runStraddlingAppend(seed: number): Promise<void> {
   const { log } = broker.replicas.find(TOPIC, partition)!;
   machine.diskSlowness = 1000;
   const flushed = producer.deliver(first!, { acks: 1 });
-  // The log end offset advances only after the flush, so look at the file.
+  // The log end offset advances only after the flush, so inspect the segment file to find out whether the record has
+  // been written.
   const segment = `${log.directory}/${'0'.repeat(20)}.log`;
   const isWritten = () => (machine.disk.startup.readFile(segment)?.length ?? 0) > 0;
   await world.until('the first record is written', isWritten, SOON_MS);

@@ -9,7 +9,7 @@ import { BrokerCluster, type Node } from '../broker-cluster.ts';
 import { LossWatch } from './loss-watch.ts';
 import { ReplicaWatch } from './replica-watch.ts';
 
-/** `min.insync.replicas` of these clusters. */
+/** The `min.insync.replicas` setting used by every `TroubledCluster`. */
 export const MIN_ISR = 2;
 
 export class TroubledCluster extends BrokerCluster {
@@ -20,7 +20,7 @@ export class TroubledCluster extends BrokerCluster {
   /** Machines whose disk has been full at some point since their broker last started serving. */
   readonly #refusedWrites = new Set<SimulatedMachine>();
 
-  /** Injects one more temporary fault. */
+  /** Injects a temporary fault, in addition to any that are already active. */
   override trouble(): void {
     // Machines that are starting or shutting down can fail, too.
     const machine = this.pick(this.machines.filter(({ isRunning }) => isRunning));

@@ -55,7 +55,7 @@ async function produce(client: Cluster, value: string) {
 }
 
 describe('a mirror topic', () => {
-  it('keeps offsets and gaps on every replica, even beyond 31 bits and after a power failure', async () => {
+  it('preserves offsets and offset gaps on every replica, even for offsets that need more than 31 bits and after a power failure', async () => {
     const { world, writer, logs, read } = await start({ 'cleanup.policy': 'compact', 'flush.messages': '1' });
     const far = 2 ** 33;
     const batches = [batch(['a', 'b'], { baseOffset: 5 }), batch(['c'], { baseOffset: 9, partitionLeaderEpoch: 70 })];
@@ -80,7 +80,7 @@ describe('a mirror topic', () => {
     expect(logs().map((log) => log.logEndOffset)).toEqual([1, 1, 1]);
   });
 
-  it('completes an append whose response was lost, without a duplicate', async () => {
+  it('does not store a duplicate when an append is retried after its response was lost', async () => {
     const { world, client, writer, read } = await start();
     await world.finish(sendMirrorOperation(client, ORDERS, 'append', batch(['a'])));
     await world.finish(writer.append(Buffer.concat([batch(['a']), batch(['b'], { baseOffset: 1 })])));
@@ -151,7 +151,7 @@ describe('a mirror topic', () => {
     });
   });
 
-  it('can only be created, written and promoted with ALTER on the cluster', async () => {
+  it('can be created, written to and promoted only by a user with the ALTER permission on the cluster', async () => {
     const world = new BrokerCluster(1);
     await world.boot([1], [1], SECURE);
     const [admin, alice] = ['node', 'alice'].map((name) =>

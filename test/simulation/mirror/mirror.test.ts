@@ -43,7 +43,7 @@ describe('a mirror', () => {
   it('has the same records as its source after faults in both clusters', forSeeds(1), () => overSeeds(1, runMirror));
 
   it.each(Object.entries(plantedMirrorBugs))(
-    'fails the simulation with the planted bug: %s',
+    'with a deliberately injected bug fails the simulation: %s',
     async (_, bug) => void (await catchBug(bug, 1)),
   );
 
@@ -94,12 +94,12 @@ describe('a mirror', () => {
     expect([[...log().config.cleanupPolicy], log().config.maxMessageBytes]).toEqual([['delete'], 1048588]);
   });
 
-  it('keeps a topic that was deleted from the source, and can promote it without being forced', async () => {
+  it('keeps a topic that was deleted from the source cluster, and allows it to be promoted without the force option', async () => {
     const { world, source, destination, status, log } = await start();
     const link = await world.finish(source.any());
     await world.finish(link.send(DELETE_TOPICS, { timeoutMs: 1000, topics: [{ name: 'orders' }] }));
     await world.run(10_000);
-    // The source's broker might only have stale metadata.
+    // The topic is only reported as missing, because the source broker may simply have stale metadata.
     expect(await status()).toMatchObject({ lag: null, problems: [expect.stringContaining('orders is missing')] });
     expect(await world.metric('samsa_mirror_stalled')).toBe(1);
     await world.run(30_000);
@@ -135,7 +135,7 @@ describe('a mirror', () => {
     expect(await world.metric('samsa_mirror_metadata_age_seconds')).toBeLessThan(6);
   });
 
-  it('fails if the source has replaced records that were copied, and can then only be promoted by force', async () => {
+  it('fails if already copied records were replaced in the source, after which only a forced promotion is possible', async () => {
     const { world, destination, produce, resume, status, log } = await start();
     await world.finish(stopMirror(destination, 'old'));
     await world.finish(world.logs('source', ORDERS)[0]!.truncateTo(1));
@@ -235,7 +235,8 @@ it.each<Record<string, string>>([
   const { world, destination, definition: plain } = await TwoClusters.start(1, 1);
   const definition = { ...plain, properties: { ...plain.properties, 'security.protocol': 'SASL_SSL', ...sasl } };
   await expect(world.finish(startMirror(destination, 'old', definition))).rejects.toThrow('without an authorizer');
-  // A client can bypass that check by writing the definition directly, so the brokers must check it too.
+  // A client can bypass the client-side validation by writing the mirror definition directly, so the brokers must
+  // validate it too.
   await world.finish(setMirrorFields(destination, 'old', { definition: JSON.stringify(definition) }));
   await world.run(1000);
   const { problems } = await world.finish(describeMirror(destination, 'old'));
@@ -243,7 +244,7 @@ it.each<Record<string, string>>([
   expect(await world.finish(promoteMirror(destination, 'old', { force: true }))).toEqual([]);
 });
 
-it('a mirror copies a compacted topic with its gaps', async () => {
+it('a mirror preserves the offset gaps of a compacted topic', async () => {
   const { world, source, destination, definition } = await TwoClusters.start(1, 1, { 'log.cleaner.backoff.ms': '500' });
   const configs = { 'cleanup.policy': 'compact', 'segment.ms': '1', 'min.cleanable.dirty.ratio': '0' };
   await world.finish(world.createTopic(world.nodes[0]!, 'orders', 1, configs, 1));

@@ -48,7 +48,7 @@ export class TwoClusters extends BrokerCluster {
     );
   }
 
-  /** The logs of a partition in one cluster. */
+  /** Returns the logs of a partition's replicas in either the source or the destination cluster. */
   logs(side: 'source' | 'destination', { topic, partition }: TopicPartition): Log[] {
     const nodes = this.nodes.filter(({ id }) => id < 4 === (side === 'source'));
     return nodes.flatMap(({ broker }) => broker.replicas.find(topic, partition)?.log ?? []);

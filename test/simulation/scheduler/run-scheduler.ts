@@ -55,7 +55,7 @@ export async function runScheduler(seed: number) {
     const batch = Array.from({ length: world.count(1, 8) }, () => {
       const value = String(scheduled.size);
       scheduled.set(value, { dueMs: client.ports.clock.now() + delayMs, expected: undefined });
-      // Large enough for some requests to span several batches of the scheduler's log.
+      // Use values that are large enough for some requests to be split across several batches in the scheduler's log.
       return { key: value, value: Buffer.alloc(4000), delayMs };
     });
     for (const [at, { id }] of (await send(TOPIC, batch).catch(() => [])).entries()) {

@@ -11,12 +11,15 @@ import { plantedSchedulerBugs, runScheduler } from './run-scheduler.ts';
 const SEEDS = seeds(2, 12);
 const PLANTED_SEEDS = 3;
 
-it('delayed messages arrive once and never early for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+it('delayed messages are delivered once and never early, whichever random seed is used', {
+  ...forSeeds(SEEDS),
+  tags: 'both',
+}, async () => {
   for (const { messages } of await overSeeds(SEEDS, runScheduler)) expect(messages).toBeGreaterThan(0);
 });
 
 it.each(Object.entries(plantedSchedulerBugs))(
-  'detects the planted bug: %s',
+  'the simulation detects the deliberately injected bug: %s',
   forSeeds(PLANTED_SEEDS),
   async (_, bug) => {
     await catchBug(bug, PLANTED_SEEDS);

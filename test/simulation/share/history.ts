@@ -5,7 +5,7 @@ import { Violation } from '../../broker/raft/simulation/safety.ts';
 
 /** A record acquired by a worker. Times are measured at the worker. */
 export interface Hold {
-  /** `partition:offset` */
+  /** The record's position, formatted as `partition:offset`. */
   readonly record: string;
   readonly worker: string;
   readonly value: string | undefined;
@@ -20,7 +20,7 @@ export interface Hold {
    * open in the same leader epoch.
    */
   provenUntilMs: number;
-  /** An accept or reject acknowledgement for which the broker returned no error. */
+  /** Set if the worker accepted or rejected the record and the broker returned no error for that acknowledgement. */
   ending?: 'accept' | 'reject' | undefined;
   confirmed?: { readonly atMs: number; readonly leaderEpoch: number };
 }

@@ -1,4 +1,4 @@
-/** Bugs to plant in share partitions. The simulation must detect each one. */
+/** Bugs that can be deliberately injected into share partitions. The simulation must detect each of them. */
 import { ClusterPersister } from '../../../src/broker/coordinator/share/cluster-persister.ts';
 import { SharePartition } from '../../../src/broker/share/share-partition.ts';
 import { type PlantedBugs, replace } from '../planted-bug.ts';

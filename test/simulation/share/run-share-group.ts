@@ -48,7 +48,10 @@ const GROUPS = [
   },
 ];
 const TROUBLE_MS = 3000;
-/** How long recovery may take. A dead-letter write alone can wait 30 s for an unresponsive broker. */
+/**
+ * The time that the cluster is given to recover. A single write to the dead-letter topic can wait 30 s for an
+ * unresponsive broker.
+ */
 const CALM_MS = 60_000;
 
 export interface ShareGroupRun {
@@ -150,7 +153,7 @@ async function firstUnfinished(
     const ends = world.nodes.map(({ broker }) => broker.replicas.find(TOPIC, partition)!.log.logEndOffset);
     throwIfFailed({ errorCode }, 'ReadShareGroupStateSummary');
     const finished = startOffset + deliveryCompleteCount;
-    // The group may have finished records that were lost afterwards.
+    // The group may have finished processing records that were later lost from the partition.
     const isFinished = (end: number): boolean =>
       end === finished || (end < finished && world.losses.took(`${TOPIC}-${partition}`, end));
     if (!ends.every(isFinished)) return `${partition}:${startOffset}`;

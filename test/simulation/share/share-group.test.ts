@@ -10,10 +10,10 @@ import { plantedShareBugs } from './planted-bugs.ts';
 import { runShareGroup } from './run-share-group.ts';
 
 const SEEDS = seeds(1, 6);
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const PLANTED_SEEDS = 60;
 
-it('a share group upholds its guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+it('a share group upholds its guarantees with every random seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
   for (const { records } of await overSeeds(SEEDS, (seed) => runShareGroup(seed))) expect(records).toBeGreaterThan(0);
 });
 

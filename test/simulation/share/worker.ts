@@ -97,7 +97,7 @@ export class Worker {
     return { name, node, member: new RawShareMember(link, groupId, name, topicId, partitions), held: [] };
   }
 
-  /** Sends one request. Returns whether to keep using the session. */
+  /** Sends one request in the session, and resolves to true if the worker should keep using that session. */
   async #step(session: Session): Promise<boolean> {
     const { world, history } = this.#options;
     const { node, member } = session;
@@ -130,7 +130,7 @@ export class Worker {
       const result = said.has(held) ? results.get(partition) : undefined;
       if (result === ErrorCode.INVALID_RECORD_STATE) hold.ending = undefined;
       if (result !== ErrorCode.NONE) continue;
-      // A late renewal succeeds without effect if another worker has finished the record.
+      // If another worker has already finished the record, a late lock renewal succeeds but has no effect.
       if (said.get(held) === RENEW && receivedMs < hold.lockedUntilMs) hold.lockedUntilMs = askedMs + LOCK_MS;
       if (hold.ending === undefined) continue;
       hold.confirmed = { atMs: receivedMs, leaderEpoch };

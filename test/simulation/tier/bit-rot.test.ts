@@ -81,7 +81,7 @@ describe('before an upload', () => {
     expect(await world.readAll()).toEqual(world.written[0]);
   });
 
-  it('bit rot during a store outage is repaired', async () => {
+  it('data that is corrupted during a remote storage outage is repaired', async () => {
     const world = await TieredCluster.start({ brokers: 3 });
     world.store.faults.unreachable = true;
     await world.write(5);
@@ -119,8 +119,8 @@ describe('before an upload', () => {
   });
 });
 
-describe('without the scrub', () => {
-  /** Two replicas of `count` records, with empty caches. */
+describe('with background scrubbing disabled', () => {
+  /** Starts a cluster in which two replicas each hold `count` records and the caches are empty. */
   async function started(count: number): Promise<TieredCluster> {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: NO_SCRUB });
     await world.write(count);
@@ -142,7 +142,7 @@ describe('without the scrub', () => {
     expect(bytesOn(leader)).toEqual(original);
   });
 
-  it('a Fetch request that fails at a corrupt batch length triggers the repair', async () => {
+  it('a Fetch request that fails because of a corrupt batch length triggers a repair', async () => {
     const world = await started(6);
     await rot(world, world.leader(), (bytes, batchBytes) => bytes.writeInt32BE(1 << 20, batchBytes + 8));
     expect(await world.fetch([1])).toMatchObject([{ errorCode: ErrorCode.CORRUPT_MESSAGE }]);
@@ -150,12 +150,12 @@ describe('without the scrub', () => {
     expect(await world.readAll()).toEqual(world.written[0]);
   });
 
-  it('a compaction triggers the repair, and resumes after it', async () => {
+  it('compaction triggers a repair, and resumes once the repair is complete', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: NO_SCRUB });
     await writeKeys(world, 'abcdcdefg');
     await emptyCaches(world);
     const leader = world.leader();
-    // The first batch survives the follower's compaction.
+    // Corrupt the first batch, because compaction does not remove that batch from the follower.
     await rot(world, leader, inValue(0));
     await world.alter({ 'cleanup.policy': 'compact' });
     await world.run(2 * MINUTE_MS);
@@ -176,7 +176,7 @@ describe('without the scrub', () => {
     expect([...(await world.readAll()).keys()]).toEqual([6, 7, 8]);
   });
 
-  it('a coordinator triggers the repair, and loads its partition after it', async () => {
+  it('a coordinator triggers a repair, and loads its partition once the repair is complete', async () => {
     const settings = { ...NO_SCRUB, 'offsets.topic.num.partitions': '1', 'offsets.topic.replication.factor': '2' };
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings });
     const commit = () =>
@@ -196,7 +196,7 @@ describe('without the scrub', () => {
   });
 });
 
-describe('the scrub', () => {
+describe('background scrubbing', () => {
   it('repairs all replicas even if none of them is fully intact', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
     await world.write(6);
@@ -242,7 +242,7 @@ describe('the scrub', () => {
     expect(await world.metric('samsa_log_corrupt_segments')).toBe(2);
   });
 
-  it('does not repair a batch with a valid batch from a different leader epoch', async () => {
+  it('does not replace a corrupt batch with a valid batch from a different leader epoch', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
     await world.write(6);
     await emptyCaches(world);
@@ -252,7 +252,7 @@ describe('the scrub', () => {
     expect(await world.metric('samsa_log_corrupt_segments')).toBe(1);
   });
 
-  it('accepts the gaps that compaction leaves', async () => {
+  it('does not treat the offset gaps left by compaction as corruption', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: COMPACTED, settings: SCRUB_OFTEN });
     await writeKeys(world, 'abcdcdefefghi');
     await world.run(3 * MINUTE_MS);
@@ -261,7 +261,7 @@ describe('the scrub', () => {
     expect((await findings(world)).join()).not.toContain('corrupt');
   });
 
-  it('accepts the gaps on a replica that was added after the topic stopped being compacted', async () => {
+  it('does not treat offset gaps as corruption on a replica that was added after compaction was disabled for the topic', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: COMPACTED, settings: SCRUB_OFTEN });
     await world.within(reassign(world.client, TOPIC, [{ partitionIndex: 0, replicas: [2] }]));
     await world.run(MINUTE_MS);

@@ -1,4 +1,4 @@
-/** Corrupt remote data is never served or skipped, and does not stay in the caches. */
+/** Checks that corrupt remote data is never served, silently skipped, or kept in the caches. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { buildBatch } from '../../../protocol/records/builder.ts';
@@ -7,7 +7,7 @@ import { tierFindings } from '../../../src/admin/tiers.ts';
 import { MetadataTopic } from '../../../src/broker/tier/metadata-topic.ts';
 import { TieredCluster, TOPIC } from './tiered-cluster.ts';
 
-/** The size of a batch from `write`. */
+/** The size of each batch that `write` produces. */
 const BATCH_BYTES = 270;
 /** Topic configs for segments of 16 batches, with an index entry for every second batch. */
 const INDEXED = { 'internal.segment.bytes': String(16 * BATCH_BYTES), 'index.interval.bytes': '300' };
@@ -126,7 +126,7 @@ describe.each(['with', 'without'])('%s index checksums', (kind) => {
   );
 });
 
-it('the offset gaps of a topic that was once compacted are valid', async () => {
+it('offset gaps in a previously compacted topic are not treated as corruption', async () => {
   const configs = { 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0', 'remote.storage.enable': 'false' };
   const world = await TieredCluster.start({ configs });
   for (const key of 'abacadaex') {

@@ -46,7 +46,7 @@ describe('producers are not affected, and tiering catches up, if the store', () 
   });
 });
 
-it('copies and deletions complete despite connection failures at every step', async () => {
+it('segment uploads and deletions complete even if the connection fails at every step', async () => {
   const world = await TieredCluster.start();
   Object.assign(world.store.faults, { lostBefore: 0.15, lostAfter: 0.15 });
   await world.write(25);
@@ -64,7 +64,7 @@ describe.each([
   { brokers: 3, losesPower: false, waitMs: MINUTE_MS },
 ])('with %o', ({ brokers, losesPower, waitMs }) => {
   it.each([0, 1, 2, 3])(
-    'a leader that crashes after uploading %i objects of a segment leaves no orphans',
+    "a leader that crashes after uploading %i of a segment's objects leaves no orphaned objects in the store",
     { tags: 'long' },
     async (objects) => {
       const world = await TieredCluster.start({ brokers });
@@ -85,7 +85,9 @@ describe.each([
   );
 });
 
-it('an object whose upload completes after the copy was abandoned is deleted', { tags: 'long' }, async () => {
+it('an object is deleted if its upload completes after the segment copy has been abandoned', {
+  tags: 'long',
+}, async () => {
   const world = await TieredCluster.start();
   world.store.faults.latencyMs = 1000;
   await world.write(5);
@@ -124,7 +126,7 @@ describe('the objects of a deleted topic are deleted', () => {
     await world.until('the deletion has begun', () => world.store.objects.size <= left, MINUTE_MS);
     world.crash(world.machines[0]!, false);
     await world.until('the broker is back', () => world.nodes.length === 1, MINUTE_MS);
-    // A new topic with the same name is a different topic.
+    // A new topic with the same name must not be confused with the deleted one.
     await world.within(world.createTopic(world.nodes[0]!, TOPIC, 1, { 'internal.segment.bytes': '1100' }, 1));
     await world.write(5);
     await world.run(10 * MINUTE_MS);
@@ -132,7 +134,7 @@ describe('the objects of a deleted topic are deleted', () => {
   });
 });
 
-it('failed remote reads are reported until a read succeeds', async () => {
+it('a failure to read from remote storage is reported until a later read succeeds', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();

@@ -21,7 +21,7 @@ async function damage(world: TieredCluster, { disk }: SimulatedMachine, path: st
   await world.within(disk.writeFile(path, bytes, { sync: true }));
 }
 
-it('a tiered topic keeps its records when compaction becomes the broker default', async () => {
+it("a tiered topic keeps its records when the broker's default cleanup policy is changed to compact", async () => {
   const world = await TieredCluster.start();
   await world.write(9);
   await world.tiered();

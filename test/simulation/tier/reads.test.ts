@@ -58,7 +58,7 @@ it('a slow store does not delay local records, and a later fetch returns the rem
   expect(await world.metric('remotefetchrequests_total')).toBe(1);
 });
 
-it('a consumer that fetches rarely still gets remote records while another partition always has new records', async () => {
+it('a consumer that fetches infrequently still receives remote records, even if another partition always has new records', async () => {
   const world = await TieredCluster.start({ partitions: 2 });
   await world.write(5);
   await world.write(1, { partition: 1 });
@@ -148,7 +148,7 @@ it('a timestamp lookup times out after remote.list.offsets.request.timeout.ms', 
   expect(response.topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.REQUEST_TIMED_OUT);
 });
 
-it('a store failure returns a retriable error, and leaves the disk online', async () => {
+it('a remote storage failure causes a retriable error and does not take the local disk offline', async () => {
   const world = await TieredCluster.start();
   await world.write(5);
   await world.tiered();

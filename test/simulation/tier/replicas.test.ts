@@ -1,5 +1,6 @@
 /**
- * Replicas of tiered partitions: new replicas, divergence after an unclean election, and moves between log directories.
+ * Tests the replicas of tiered partitions: adding new replicas, divergence after an unclean election, and moves between
+ * log directories.
  */
 
 import { expect, it, onTestFinished, vi } from 'vitest';
@@ -97,7 +98,7 @@ it('a reassignment to a broker that cannot read remote storage is cancelled, and
   );
 });
 
-it("an unfinished copy is replaced even if its records are in the new leader's active segment", async () => {
+it("an unfinished segment upload is replaced even if its records are in the new leader's active segment", async () => {
   const world = await TieredCluster.start({ brokers: 2 });
   await moveTo(world, [1]);
   world.store.faults.lostAfter = 1;
@@ -112,7 +113,7 @@ it("an unfinished copy is replaced even if its records are in the new leader's a
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('segments with an open transaction stay local, and remote reads report the transaction once it is aborted', async () => {
+it('segments that contain an open transaction stay on the local disk, and once the transaction is aborted, remote reads report it as aborted', async () => {
   const world = await TieredCluster.start({ settings: { 'transaction.partition.verification.enable': 'false' } });
   const append = (batch: Buffer, origin: 'client' | 'coordinator') =>
     world.within(world.leader().broker.replicas.get(PARTITION).append(batch, origin));

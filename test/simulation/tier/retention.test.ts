@@ -10,7 +10,7 @@ import { MINUTE_MS, TieredCluster, TOPIC } from './tiered-cluster.ts';
 
 const starts = (world: TieredCluster): number[] => [world.log().logStartOffset, world.log().localStartOffset];
 
-it('local.retention.bytes keeps the newest segments on the disk, and retention.bytes counts each record once', async () => {
+it('local.retention.bytes keeps the newest segments on disk, and a record that is stored both locally and remotely counts only once towards retention.bytes', async () => {
   const world = await TieredCluster.start({ configs: { 'local.retention.bytes': '2000' } });
   await world.write(25);
   await world.run(MINUTE_MS);
@@ -58,7 +58,7 @@ it('DeleteRecords deletes whole remote segments, and the log start offset surviv
   expect(String(checkpoint)).toContain('\norders 0 6\n');
 });
 
-it('a segment is copied when either copy lag limit is reached', async () => {
+it('a segment is copied to remote storage as soon as either of the two copy lag limits is reached', async () => {
   const configs = { 'local.retention.bytes': '-1', 'remote.copy.lag.ms': '300000', 'remote.copy.lag.bytes': '2000' };
   const world = await TieredCluster.start({ configs });
   await world.write(13);

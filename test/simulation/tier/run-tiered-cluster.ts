@@ -128,7 +128,7 @@ function unfinished(world: BrokerCluster): string[] {
       if (topicPartition.topic === REMOTE_METADATA_TOPIC) readStates(node, name, states);
       if (log.config.tiering === null) continue;
       const sealed = log.tiered.sealedFrom(0);
-      // Size-based retention keeps the last records, even in a sealed segment.
+      // Size-based retention does not delete the most recent records, even if they are in a sealed segment.
       const end = log.logEndOffset;
       const isKept = sealed[0]?.nextOffset === end && storedBefore(world, topicPartition, end).nextOffset >= end;
       if (sealed.length > 0 && !isKept) found.push(`${name} has ${log.segmentCount} segments`);

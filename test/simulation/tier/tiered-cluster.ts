@@ -1,4 +1,4 @@
-/** Brokers with a simulated store, and helpers for tiered storage tests. */
+/** A cluster of brokers with simulated remote storage, along with helper methods for the tiered storage tests. */
 import {
   AlterConfigOp,
   ConfigResourceType,
@@ -145,7 +145,7 @@ export class TieredCluster extends BrokerCluster {
     }));
   }
 
-  /** The values in partition 0 from the log start offset onward, by offset. */
+  /** Reads all values in partition 0, starting at the log start offset, and returns them keyed by offset. */
   async readAll(node = this.leader()): Promise<Map<number, string>> {
     const found = new Map<number, string>();
     const end = await this.offset(LATEST_TIMESTAMP);
@@ -185,7 +185,7 @@ export class TieredCluster extends BrokerCluster {
     return this.within(alterConfigs(this.client, { type: ConfigResourceType.TOPIC, name }, changes));
   }
 
-  /** The start offsets of the objects with this suffix, in order. */
+  /** Returns the start offsets of the stored objects whose keys end with `suffix`, in order. */
   stored(suffix = '.log'): number[] {
     const keys = [...this.store.objects.keys()].filter((key) => key.endsWith(suffix));
     return keys.map((key) => Number(/\/(\d{20})-/.exec(key)![1])).sort((a, b) => a - b);

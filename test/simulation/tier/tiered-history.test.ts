@@ -8,7 +8,7 @@ import { forSeeds, overSeeds } from '../seeds.ts';
 import { plantedTierBugs, runTieredCluster } from './run-tiered-cluster.ts';
 
 const SEEDS = 2;
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const PLANTED_SEEDS = 40;
 
 it('a cluster with tiered topics upholds its guarantees', { ...forSeeds(SEEDS), tags: 'long' }, async () => {

@@ -54,14 +54,14 @@ it('detects a committed write that a reader skipped', () => {
   ]);
 });
 
-it('detects a read of an aborted transaction', () => {
+it('detects that a reader saw a record from an aborted transaction', () => {
   const reads = [read({ 0: 'a1', 1: 'a2', 3: 'b1' }, { next: 5 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'aborted read: r got b1 at p-0:3, and B was aborted',
   ]);
 });
 
-it('detects a read of an open transaction, even if it is committed later', () => {
+it('detects that a reader saw a record from an open transaction, even if the transaction was committed later', () => {
   const reads = [read({ 0: 'a1', 1: 'a2' }, { next: 2, respondedAt: 49 })];
   expect(check({ transactions: TRANSACTIONS, reads, finalReads: IN_THE_END })).toEqual([
     'uncommitted read: r got a1 at p-0:0 while A was open',
@@ -96,7 +96,7 @@ it('detects a message that changed after it was read', () => {
   ]);
 });
 
-it('detects writes that are not in acknowledgement order', () => {
+it('detects writes that are stored in a different order from the one in which they were acknowledged', () => {
   const finalReads = [read({ 0: 'b1', 1: 'a1' })];
   const second = transaction('B', [write('b1', -1, 3)]);
   const ordered = transaction('A', [write('a1', -1, 1, { acknowledgedAt: 2 })]);
@@ -125,7 +125,7 @@ it('detects a response with decreasing offsets', () => {
   ]);
 });
 
-it('detects messages that were copied twice, not at all, or out of order', () => {
+it('detects messages that were copied twice, copied out of order, or never copied', () => {
   const copy = (value: string, copyOf: string, sentAt: number) =>
     write(value, -1, sentAt, { copyOf, partition: 'copies-0', acknowledgedAt: NEVER });
   const copies = [copy('1 of a2', 'a2', 20), copy('1 of a1', 'a1', 21), copy('2 of a1', 'a1', 22)];

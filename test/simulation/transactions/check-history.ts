@@ -9,7 +9,7 @@ interface Written {
   readonly transaction: Transaction;
 }
 
-/** The committed messages of each partition: offset → value, in offset order. */
+/** The committed messages of each partition, as a map from offset to value in offset order. */
 type Contents = ReadonlyMap<string, ReadonlyMap<number, string>>;
 
 /** Returns whether this record is one of those whose loss the simulation accepts as unavoidable. */
@@ -87,7 +87,7 @@ export function throwIfAny(faults: readonly string[]): void {
   if (byKind.size > 0) throw new Violation([...byKind.values()].join('; '));
 }
 
-/** The part of a history that took place in these partitions. */
+/** Returns the part of a history that involves the given partitions. */
 export function within(partitions: readonly string[], history: History): History {
   const isInside = ({ partition }: Read | Write): boolean => partitions.includes(partition);
   return {

@@ -4,16 +4,16 @@
  */
 
 export interface Write {
-  /** No other write in the history has the same value. */
+  /** The record value, which is unique among all writes in the history. */
   readonly value: string;
-  /** Formatted as `topic-partition`. */
+  /** The partition name, formatted as `topic-partition`. */
   readonly partition: string;
   /** For a write made in a consume-transform-produce loop, the consumed value from which this one was derived. */
   readonly copyOf: string | undefined;
   readonly sentAt: number;
-  /** Infinity if never acknowledged. */
+  /** The number of the event that acknowledged the write, or Infinity if the write was never acknowledged. */
   readonly acknowledgedAt: number;
-  /** -1 if never acknowledged. */
+  /** The offset that the broker assigned, or -1 if the write was never acknowledged. */
   readonly offset: number;
 }
 
@@ -23,7 +23,7 @@ export type Outcome = 'committed' | 'aborted' | 'unknown';
 export interface Transaction {
   readonly name: string;
   readonly writes: readonly Write[];
-  /** When the producer first requested the commit. Infinity if it never did. */
+  /** The number of the event in which the producer first requested the commit, or Infinity if it never did. */
   readonly commitAt: number;
   readonly outcome: Outcome;
 }
@@ -44,7 +44,7 @@ export interface Read {
 export interface LostRecord {
   readonly partition: string;
   readonly offset: number;
-  /** Undefined for a transaction marker. */
+  /** The record value, or undefined if the record is a transaction marker. */
   readonly value: string | undefined;
 }
 

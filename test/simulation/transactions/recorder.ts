@@ -1,7 +1,7 @@
 import type { ReadBatch } from '../../../src/client/partition-reader.ts';
 import type { Outcome, Read, Transaction, Write } from './history.ts';
 
-/** Records a history as it happens. */
+/** Builds the history of a simulation run by recording the clients' operations as they happen. */
 export class Recorder {
   readonly transactions: Transaction[] = [];
   #events = 0;

@@ -48,7 +48,7 @@ const written = PARTITIONS.map((partition) => ({ topic: 'orders', partition }));
 const copies = PARTITIONS.map((partition) => ({ topic: 'copies', partition }));
 const WRITERS = ['writer-1', 'writer-2'];
 const TROUBLE_MS = 2500;
-/** How long all work may take to complete after the faults stop. */
+/** The time allowed for all outstanding work to complete after fault injection stops. */
 const CALM_MS = 30_000;
 
 export interface TransactionsRun {

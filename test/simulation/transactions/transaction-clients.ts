@@ -20,7 +20,7 @@ import { TransactionalProducer } from './transactional-producer.ts';
 const TRANSACTION_TIMEOUT_MS = 2000;
 /** The longest time that a batch may be in flight. */
 export const LATEST_MS = 2000;
-/** How long clients retry. */
+/** How long a client keeps retrying a failed request. */
 const TIMEOUT_MS = 3000;
 export const CLIENT_PROPERTIES = { 'request.timeout.ms': '1000', 'default.api.timeout.ms': String(TIMEOUT_MS) };
 const GROUP = 'copiers';
@@ -34,7 +34,7 @@ export interface BrokerWorld extends World {
 export interface ClientsOptions {
   readonly world: BrokerWorld;
   readonly recorder: Recorder;
-  /** Writers write to these partitions, and copiers read them. */
+  /** The partitions that the writing clients produce to and the copying clients consume from. */
   readonly written: readonly TopicPartition[];
   /**
    * The topic that messages are copied to. Each copy goes to the partition with the same number as its source
@@ -53,7 +53,7 @@ export class TransactionClients {
     this.#options = options;
   }
 
-  /** Writes transactions until `isOver`. */
+  /** Writes transactions until `isOver` returns true. */
   write(transactionalId: string, isOver: () => boolean): Promise<void> {
     return this.#inLives(transactionalId, isOver, async (producer, name) => {
       for (let i = 0; !isOver() && (await this.#writeOnce(producer, `${name}#${i}`)); i++) await this.#pause(200);
@@ -81,7 +81,8 @@ export class TransactionClients {
   }
 
   /**
-   * Call when all transactions in these partitions have completed. Throws a `Violation` if one still blocks readers.
+   * Call this once all transactions in these partitions have completed. Throws a `Violation` if a transaction still
+   * blocks read_committed readers.
    */
   async checkStable(partitions: readonly TopicPartition[], withinMs: number): Promise<void> {
     const { world } = this.#options;
@@ -95,7 +96,10 @@ export class TransactionClients {
     }
   }
 
-  /** Copies messages until `isOver`. The offsets of the originals are committed with the copies. */
+  /**
+   * Copies messages until `isOver` returns true. The consumed offsets are committed in the same transaction as the
+   * copies.
+   */
   copy(transactionalId: string, isOver: () => boolean): Promise<void> {
     return this.#inLives(transactionalId, isOver, async (producer, name, client) => {
       const reader = await this.#continueCopying(client);
@@ -176,7 +180,7 @@ export class TransactionClients {
     });
   }
 
-  /** Resolves with whether the producer can continue. */
+  /** Copies messages in one transaction. Resolves to true if the producer can still be used afterwards. */
   async #writeOnce(producer: TransactionalProducer, name: string): Promise<boolean> {
     const { world, recorder, written } = this.#options;
     const transaction = recorder.begin(name);
@@ -216,7 +220,7 @@ export class TransactionClients {
     return reader;
   }
 
-  /** Resolves with whether the producer can continue. */
+  /** Copies messages in one transaction. Resolves to true if the producer can still be used afterwards. */
   async #copyOnce(producer: TransactionalProducer, reader: PartitionReader, name: string): Promise<boolean> {
     const { world, recorder, copyTopic: topic } = this.#options;
     const batches = await reader.poll();

@@ -28,9 +28,9 @@ const VERSIONS = {
   1: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   2: { produce: 12, endTxn: 5, txnOffsetCommit: 5 },
 } as const;
-/** Later AddPartitionsToTxn versions are only for brokers. */
+/** Later versions of AddPartitionsToTxn are used only between brokers. */
 const ADD_PARTITIONS_VERSION = 3;
-/** Later InitProducerId versions are for two-phase commit. */
+/** Later versions of InitProducerId are needed only for two-phase commit. */
 const INIT_PRODUCER_ID_VERSION = 5;
 
 /**

@@ -15,11 +15,11 @@ import { runPowerCuts, runTransactions, runTransactionsOnThree } from './run-tra
 
 const SEEDS = seeds(1, 30);
 const CLUSTER_SEEDS = 20;
-/** A planted bug must be detected within this many seeds. */
+/** The simulation must detect each deliberately injected bug within this number of random seeds. */
 const MUTATION_SEEDS = 20;
 
 describe('transactions on a simulated machine', () => {
-  it('uphold their guarantees for every seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
+  it('uphold their guarantees with every random seed', { ...forSeeds(SEEDS), tags: 'both' }, async () => {
     const outcomes = (await overSeeds(SEEDS, runTransactions)).map((run) => run.outcomes);
     for (const { committed, aborted } of outcomes) expect(Math.min(committed, aborted)).toBeGreaterThan(0);
   });
@@ -47,7 +47,7 @@ describe.skipIf(process.env.SEED !== undefined)('the simulation detects a broker
     await findViolation(MUTATION_SEEDS, runTransactions, /uncommitted read|aborted read/);
   });
 
-  it('drops markers', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
+  it('drops transaction markers', { ...forSeeds(MUTATION_SEEDS), tags: 'long' }, async () => {
     const { handle, failed } = writeTxnMarkers;
     let requests = 0;
     vi.spyOn(writeTxnMarkers, 'handle').mockImplementation((request, context, broker) => {

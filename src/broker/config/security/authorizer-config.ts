@@ -4,7 +4,7 @@ import type { Settings } from '../../../common/config/settings.ts';
 
 export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer';
 
-/** Authorizer keys that are not in the catalogue. */
+/** The authorizer's config keys, which are not listed in the broker config catalogue. */
 export const AUTHORIZER_KEYS = ['super.users', 'allow.everyone.if.no.acl.found'] as const;
 
 export interface AuthorizerConfig {

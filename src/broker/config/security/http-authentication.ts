@@ -19,7 +19,7 @@ const NAME = 'http';
 const TLS_LISTENER_NAME = 'https';
 
 export interface HttpAuthentication {
-  /** The mechanisms whose users may log in. */
+  /** The SASL mechanisms whose users may log in over HTTP. */
   readonly mechanisms: SaslConfig['mechanisms'];
   /** Whether a client certificate can replace a username and password, as on listeners that require mTLS. */
   readonly acceptsCertificates: boolean;
@@ -59,7 +59,7 @@ export function httpAuthentication(
   const controllerNames = controllerListenerNames(settings);
   const isHidden = ({ name }: Endpoint): boolean => !advertisedListeners.some((each) => each.name === name);
   const isOnlyController = listeners.every(({ name }) => controllerNames.includes(name));
-  // Include unadvertised listeners: any client that knows the port can use them.
+  // Include listeners that are not advertised, because any client that knows the port can still connect to them.
   const forClients = listeners
     .filter(({ name }) => isOnlyController || !controllerNames.includes(name))
     .toSorted((a, b) => Number(isHidden(a)) - Number(isHidden(b)));

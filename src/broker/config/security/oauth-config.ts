@@ -19,7 +19,7 @@ interface Claims {
 export interface SignedTokens extends Claims {
   /** The `file:`, `http:` or `https:` URL of a JSON Web Key Set. */
   readonly keysUrl: string;
-  /** The options of the JAAS entry. Its `ssl.*` options configure HTTPS to `keysUrl`. */
+  /** The options of the JAAS entry. The `ssl.*` options among them configure the HTTPS connection to `keysUrl`. */
   readonly jaasOptions: ReadonlyMap<string, string>;
   readonly refreshMs: number;
   readonly retryBackoffMaxMs: number;
@@ -39,7 +39,10 @@ export type OAuthConfig = SignedTokens | UnsignedTokens;
 
 const PACKAGE = 'org.apache.kafka.common.security.oauthbearer';
 export const OAUTH_MODULE = `${PACKAGE}.OAuthBearerLoginModule`;
-/** Kafka's validator classes for signed tokens. Their behaviour is built in. */
+/**
+ * The names of Kafka's Java classes for validating signed tokens. Samsa accepts these names because it implements the
+ * same behaviour itself.
+ */
 export const SIGNED_TOKEN_HANDLERS: readonly string[] = ['', 'secured.'].map(
   (inner) => `${PACKAGE}.${inner}OAuthBearerValidatorCallbackHandler`,
 );

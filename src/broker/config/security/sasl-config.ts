@@ -17,8 +17,8 @@ export type SaslMechanismName = 'PLAIN' | ScramMechanismName | 'OAUTHBEARER';
 export interface SaslMechanismConfig {
   readonly name: SaslMechanismName;
   /**
-   * Passwords by username. For PLAIN, these are all the users; for SCRAM, only the credentials that controllers use to
-   * authenticate with each other.
+   * Passwords, keyed by username. For PLAIN, the map contains every user. For SCRAM, it contains only the credentials
+   * that controllers use to authenticate with each other.
    */
   readonly users: ReadonlyMap<string, string>;
   /** The token validation settings. Present only for the OAUTHBEARER mechanism. */
@@ -134,7 +134,7 @@ function usersOf(
   return new Map(isUser ? [[name, password]] : []);
 }
 
-/** The error must not include the JAAS text, which contains passwords. */
+/** Parses the JAAS text. Error messages must not quote the text, because it contains passwords. */
 function entriesOf(key: string, text: string, example: string) {
   try {
     return parseJaas(text);

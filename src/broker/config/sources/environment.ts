@@ -6,7 +6,7 @@ import { ConfigError } from '../../../common/config/config-error.ts';
 import { unescapeText } from '../../../common/config/properties.ts';
 import { findBrokerKey } from '../../../common/config/settings.ts';
 
-/** Ignored variables that configure the images' start scripts and the JVM. */
+/** Variables that configure the start scripts and the JVM in the Kafka Docker images. Samsa ignores them. */
 const SCRIPT_VARIABLES: ReadonlySet<string> = new Set([
   'KAFKA_VERSION',
   'KAFKA_HEAP_OPTS',
@@ -75,7 +75,10 @@ const UNSUPPORTED_VARIABLES: readonly (readonly [pattern: RegExp, instead: strin
   [/^KAFKA_(?:ADVERTISED_)?HOST$/, 'KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://host:port'],
 ];
 
-/** Returns the properties sorted by variable name. Throws `ConfigError`. */
+/**
+ * Returns the properties that the environment defines, sorted by variable name. Throws `ConfigError` if an unsupported
+ * variable is set.
+ */
 export function propertiesFromEnvironment(env: NodeJS.ProcessEnv): Map<string, string> {
   const bitnamiEntries = new Map<string, string>();
   const entries = new Map<string, string>();
@@ -99,7 +102,7 @@ export function clusterIdFromEnvironment(env: NodeJS.ProcessEnv): string | null 
   return CLUSTER_IDS.map((name) => withoutLineEnd(env[name])).find((id) => id) ?? null;
 }
 
-/** Env files saved on Windows leave a trailing carriage return on each value. */
+/** Strips the trailing carriage return that each value has if the env file was saved on Windows. */
 function withoutLineEnd(value: string | undefined): string | undefined {
   return value?.replace(/\r+$/, '');
 }
@@ -114,12 +117,18 @@ function isIgnoredVariable(name: string, value: string): boolean {
   );
 }
 
-/** `KAFKA_A_B` is `a.b`, `KAFKA_A__B` is `a_b`, `KAFKA_A___B` is `a-b`. */
+/**
+ * Converts a variable name to a config key: `KAFKA_A_B` becomes `a.b`, `KAFKA_A__B` becomes `a_b`, and `KAFKA_A___B`
+ * becomes `a-b`.
+ */
 function kafkaKey(variable: string): string {
   return dotted(variable.replace('KAFKA_', '')).replaceAll('...', '-').replaceAll('..', '_');
 }
 
-/** In the Bitnami image, only `sasl_ssl` and `sasl_plaintext` keep their underscores. */
+/**
+ * Converts a Bitnami variable name to a config key. Every underscore becomes a dot, except in `sasl_ssl` and
+ * `sasl_plaintext`.
+ */
 function bitnamiKey(variable: string): string {
   return dotted(variable.replace('KAFKA_CFG_', '')).replace(/sasl\.(ssl|plaintext)/g, 'sasl_$1');
 }

@@ -16,13 +16,14 @@ export interface PropertiesFile {
 }
 
 const PATH_KEY = /^(?:.*\.)?(?:log\.dirs?|metadata\.log\.dir|ssl\.(?:keystore|truststore)\.location)$/;
-/** Windows editors prepend this to UTF-8 files. */
+/** The byte order mark, which some Windows editors write at the start of UTF-8 files. */
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
 const UTF_8 = new TextDecoder('utf-8', { fatal: true });
 
 /**
- * Throws `ConfigError` if the file has an unsupported encoding, or if both spellings of a path contain broker data.
- * @param file the file path, for messages
+ * Parses a .properties file. Throws `ConfigError` if the file has an unsupported encoding, or if the Latin-1 and UTF-8
+ * decodings of a path both refer to directories that contain broker data.
+ * @param file the file path, used in error messages and warnings
  */
 export function parsePropertiesFile(bytes: Buffer, file: string): PropertiesFile {
   // Detect UTF-16. Java would read its keys with a zero byte after each letter and recognize none of them.

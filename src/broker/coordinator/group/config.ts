@@ -28,7 +28,7 @@ export interface GroupCoordinatorConfig {
   readonly maxSize: number;
   /** `group.initial.rebalance.delay.ms` */
   readonly initialRebalanceDelayMs: number;
-  /** `group.coordinator.append.linger.ms`. With −1, a batch is written as soon as no more work is queued. */
+  /** `group.coordinator.append.linger.ms`. If it is −1, a batch is written as soon as no more work is queued. */
   readonly appendLingerMs: number;
   /** `offset.metadata.max.bytes` */
   readonly offsetMetadataMaxBytes: number;
@@ -38,9 +38,9 @@ export interface GroupCoordinatorConfig {
   readonly offsetsRetentionCheckIntervalMs: number;
   /** `offsets.commit.timeout.ms`: how long to wait for a write to be committed. */
   readonly offsetsCommitTimeoutMs: number;
-  /** `offsets.load.buffer.size`: the read size when loading a partition. */
+  /** `offsets.load.buffer.size`: how many bytes to read at a time when loading a partition. */
   readonly offsetsLoadBufferSize: number;
-  /** `group.consumer.assignors`; the first is the default. */
+  /** The assignors listed in `group.consumer.assignors`. The first one is the default. */
   readonly consumerAssignors: readonly string[];
   /** `group.consumer.max.size`, the maximum number of members of a consumer group. */
   readonly consumerMaxSize: number;
@@ -56,6 +56,6 @@ export interface GroupCoordinatorConfig {
   readonly rackAwareTags: (groupId: string) => readonly string[];
   /** Resolves a group config: the group's override, clamped to the broker's limits, or else the broker default. */
   readonly groupNumber: (groupId: string, name: GroupNumber) => number;
-  /** `offsets.topic.compression.codec`: the compression of appended batches. */
+  /** `offsets.topic.compression.codec`: the codec used to compress the batches that the coordinator appends. */
   readonly compression: CompressionType;
 }

@@ -29,7 +29,9 @@ export function listGroups(state: GroupState, filter: GroupFilter, committed: Of
   return listed;
 }
 
-/** Kafka's broker expects the state `not_ready`, but its client sends `NotReady`, so accept both. */
+/**
+ * Kafka's broker expects the state filter `not_ready`, but Kafka's client sends `NotReady`, so accept both spellings.
+ */
 function normalized(names: readonly string[]): ReadonlySet<string> {
   return new Set(names.map((name) => name.trim().toLowerCase().replace('not_ready', 'notready')));
 }

@@ -152,8 +152,8 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /**
-   * Notifies the groups of topic changes and removes the offsets of deleted topics. Offsets that cannot be removed now
-   * expire later. Groups that are still loading check their topics once loaded.
+   * Notifies the groups of topic changes and removes the offsets of deleted topics. Any offsets that cannot be removed
+   * now will expire later. Groups that are still loading will check their topics after loading finishes.
    */
   async topicsChanged(changes: readonly Change<TopicImage>[]): Promise<void> {
     const hasDeletions = changes.some(({ after }) => after === null);
@@ -171,7 +171,10 @@ export class GroupCoordinator implements Coordinator {
     }
   }
 
-  /** Resolves when the member has joined a generation or has been denied. Never rejects. */
+  /**
+   * Handles a JoinGroup request. Resolves when the member has joined a generation, or with an error result if it was
+   * refused. Never rejects.
+   */
   async join(request: JoinRequest, payer?: string): Promise<JoinResult> {
     const { groupId, memberId, sessionTimeoutMs } = request;
     const { minSessionTimeoutMs, maxSessionTimeoutMs } = this.#config;
@@ -201,7 +204,10 @@ export class GroupCoordinator implements Coordinator {
     );
   }
 
-  /** Resolves when the leader has sent the assignments, or with an error. Never rejects. */
+  /**
+   * Handles a SyncGroup request. Resolves with the member's assignment once the leader has submitted it, or with an
+   * error result. Never rejects.
+   */
   async sync(request: SyncRequest, payer?: string): Promise<SyncResult> {
     const { groupId } = request;
     if (groupId === '') return { error: 'INVALID_GROUP_ID' };
@@ -244,7 +250,8 @@ export class GroupCoordinator implements Coordinator {
 
   async consumerHeartbeat(request: Heartbeat, client: HeartbeatClient, payer?: string): Promise<HeartbeatResult> {
     const { subscribedTopicRegex: pattern } = request;
-    // Write operations are synchronous, so the pattern is validated beforehand.
+    // Validate the regular expression first, because validation is asynchronous and the write operation must be
+    // synchronous.
     const patternError = pattern ? await validatePattern(client.match, pattern) : null;
     return this.#write(
       request.groupId,
@@ -406,8 +413,8 @@ export class GroupCoordinator implements Coordinator {
   }
 
   /**
-   * Runs an operation that responds later by calling `reply`. Responds with an error if its records cannot be
-   * committed.
+   * Runs an operation whose response is sent later, when the operation calls `reply`. If the operation's records cannot
+   * be committed, responds with an error instead.
    */
   #parked<T>(
     groupId: string,
@@ -430,8 +437,8 @@ export class GroupCoordinator implements Coordinator {
 }
 
 /**
- * Rejects the empty group ID. Old consumers still use that ID, so the group can have offsets and can be deleted, but it
- * cannot have members.
+ * Throws if the group ID is empty. Old consumers still use the empty ID, so that group can have offsets and can be
+ * deleted, but it cannot have members.
  */
 function requireId(groupId: string): string {
   if (groupId === '') throw new KafkaError('INVALID_GROUP_ID', 'the group ID is empty');

@@ -4,7 +4,7 @@ import type { GroupType } from './group.ts';
 export class GroupCounts {
   committedOffsets = 0;
   expiredOffsets = 0;
-  /** Offsets removed by OffsetDelete, group deletion or topic deletion. */
+  /** The number of offsets removed by OffsetDelete requests, group deletions or topic deletions. */
   deletedOffsets = 0;
   /**
    * The number of rebalances by group type: completed generations for classic groups, and group epoch bumps for the

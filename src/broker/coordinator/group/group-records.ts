@@ -108,7 +108,8 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
         return {
           kind: 'groupMetadata',
           key: bodyOf(groupMetadataKey, KEY_VERSION, key),
-          // Copy the value: the group retains these bytes, which would otherwise pin the whole read buffer in memory.
+          // Copy the value, because the group keeps a reference to these bytes, and a slice would keep the whole read
+          // buffer in memory.
           value: value === null ? null : versioned(groupMetadataValue, keptCopy(value)),
         };
       default:
@@ -117,7 +118,7 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
   },
 });
 
-/** The heap memory used by a group's empty maps and sets, in bytes. */
+/** The base heap memory used by a group, in bytes. It covers the group's maps and sets while they are empty. */
 export const GROUP_BYTES = 3000;
 /** The heap bytes used by a share partition's state on its share coordinator and its leader. */
 export const SHARE_PARTITION_BYTES = 2000;

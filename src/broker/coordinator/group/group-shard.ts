@@ -65,7 +65,8 @@ export class GroupShard implements Shard<GroupRecord> {
     for (const [groupId, saved] of groups.entries()) {
       if (saved.type === 'consumer') {
         consumerSessions.restart(this.state, saved);
-        // The previous coordinator may have stopped before downgrading the group.
+        // The previous coordinator may have stopped before it could downgrade this group to a classic group, so check
+        // again.
         downgradeSoon(this.state, groupId);
       }
       if (saved.type === 'share') shareSessions.restart(this.state, saved);
@@ -115,7 +116,8 @@ export class GroupShard implements Shard<GroupRecord> {
     const { groups, offsets } = this.state;
     const { group: groupId } = record.key;
     offsets.replay(offset, producerId, record);
-    // Consumers that use manual assignment have only offsets and no group record.
+    // Create the group if necessary. A group whose consumers use manual assignment has only offset records and no group
+    // record.
     if (record.value !== null && !groups.has(groupId)) groups.set(groupId, { type: 'classic', metadata: null });
   }
 

@@ -59,11 +59,11 @@ export class GroupState {
   readonly groups: TimelineMap<string, SavedGroup>;
   readonly offsets: OffsetStore;
   readonly classic: ClassicGroups;
-  /** Lazily computed topic hashes, by topic name. */
+  /** A cache of topic hashes, keyed by topic name. Each hash is computed on first use. */
   readonly #topicHashes = new Map<string, bigint>();
   /** Incremented whenever topics change. */
   topicsVersion = 0;
-  /** The metadata offset at which a topic was last created. */
+  /** The metadata offset of the most recent topic creation. */
   newTopicsOffset = -1;
 
   constructor(ports: ShardPorts<GroupRecord>, { config, random, pace, counts, expiryClock }: GroupStateOptions) {

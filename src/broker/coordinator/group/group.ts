@@ -29,7 +29,8 @@ export interface Group {
   /** Whether the group has no members. Only empty groups can be deleted. */
   isEmpty(): boolean;
   /**
-   * Whether the empty group is retained after its last offset expires, for example because a member is about to join.
+   * Whether the group should be kept when it is empty and its last offset has expired, for example because a member is
+   * about to join.
    */
   staysWithoutOffsets(): boolean;
   /**

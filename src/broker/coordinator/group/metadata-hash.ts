@@ -1,6 +1,6 @@
 /**
- * The hash of a group's subscribed topics, as stored in the group's records (KIP-1101). A change means that partitions
- * were added or replicas moved to other racks, so the group needs a new assignment.
+ * Computes the hash of a group's subscribed topics, which is stored in the group's records (KIP-1101). If the hash
+ * changes, partitions were added or replicas moved to other racks, so the group needs a new assignment.
  */
 import { createRequire } from 'node:module';
 import type { BrokerRegistration, PartitionRegistration, TopicImage } from '../../metadata/image/image.ts';
@@ -13,7 +13,7 @@ interface Topic extends Pick<TopicImage, 'id' | 'name'> {
   readonly partitions: ReadonlyMap<number, Pick<PartitionRegistration, 'replicas'>>;
 }
 
-/** Kafka's `Utils.computeTopicHash`. */
+/** Computes the hash of one topic in the same way as Kafka's `Utils.computeTopicHash`. */
 export function topicHash(
   { id, name, partitions }: Topic,
   brokers: ReadonlyMap<number, Pick<BrokerRegistration, 'rack'>>,
@@ -27,7 +27,7 @@ export function topicHash(
   return hashOf(Buffer.concat(parts));
 }
 
-/** Kafka's `Utils.computeGroupHash`. `topicHashes` is keyed by topic name. */
+/** Combines topic hashes in the same way as Kafka's `Utils.computeGroupHash`. `topicHashes` is keyed by topic name. */
 export function groupHash(topicHashes: ReadonlyMap<string, bigint>): bigint {
   if (topicHashes.size === 0) return 0n;
   const bytes = Buffer.alloc(topicHashes.size * 8);

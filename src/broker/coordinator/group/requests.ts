@@ -29,7 +29,10 @@ export interface JoinRequest extends MemberIdentity {
   /** The client address in Kafka's format, such as "/127.0.0.1". */
   readonly clientHost: string;
   readonly protocolType: string;
-  /** The group retains these buffers, so they must stay valid after the request. */
+  /**
+   * The protocols that the member supports. The group keeps references to their buffers, so the buffers must remain
+   * valid after the request completes.
+   */
   readonly protocols: readonly MemberProtocol[];
   readonly sessionTimeoutMs: number;
   readonly rebalanceTimeoutMs: number;
@@ -39,7 +42,7 @@ export interface JoinRequest extends MemberIdentity {
    * orphaned member (KIP-394).
    */
   readonly requiresKnownMemberId: boolean;
-  /** Whether the client can be told to skip the assignment when it is the leader (KIP-814). */
+  /** Whether the client, if it is the group leader, supports being told to skip computing the assignment (KIP-814). */
   readonly maySkipAssignment: boolean;
 }
 
@@ -62,7 +65,7 @@ export interface Generation {
 export interface JoinResult {
   readonly error: ErrorName;
   readonly memberId: string;
-  /** Present if the member has joined. */
+  /** The generation that the member joined. It is absent if the join failed. */
   readonly generation?: Generation;
 }
 
@@ -111,7 +114,7 @@ export interface CommitRequest extends MemberIdentity {
 
 /** Offsets that a producer commits in its transaction. Old clients send neither a member ID nor a generation. */
 export interface TransactionalCommitRequest extends MemberIdentity, TransactionalProducer {
-  /** Negative for a consumer that uses manual assignment. */
+  /** The generation ID or member epoch. It is negative for a consumer that uses manual assignment. */
   readonly generationId: number;
   readonly offsets: readonly OffsetToCommit[];
 }
@@ -119,7 +122,7 @@ export interface TransactionalCommitRequest extends MemberIdentity, Transactiona
 /** The client that fetches offsets. Only consumer group members identify themselves. */
 export interface GroupReader {
   readonly memberId: string | null;
-  /** −1 if the client is not a group member. */
+  /** The member epoch, or −1 if the client is not a group member. */
   readonly memberEpoch: number;
 }
 

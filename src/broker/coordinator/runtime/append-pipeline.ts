@@ -37,7 +37,7 @@ export interface PipelineOptions<R> {
   readonly compression: CompressionType;
   /** The topic's current `max.message.bytes`. Throws a `KafkaError` if this broker no longer hosts the partition. */
   readonly maxBatchBytes: () => number;
-  /** The log end offset. The state includes all records before it. */
+  /** The log end offset. The in-memory state reflects all records before this offset. */
   readonly writtenOffset: Offset;
   /**
    * Appends a batch to the partition log.
@@ -55,8 +55,8 @@ export interface PipelineOptions<R> {
 }
 
 /**
- * The retriable error for operations queued behind a rejected transactional write. The original error applies only to
- * that write's producer.
+ * The retriable error for operations that were queued behind a rejected transactional write. They must not receive the
+ * original error, which applies only to the producer of the rejected write.
  */
 const TRANSACTION_REJECTED = new KafkaError(
   'COORDINATOR_LOAD_IN_PROGRESS',
@@ -68,8 +68,8 @@ export class AppendPipeline<R> {
   readonly #deferred = new DeferredQueue();
   readonly #timeouts: WriteTimeouts;
   /**
-   * Pending batches, oldest first. The first is in flight if `#isWriting`. New records go to the last one, unless it is
-   * in flight.
+   * The pending batches, oldest first. If `#isWriting` is true, the first batch is being written. New records are added
+   * to the last batch, unless that batch is already being written.
    */
   #batches: CoordinatorBatch[] = [];
   #isWriting = false;
@@ -88,7 +88,7 @@ export class AppendPipeline<R> {
     this.#timeouts = new WriteTimeouts(options.clock, options.writeTimeoutMs, options.enqueue);
   }
 
-  /** The latest snapshot that contains only committed records. */
+  /** The offset of the latest snapshot that contains only committed records. */
   get committedOffset(): Offset {
     const { registry } = this.#options;
     return registry.floor(Math.min(this.#highWatermark, this.#writtenOffset)) ?? registry.oldest;
@@ -167,7 +167,10 @@ export class AppendPipeline<R> {
     this.#commit();
   }
 
-  /** From now on, operations fail with `error` instead of waiting for replication. Their records are not reverted. */
+  /**
+   * Makes current and future operations fail with `error` instead of waiting for replication. Their records are not
+   * reverted.
+   */
   stopWaiting(error: KafkaError): void {
     this.#stopping = error;
     this.#commit();
@@ -339,9 +342,9 @@ type BatchTransaction =
  */
 class CoordinatorBatch {
   readonly baseOffset: Offset;
-  /** Null for non-transactional batches. */
+  /** The transaction that the batch belongs to, or null if the batch is not transactional. */
   readonly transaction: BatchTransaction | null;
-  /** Whether the batch has finished lingering and can be written. */
+  /** Whether the batch is ready to be written, because it no longer needs to wait for more records. */
   isDue = false;
   readonly #timestampMs: number;
   readonly #records: SerializedRecord[] = [];

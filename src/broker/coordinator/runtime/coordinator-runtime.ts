@@ -46,8 +46,8 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
   }
 
   /**
-   * Unloads a partition, unless this broker became its leader in `leaderEpoch` or a later epoch. If `leaderEpoch` is
-   * null, the partition is always unloaded.
+   * Unloads a partition. The call is ignored if this broker became the partition's leader in `leaderEpoch` or later. If
+   * `leaderEpoch` is null, the partition is always unloaded.
    */
   resign(partition: number, leaderEpoch: number | null): void {
     const runner = this.#runners.get(partition);
@@ -106,7 +106,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return this.#inOrder().map((runner) => runner.read(operation));
   }
 
-  /** Call before shutdown; see `Shard.onStopping`. */
+  /** Stops operations from waiting. Call this before shutdown; see `Shard.onStopping`. */
   stopWaiting(): void {
     for (const runner of this.#inOrder()) runner.stopWaiting();
   }

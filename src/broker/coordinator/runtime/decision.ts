@@ -6,7 +6,10 @@ export interface Decision<R, T> {
   readonly records: readonly R[];
   /** The response for the caller. It is returned once these records and all earlier ones are committed. */
   readonly response: T;
-  /** Whether the records may be split across batches, in which case a crash may persist only a prefix of them. */
+  /**
+   * Whether the records may be split across batches. If they are split, a crash may leave only the earlier records in
+   * the log.
+   */
   readonly isDivisible?: boolean;
   /** Called just before responding. `error` is null if the records were committed. */
   readonly onCompleted?: ((error: KafkaError | null) => void) | undefined;

@@ -1,4 +1,7 @@
-/** Operations whose records have been appended and are waiting for the high watermark. */
+/**
+ * A queue of operations whose records have been appended to the log but not yet committed. Each one completes when the
+ * high watermark passes its records.
+ */
 import type { KafkaError } from '../../../../protocol/errors.ts';
 import type { Offset } from './timeline.ts';
 

@@ -27,8 +27,9 @@ export function asCoordinatorError(failure: unknown): KafkaError {
 }
 
 /**
- * Reports oversized records as a client error. Apache Kafka responds with UNKNOWN_SERVER_ERROR, but Samsa would log
- * that as an internal failure. The client treats either error as fatal.
+ * Rethrows a heartbeat failure, reporting oversized records as a client error. Apache Kafka responds with
+ * UNKNOWN_SERVER_ERROR in this case, but Samsa would log that code as an internal failure. The client treats either
+ * error as fatal.
  * @param failure an error returned by `asCoordinatorError`
  */
 export function rethrowForHeartbeat(failure: Error): never {

@@ -23,7 +23,7 @@ export interface LoadOptions<R> {
   readonly bufferBytes: number;
   /** Checked after each read. Loading stops when it returns true. */
   isCancelled(): boolean;
-  /** Called with the offset of a skipped record. */
+  /** Called with the offset of each record that is skipped because its type is unknown. */
   onUnknownRecord(offset: Offset): void;
 }
 
@@ -55,7 +55,8 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
       nextOffset = batch.nextOffset;
       if (nextOffset >= writer.highWatermark(partition)) registry.snapshot(nextOffset);
     }
-    // Compaction may have removed everything up to the log end offset.
+    // Stop if the read made no progress, which happens when compaction has removed all remaining records up to the log
+    // end offset.
     if (nextOffset === startOffset) break;
   }
   nextOffset = Math.max(nextOffset, writer.logEndOffset(partition));

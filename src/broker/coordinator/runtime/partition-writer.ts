@@ -21,8 +21,8 @@ export interface TransactionEnd {
   readonly coordinatorEpoch: number;
   readonly committed: boolean;
   /**
-   * The transaction's `transaction.version`. From version 2, the marker's producer epoch is higher than the epoch of
-   * the records.
+   * The `transaction.version` of the transaction. In version 2 and later, the marker has a higher producer epoch than
+   * the transaction's records.
    */
   readonly transactionVersion: number;
 }
@@ -41,7 +41,7 @@ export interface PartitionWriter {
   ): Promise<{ readonly lastOffset: Offset }>;
   /** Resolves when the partition is part of the producer's open transaction. Rejects with a `KafkaError` if it is not. */
   verify(partition: TopicPartition, producer: TransactionalProducer): Promise<void>;
-  /** The first uncommitted offset. */
+  /** Returns the partition's high watermark, which is the first uncommitted offset. */
   highWatermark(partition: TopicPartition): Offset;
   /** Calls `listener` for each new high watermark. Returns a function that unsubscribes it. */
   onHighWatermark(partition: TopicPartition, listener: (highWatermark: Offset) => void): () => void;

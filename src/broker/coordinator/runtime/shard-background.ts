@@ -1,6 +1,6 @@
 /**
- * Runs a partition's long computations incrementally on the event loop, at most one per key. Each works on a snapshot
- * of the state, and its result is applied through the partition's queue.
+ * Runs long computations for a coordinator partition in small steps on the event loop. At most one computation runs per
+ * key. Each one works on a snapshot of the state, and its result is applied through the partition's operation queue.
  */
 
 import type { Scheduler } from '../../../common/async/scheduler.ts';
@@ -42,7 +42,7 @@ export class ShardBackground<R> {
     this.start(key, () => this.#executor.run(job, input), decide);
   }
 
-  /** Like `run`, but takes an async function instead of a job for this class to execute. */
+  /** Like `run`, but takes an async function instead of a `Job`. */
   start<Output>(key: string, compute: () => Promise<Output>, decide: (output: Output) => Decision<R, void>): void {
     if (this.#running.has(key)) throw new Error(`${key} is already running`);
     this.#running.add(key);
@@ -60,7 +60,7 @@ export class ShardBackground<R> {
     });
   }
 
-  /** Call when the partition is unloaded. */
+  /** Stops the background computations. Call this when the partition is unloaded. */
   close(): void {
     this.#isClosed = true;
     void this.#executor.close();

@@ -44,7 +44,7 @@ export interface RunnerOptions<S extends Shard<R>, R> {
   readonly writer: PartitionWriter;
   readonly serde: RecordSerde<R>;
   readonly clock: Clock;
-  /** Schedules the shards' long computations. */
+  /** Schedules the long-running background computations of the shards. */
   readonly scheduler: Scheduler;
   readonly image: () => MetadataImage;
   readonly logger: Logger;
@@ -69,7 +69,7 @@ interface Live<S, R> {
   readonly ledger: StateLedger;
   readonly timers: ShardTimers<R>;
   readonly background: ShardBackground<R>;
-  /** Null until the partition is loaded. */
+  /** The append pipeline, or null until the partition has been loaded. */
   pipeline: AppendPipeline<R> | null;
   stopListening: () => void;
 }
@@ -101,8 +101,8 @@ export class ShardRunner<S extends Shard<R>, R> {
   }
 
   /**
-   * Becomes leader in `leaderEpoch`. An already loaded partition is not reloaded. Resolves when the partition is
-   * active; rejects if loading fails.
+   * Makes this broker the partition's coordinator in `leaderEpoch`. A partition that is already loaded is not reloaded.
+   * Resolves when the partition is active, and rejects if loading fails.
    */
   elect(leaderEpoch: number): Promise<void> {
     if (leaderEpoch > this.#leaderEpoch) {
@@ -112,7 +112,7 @@ export class ShardRunner<S extends Shard<R>, R> {
     return this.#loading;
   }
 
-  /** Fails pending requests. Later requests are served only if they do not have to wait. */
+  /** Fails all pending requests. Later requests are served only if they can be completed without waiting. */
   stopWaiting(): void {
     this.#enqueue(() => {
       this.#live?.shard.onStopping();
@@ -319,7 +319,10 @@ export class ShardRunner<S extends Shard<R>, R> {
     shard.onLoaded();
   }
 
-  /** Fails all pending operations and discards the state. A later election may reload it. */
+  /**
+   * Fails all pending operations and discards the partition's state. The state may be loaded again after a later leader
+   * election.
+   */
   #fail(): void {
     this.#transition('FAILED');
     this.#unload();

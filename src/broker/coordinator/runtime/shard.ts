@@ -22,7 +22,8 @@ export interface Shard<R> {
   /** Called after uncommitted records were reverted. Must update any state kept outside timeline structures. */
   onReverted(): void;
   /**
-   * Called when the broker starts shutting down. Must fail current and future waiting requests with NOT_COORDINATOR.
+   * Called when the broker starts shutting down. Must fail with NOT_COORDINATOR all requests that are waiting, and any
+   * later requests that would have to wait.
    */
   onStopping(): void;
   /** Called when the state is discarded. Must fail waiting requests with NOT_COORDINATOR. */

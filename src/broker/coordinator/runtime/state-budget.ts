@@ -18,7 +18,10 @@ import { type SnapshotRegistry, TimelineMap } from './timeline.ts';
  */
 const LOADED = 'state loaded from the log';
 const UNKNOWN_CLIENT = 'an unknown client';
-/** The per-record overhead in the shard's and the ledger's timeline structures. See ADR 0078 for measurements. */
+/**
+ * The memory overhead of each record in the timeline structures of the shard and the ledger, in bytes. See ADR 0078 for
+ * measurements.
+ */
 const RECORD_BYTES = 600;
 /**
  * A client may grow its existing state until that state is this many times the size of the remaining free space. A
@@ -30,8 +33,8 @@ const MAX_PLAIN_KEY = 128;
 const ADVICE = 'delete unused groups, or raise samsa.coordinator.max.state.bytes';
 
 /**
- * Whether a request adds `new` state or causes the `growth` of existing members and transactions. As the budget fills
- * up, new state is rejected first, which leaves room for growth.
+ * The kind of memory that a request needs: `new` for new state, or `growth` for enlarging an existing member or
+ * transaction. As the budget fills up, new state is rejected first, so that existing state can still grow.
  */
 export type Demand = 'new' | 'growth';
 
@@ -50,7 +53,9 @@ export class StateBudget {
     this.#warnings = new RepeatedWarnings(clock);
   }
 
-  /** Whether the client may add `bytes`. Logs a warning if not. */
+  /**
+   * Returns whether the client's share of the budget has room for `bytes` more bytes. Logs a warning if it does not.
+   */
   admits(client: string, bytes: number, demand: Demand): boolean {
     if (bytes <= 0) return true;
     const { pool } = this;
@@ -82,7 +87,7 @@ type Costs = TimelineMap<string, Cost>;
 
 /** Tracks the memory cost of one partition's state, per client. */
 export class StateLedger {
-  /** The client whose operation is running. */
+  /** The client that requested the operation that is currently running. */
   client: string | undefined;
   /**
    * The shared memory budget. Undefined if the coordinator has no budget or `close` has been called, in which case
@@ -90,11 +95,11 @@ export class StateLedger {
    */
   #budget: StateBudget | undefined;
   readonly #registry: SnapshotRegistry;
-  /** The cost of the latest record for each key. */
+  /** The memory cost of the latest record for each key. */
   readonly #records: Costs;
-  /** The records of open transactions, by producer ID. */
+  /** The memory costs of the records in open transactions, keyed by producer ID. */
   readonly #pending: TimelineMap<number, Costs>;
-  /** This partition's usage of the pool, by client. */
+  /** The number of bytes that this partition has charged to each client in the shared pool. */
   readonly #held = new Map<string, number>();
   #isLoading = true;
 
@@ -105,7 +110,7 @@ export class StateLedger {
     this.#pending = new TimelineMap(registry);
   }
 
-  /** Whether the running operation may add about `bytes`. */
+  /** Whether the memory budget allows the current operation to add an estimated `bytes` of state. */
   admits(bytes: number, demand: Demand): boolean {
     return this.#budget?.admits(this.client ?? UNKNOWN_CLIENT, bytes, demand) ?? true;
   }
@@ -135,8 +140,9 @@ export class StateLedger {
   }
 
   /**
-   * Accounts for a replayed record. A key stays charged to the same client unless another client increases its size.
-   * @param valueBytes the heap usage of the record's state; null for a tombstone
+   * Charges the memory budget for a replayed record. The record's key stays charged to the same client unless another
+   * client writes a larger value for it.
+   * @param valueBytes the heap usage of the record's state, or null for a tombstone
    */
   recorded(key: Buffer, valueBytes: number | null, producerId: number): void {
     if (this.#budget === undefined) return;

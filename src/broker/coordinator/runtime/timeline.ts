@@ -24,7 +24,7 @@ interface Version<T> {
 interface Revertible<K> {
   /** Removes the entry's versions that were written after snapshot `offset`. */
   revert(key: K, offset: Offset): void;
-  /** Removes the entry's versions that are visible only before snapshot `offset`. */
+  /** Removes the versions of the entry that are needed only by snapshots older than `offset`. */
   forget(key: K, offset: Offset): void;
 }
 
@@ -42,7 +42,7 @@ export class SnapshotRegistry {
     return this.#snapshots.length;
   }
 
-  /** The offset of the latest snapshot. New versions are marked with it. */
+  /** The offset of the latest snapshot. Each newly written version is tagged with this offset. */
   get newest(): Offset {
     return this.#snapshots.at(-1)?.offset ?? BEFORE_ALL;
   }
@@ -59,7 +59,7 @@ export class SnapshotRegistry {
     this.#snapshots.push({ offset, written: [] });
   }
 
-  /** The latest snapshot at or below `offset`. */
+  /** Returns the offset of the latest snapshot at or below `offset`. */
   floor(offset: Offset): Offset | undefined {
     return this.#snapshots.findLast((snapshot) => snapshot.offset <= offset)?.offset;
   }
@@ -85,7 +85,10 @@ export class SnapshotRegistry {
     this.#snapshots = this.#snapshots.slice(at);
   }
 
-  /** Structures call this when `key` is first written after the latest snapshot. */
+  /**
+   * Records that an entry was modified. Timeline structures call this the first time that `key` is written after the
+   * latest snapshot.
+   */
   noteWrite<K>(structure: Revertible<K>, key: K): void {
     this.#snapshots.at(-1)?.written.push({ structure, key } as Snapshot['written'][number]);
   }

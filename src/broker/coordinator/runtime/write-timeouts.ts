@@ -12,7 +12,10 @@ export class WriteTimeouts {
   readonly #clock: Clock;
   readonly #timeoutMs: number;
   readonly #enqueue: (work: () => void) => void;
-  /** Sorted by deadline. Entries before `#first` are completed. */
+  /**
+   * The deadlines of the writes, earliest first. The entries before index `#first` belong to writes that have already
+   * completed.
+   */
   #deadlines: Deadline[] = [];
   #first = 0;
   #timer: Timer | null = null;
@@ -38,7 +41,8 @@ export class WriteTimeouts {
 
   #skipDone(): void {
     while (this.#deadlines[this.#first]?.completion.isDone === true) this.#first += 1;
-    // Drop completed writes, or an idle partition would keep their requests and records in memory.
+    // Drop the entries of completed writes, because an idle partition would otherwise keep their requests and records
+    // in memory.
     if (this.#first > 0 && this.#first * 2 >= this.#deadlines.length) {
       this.#deadlines = this.#deadlines.slice(this.#first);
       this.#first = 0;

@@ -31,7 +31,7 @@ interface Call {
   readonly callers: { resolve(response: PartitionResponse): void; reject(error: KafkaError): void }[];
   readonly deadlineMs: number;
   retries: number;
-  /** The in-flight attempt. Responses to earlier attempts are ignored. */
+  /** The attempt that is currently in flight, if any. Responses to earlier attempts are ignored. */
   attempt: { readonly brokerId: number } | null;
   retry: Timer | null;
 }
@@ -91,7 +91,7 @@ export class ClusterPersister implements Persister {
     return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount };
   }
 
-  /** Call on shutdown. Calls are still sent, but no longer retried. */
+  /** Disables retries for broker shutdown. Each call is still sent, but it is not retried if it fails. */
   stopRetrying(): void {
     this.#isStopping = true;
     this.#watch?.cancel();
@@ -160,7 +160,8 @@ export class ClusterPersister implements Persister {
 
   async #createStateTopic(calls: readonly Call[]): Promise<void> {
     const { image, createStateTopic } = this.#options;
-    // `Broker.reset` may have removed all topics.
+    // Do not create the state topic if none of the calls' topics exists. This can happen after `Broker.reset`, which
+    // removes all topics.
     if (!calls.some(({ key }) => image().topicsById.has(key.topicId))) {
       for (const call of calls)
         this.#failed(call, new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', 'the topic does not exist'));

@@ -8,7 +8,7 @@ export interface ShareCoordinatorConfig {
   readonly coldSnapshotIntervalMs: number;
   /** `state.topic.prune.interval.ms` */
   readonly pruneIntervalMs: number;
-  /** `append.linger.ms`; −1 writes a batch when no more work is queued. */
+  /** `append.linger.ms`. If it is −1, a batch is written as soon as no more work is queued. */
   readonly appendLingerMs: number;
   /** `write.timeout.ms`: how long to wait for a write to be committed. */
   readonly writeTimeoutMs: number;

@@ -1,7 +1,7 @@
 /** The key that maps a share partition to its coordinator: `groupId:topicId:partition`. */
 import type { SharePartitionKey } from './persister.ts';
 
-/** The group ID may itself contain colons. */
+/** Parses a coordinator key. The pattern allows for colons within the group ID. */
 const KEY = /^(.*):([\w-]{22})(?:==)?:([+-]?\d{1,10})$/s;
 
 export function coordinatorKey({ groupId, topicId, partition }: SharePartitionKey): string {

@@ -14,7 +14,10 @@ export interface SharePartitionKey {
 export interface StateBatch {
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** 0 = available, 2 = acknowledged, 3 = archiving, 4 = archived. Acquired records (1) are stored as available. */
+  /**
+   * The delivery state: 0 = available, 2 = acknowledged, 3 = archiving, 4 = archived. Records in the acquired state (1)
+   * are stored as available.
+   */
   readonly deliveryState: number;
   readonly deliveryCount: number;
 }
@@ -30,7 +33,10 @@ export interface ReadState {
   readonly stateEpoch: number;
   /** All records before this offset are in a terminal state. May be `UNINITIALIZED`. */
   readonly startOffset: number;
-  /** Sorted, non-overlapping, and at or above `startOffset`. Offsets in gaps were never delivered. */
+  /**
+   * The state batches. They are sorted, do not overlap, and start at or above `startOffset`. Records that no batch
+   * covers have never been delivered.
+   */
   readonly stateBatches: readonly StateBatch[];
 }
 
@@ -51,7 +57,7 @@ export interface StateWrite {
 export interface StateSummary {
   readonly stateEpoch: number;
   readonly leaderEpoch: number;
-  /** `UNINITIALIZED` if no start offset has been chosen or there is no state. */
+  /** The start offset, or `UNINITIALIZED` if none has been chosen yet or the share partition has no state. */
   readonly startOffset: number;
   readonly deliveryCompleteCount: number;
 }
@@ -68,13 +74,13 @@ export interface StateSummary {
  * - COORDINATOR_NOT_AVAILABLE: retries are exhausted, or this broker is shutting down. A write may have taken effect.
  */
 export interface Persister {
-  /** Called by the partition leader. Fences leaders from earlier epochs. */
+  /** Reads a share partition's state, and fences the leaders of earlier epochs. Called by the partition leader. */
   read(key: SharePartitionKey, leaderEpoch: number): Promise<ReadState>;
   /** Stores changes to a share partition's state. Called by the partition leader. */
   write(key: SharePartitionKey, write: StateWrite): Promise<void>;
-  /** Called by the group coordinator. Resets the state to empty, starting at `startOffset`. */
+  /** Resets a share partition to an empty state that starts at `startOffset`. Called by the group coordinator. */
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void>;
-  /** Called by the group coordinator. Succeeds even if there is no state. */
+  /** Deletes a share partition's state, and succeeds even if there is none. Called by the group coordinator. */
   delete(key: SharePartitionKey): Promise<void>;
   /** Reads the state summary without fencing any leader. */
   readSummary(key: SharePartitionKey): Promise<StateSummary>;

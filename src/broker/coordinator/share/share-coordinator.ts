@@ -1,6 +1,7 @@
 /**
- * Stores each share group's completed records and delivery counts (KIP-932), in the __share_group_state partitions that
- * this broker leads.
+ * The share coordinator (KIP-932). For each share group, it stores which records have been fully processed and how many
+ * times each record has been delivered. This state is kept in the __share_group_state partitions that this broker
+ * leads.
  */
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -207,7 +208,10 @@ export class ShareCoordinator implements Coordinator, Persister {
     });
   }
 
-  /** Never rejects. Failed work is retried in the next maintenance run, on this or the next coordinator. */
+  /**
+   * Runs a maintenance operation on every loaded partition. Never rejects. Work that fails is retried in the next
+   * maintenance run, by whichever broker is then the coordinator.
+   */
   async #writeAll(name: string, decide: (shard: ShareShard) => ShareDecision<void>): Promise<void> {
     for (const outcome of await Promise.allSettled(this.#runtime.writeAll(name, decide))) {
       if (outcome.status === 'fulfilled' || toCoordinatorError(outcome.reason) !== 'UNKNOWN_SERVER_ERROR') continue;

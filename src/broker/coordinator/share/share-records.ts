@@ -26,8 +26,8 @@ export interface ShareSnapshot extends ShareUpdate {
   readonly stateEpoch: number;
   readonly createTimestamp: number;
   /**
-   * When the snapshot was written. This is later than `createTimestamp` if the snapshot was rewritten only so that
-   * older records can be deleted.
+   * The time at which the snapshot was written. It is later than `createTimestamp` if an unchanged snapshot was
+   * rewritten to allow older records to be deleted.
    */
   readonly writeTimestamp: number;
 }

@@ -62,8 +62,8 @@ export class ShareShard implements Shard<ShareRecord> {
     this.states.set(name, after);
   }
 
-  // No-ops: these records are never transactional, all state is in the timeline map, and the shard holds no waiting
-  // requests.
+  // These methods do nothing, because share state records are never transactional, all state is kept in the timeline
+  // map, and the shard has no waiting requests.
   replayEndTransaction(): void {}
   onLoaded(): void {}
   onReverted(): void {}

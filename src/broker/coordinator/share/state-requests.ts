@@ -1,4 +1,4 @@
-/** The five share coordinator APIs. Each request covers one or more partitions of a single group. */
+/** Sends requests for the five share coordinator APIs. Each request covers one or more partitions of a single group. */
 import { ErrorCode, errorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { INITIALIZE_SHARE_GROUP_STATE } from '../../../../protocol/schema/83-initialize-share-group-state.ts';
 import { READ_SHARE_GROUP_STATE } from '../../../../protocol/schema/84-read-share-group-state.ts';
@@ -85,7 +85,7 @@ export async function sendCalls(
       cause instanceof KafkaError ? cause : new KafkaError('NETWORK_EXCEPTION', toKafkaError(cause).message, { cause });
     return calls.map(() => error);
   }
-  // Coordinators return no results for an empty group ID.
+  // A result can be missing, because a share coordinator returns no results if the group ID is empty.
   const missing = (): KafkaError => new KafkaError('INVALID_REQUEST', 'the share coordinator ignored the request');
   return calls.map(({ key }) => responses.get(partitionKey(key)) ?? missing());
 }

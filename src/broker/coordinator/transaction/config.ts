@@ -15,6 +15,6 @@ export interface TransactionCoordinatorConfig {
   readonly markerWaitMaxMs: number;
   /** `transaction.two.phase.commit.enable` */
   readonly isTwoPhaseCommitEnabled: boolean;
-  /** `transaction.state.log.load.buffer.size`: the read size when loading a partition. */
+  /** `transaction.state.log.load.buffer.size`: how many bytes to read at a time when loading a partition. */
   readonly loadBufferBytes: number;
 }

@@ -3,17 +3,20 @@ import type { Transaction } from './transaction.ts';
 
 /** The result of a request for one transactional ID. */
 export interface TransactionDecision<T> {
-  /** The next state; null if unchanged. */
+  /** The transaction's next state, or null if the state does not change. */
   readonly next: Transaction | null;
   readonly response: T;
 }
 
-/** The inputs to a decision other than the request and the transaction. */
+/** Everything that a decision depends on, apart from the request and the transaction itself. */
 export interface DecisionContext {
   readonly nowMs: number;
   /** The cluster's finalized `transaction.version`. It is used when the coordinator itself aborts a transaction. */
   readonly transactionVersion: number;
-  /** Returns an unused producer ID. Throws COORDINATOR_LOAD_IN_PROGRESS if the controller must allocate more first. */
+  /**
+   * Returns an unused producer ID. Throws COORDINATOR_LOAD_IN_PROGRESS if this broker has none left and must wait for
+   * the controller to allocate more.
+   */
   takeProducerId(): number;
 }
 

@@ -89,7 +89,8 @@ function endWithNewEpoch(
     return { next: null, response: { producerId: known.producerId, producerEpoch: known.producerEpoch } };
   }
   if (known.producerEpoch !== producerEpoch) throw producerFenced(transactionalId);
-  // Only commits need an open transaction: a producer may abort without knowing whether it has started one.
+  // Only a commit requires an open transaction. An abort is allowed without one, because the producer may not know
+  // whether its transaction has started.
   if (committed && known.state !== 'ONGOING') throw invalidState(request, known);
   const nextProducerId = isEpochExhausted(producerEpoch) ? takeProducerId() : NONE;
   const next = decided(known, committed, transactionVersion, nextProducerId, nowMs);

@@ -14,7 +14,7 @@ import { partitionList, type Transaction } from './transaction.ts';
 export interface MarkerChannel {
   /** The partition's leader: −1 if it currently has none, undefined if the partition does not exist. */
   leaderOf(partition: TopicPartition): number | undefined;
-  /** Rejects if the broker cannot be reached. */
+  /** Sends a transaction marker to a broker. Rejects if the broker cannot be reached. */
   write(brokerId: number, marker: TransactionMarker): Promise<MarkerErrors>;
 }
 
@@ -132,7 +132,7 @@ export class TransactionEndings {
     });
   }
 
-  /** Abandons the remaining transactions, which the next coordinator completes. */
+  /** Stops completing transactions. The next coordinator completes any that are unfinished. */
   close(): void {
     this.#isClosed = true;
     for (const transactionalId of this.#endings.keys()) this.#finish(transactionalId);

@@ -39,7 +39,8 @@ export function checkInitRequest(
 }
 
 /**
- * If the transactional ID has an open transaction, aborts it and responds with null; the producer must then retry.
+ * Assigns the producer its ID and epoch. If the transactional ID has an open transaction, aborts that transaction and
+ * responds with null instead, and the producer must retry.
  * @throws PRODUCER_FENCED, CONCURRENT_TRANSACTIONS
  */
 export function initProducerId(
@@ -90,7 +91,7 @@ function newIdentity(
     }
     return { producerId, producerEpoch: producerEpoch + 1, lastProducerEpoch: last };
   }
-  // This is a retry after a lost response.
+  // The request carries the previous epoch, so it is a retry after a lost response.
   if (current.producerEpoch === lastProducerEpoch) return { producerId, producerEpoch, lastProducerEpoch };
   return undefined;
 }

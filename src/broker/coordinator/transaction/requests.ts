@@ -20,7 +20,7 @@ export interface InitProducerIdRequest {
    * earlier ones.
    */
   readonly current: ProducerIdentity | null;
-  /** Two-phase commit (KIP-939). Such transactions never time out. */
+  /** Whether the producer uses two-phase commit (KIP-939). Two-phase commit transactions never time out. */
   readonly enableTwoPhaseCommit: boolean;
   readonly keepPreparedTransaction: boolean;
 }
@@ -61,7 +61,7 @@ export interface ListedTransaction {
 
 export interface TransactionList {
   readonly transactions: readonly ListedTransaction[];
-  /** Names in the filter that are not valid states. */
+  /** The state names in the request's filter that are not valid transaction states. */
   readonly unknownStates: readonly string[];
 }
 
@@ -93,7 +93,10 @@ export interface TransactionMarker extends ProducerIdentity {
   readonly committed: boolean;
   /** The leader epoch of the __transaction_state partition. Fences older coordinators. */
   readonly coordinatorEpoch: number;
-  /** The transaction version. From version 2, the marker has a higher producer epoch than the transaction's records. */
+  /**
+   * The transaction version. In version 2 and later, the marker has a higher producer epoch than the transaction's
+   * records.
+   */
   readonly transactionVersion: number;
   readonly partitions: readonly TopicPartition[];
 }

@@ -8,9 +8,9 @@ export type TransactionState =
   | 'COMPLETE_ABORT';
 
 interface StateRow {
-  /** The state's code in __transaction_state records. */
+  /** The numeric code that represents the state in __transaction_state records. */
   readonly id: number;
-  /** The name that clients see. */
+  /** The state name that is reported to clients. */
   readonly name: string;
   readonly predecessors: readonly TransactionState[];
   /** Whether a transactional ID in this state may expire. */

@@ -54,15 +54,15 @@ export interface TransactionCoordinatorOptions {
   /** The finalized transaction.version. */
   readonly transactionVersion: () => number;
   readonly producerIds: {
-    /** Resolves when `take` can return a producer ID. */
+    /** Resolves once a producer ID is available, so that a call to `take` will succeed. */
     reserve(): Promise<void>;
-    /** Throws COORDINATOR_LOAD_IN_PROGRESS if no producer ID is available. */
+    /** Returns an unused producer ID. Throws COORDINATOR_LOAD_IN_PROGRESS if none is available. */
     take(): number;
   };
   readonly markers: MarkerChannel;
 }
 
-/** How long to wait for a record to be committed. Kafka waits for the transaction timeout instead. */
+/** How long to wait for a record to be committed. Apache Kafka uses the transaction's own timeout for this instead. */
 const WRITE_TIMEOUT_MS = 30_000;
 
 export class TransactionCoordinator implements Coordinator {
@@ -121,7 +121,7 @@ export class TransactionCoordinator implements Coordinator {
     this.#runtime.resign(partition, leaderEpoch);
   }
 
-  /** Nothing to do: markers are simply skipped for partitions that no longer exist. */
+  /** Topic changes need no handling, because markers are skipped for partitions that no longer exist. */
   async topicsChanged(): Promise<void> {}
 
   /**
@@ -205,7 +205,7 @@ export class TransactionCoordinator implements Coordinator {
     return summarize(found.flat(), this.#options.clock.now());
   }
 
-  /** Rejects with TRANSACTIONAL_ID_NOT_FOUND if the ID is unknown. */
+  /** Describes the state of a transactional ID. Rejects with TRANSACTIONAL_ID_NOT_FOUND if the ID is unknown. */
   async describe(transactionalId: string): Promise<DescribedTransaction> {
     requireId(transactionalId);
     const transaction = await this.#runtime.read(this.partitionFor(transactionalId), ({ transactions }, committed) =>
@@ -282,7 +282,8 @@ export class TransactionCoordinator implements Coordinator {
 
   #onDecided(transactionalId: string, transaction: Transaction, error: KafkaError | null): void {
     if (error === null) this.#endings.begin(transactionalId, transaction);
-    // The prepare record may still be committed after the timeout.
+    // The prepare record may still be committed after the write has timed out, so keep waiting for it and then complete
+    // the transaction.
     else if (error.error === 'REQUEST_TIMED_OUT') void this.#endWhenCommitted(transactionalId, transaction);
   }
 

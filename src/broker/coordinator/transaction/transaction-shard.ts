@@ -23,7 +23,8 @@ export class TransactionShard implements Shard<TransactionRecord> {
   }
 
   /**
-   * Checks the state budget for a new transactional ID or added partitions. Ending a transaction is always allowed.
+   * Checks that the memory budget has room for a new transactional ID or for added partitions. Ending a transaction is
+   * always allowed.
    * @throws POLICY_VIOLATION
    */
   checkBudget(transactionalId: string, next: Transaction): void {
@@ -45,7 +46,7 @@ export class TransactionShard implements Shard<TransactionRecord> {
     this.#onLoaded(this);
   }
 
-  // No-ops: all state is in the timeline map, and the shard holds no waiting requests.
+  // These methods do nothing, because all state is kept in the timeline map and the shard has no waiting requests.
   onReverted(): void {}
   onStopping(): void {}
   onUnloaded(): void {}

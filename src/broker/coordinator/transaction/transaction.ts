@@ -22,7 +22,9 @@ export interface Transaction extends ProducerIdentity {
   /** When the latest transaction started; −1 if there has been none. */
   readonly startMs: number;
   readonly updatedMs: number;
-  /** The client's transaction.version, or the cluster's for a coordinator-initiated abort. */
+  /**
+   * The client's transaction.version or, if the coordinator aborted the transaction, the cluster's transaction.version.
+   */
   readonly transactionVersion: number;
 }
 
@@ -112,7 +114,7 @@ export function decided(
   return next(transaction, committed ? 'PREPARE_COMMIT' : 'PREPARE_ABORT', {
     ...epochs,
     nextProducerId,
-    // A producer may abort without an open transaction.
+    // A producer may abort when no transaction is open. In that case, use the current time as the start time.
     startMs: transaction.state === 'ONGOING' ? startMs : nowMs,
     updatedMs: nowMs,
     transactionVersion,
@@ -159,7 +161,7 @@ export function completed(
   });
 }
 
-/** The producer ID and epoch that apply after a prepared transaction. */
+/** Returns the producer ID and epoch that the producer must use once a prepared transaction has completed. */
 export function followingProducer({
   transactionVersion,
   nextProducerId,

@@ -14,13 +14,16 @@ import type { Authorizer } from '../../security/authorizer.ts';
 import type { ControllerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
-/** The permission that a client needs for a whole request (`KafkaApis`, `ControllerApis`). */
+/**
+ * The permission that a client needs in order to send a request at all. The rules follow Kafka's `KafkaApis` and
+ * `ControllerApis`.
+ */
 export type Access =
-  /** Permission for this operation on the cluster. */
+  /** The client needs permission to perform this operation on the cluster. */
   | { readonly cluster: keyof typeof AclOperation }
-  /** Permission for this operation on the group in the request's `groupId`. */
+  /** The client needs permission to perform this operation on the group named by the request's `groupId`. */
   | { readonly group: keyof typeof AclOperation }
-  /** The handler checks the resources in the request. */
+  /** The handler itself authorizes access to each resource in the request. */
   | 'byHandler'
   /** No permission is required. */
   | 'everybody';
@@ -53,8 +56,8 @@ export function isAllowed(
   );
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
-  // Allow twice as many entries when recording a denial, so that successful checks cannot crowd denials out of the
-  // audit log.
+  // Denials may be recorded until the list is twice the usual limit, so that successful checks cannot crowd them out of
+  // the audit log.
   if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }

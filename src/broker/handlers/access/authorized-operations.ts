@@ -1,5 +1,6 @@
 /**
- * KIP-430: the operations that the client may perform on a resource, as a bit field of Kafka's `AclOperation` codes.
+ * Computes the operations that a client is authorized to perform on a resource, as a bit field of Kafka's
+ * `AclOperation` codes (KIP-430).
  */
 import { AclOperation, CLUSTER_NAME, ResourceType } from '../../../../protocol/acls.ts';
 import type { BrokerContext } from '../context.ts';

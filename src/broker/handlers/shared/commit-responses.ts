@@ -18,10 +18,10 @@ interface TopicToCommit {
 }
 
 /**
- * Commits a request's offsets and returns an error or NONE for each partition. A group-level error is applied to every
- * partition.
+ * Commits a request's offsets and returns an error code (or NONE) for each partition. A group-level error is applied to
+ * every partition.
  * @param byId whether topics are identified by ID
- * @param commit resolves with the results in the same order
+ * @param commit commits the given offsets, and resolves with one result per offset, in the same order
  * @param errorFor maps an error to one that the client's API version supports
  */
 export function respondToCommits(

@@ -44,7 +44,7 @@ const LISTENER_SSL = /^listener\.name\.[^.]+\.ssl\./;
  */
 const BALANCING = /^samsa\.(?:auto\.)?balance\b/;
 const SETTING: ReadonlySet<number> = new Set([AlterConfigOp.SET, AlterConfigOp.DELETE]);
-/** The resource types that the controller stores. */
+/** The resource types whose configs are stored by the controller. */
 const KEPT_TYPES: ReadonlySet<number> = new Set([
   ConfigResourceType.TOPIC,
   ConfigResourceType.BROKER,
@@ -78,7 +78,7 @@ export async function alterResources<R extends Resource>(
   const forwarded = resources.filter((resource) => !settled.has(resource));
   const altered = forwarded.length === 0 ? [] : await alteration.submit(forwarded);
   const responses = new Map(altered.map((response) => [key(response), response.error]));
-  // As in Kafka, a controller returns a single result for a duplicated resource.
+  // As in Kafka, a controller returns only one result for a resource that is listed more than once in the request.
   const responded = new Map(
     resources.map((resource) => [broker.listenerType === 'broker' ? resource : key(resource), resource]),
   );
@@ -162,7 +162,10 @@ async function listenerFailure(
   }
 }
 
-/** Returns an error, null if the change was applied locally, or undefined if it must go to the controller. */
+/**
+ * Validates the changes to one resource before they are sent to the controller. Returns an error if they are rejected,
+ * null if they were applied locally, or undefined if they must be sent to the controller.
+ */
 function preprocess<R extends Resource>(
   resource: R,
   isDuplicate: boolean,
@@ -183,7 +186,8 @@ function preprocess<R extends Resource>(
     }
     if (resourceType === ConfigResourceType.BROKER_LOGGER && alterLoggers === undefined)
       throw invalid(`Unknown resource type ${resourceType}`);
-    // Only brokers may change a controller's loggers (`ControllerApis.handleIncrementalAlterConfigs`).
+    // Changing a controller's log levels requires the CLUSTER_ACTION permission, as in Kafka's
+    // `ControllerApis.handleIncrementalAlterConfigs`.
     const isControllerLogger = listenerType === 'controller' && resourceType === ConfigResourceType.BROKER_LOGGER;
     const operation = isControllerLogger ? AclOperation.CLUSTER_ACTION : AclOperation.ALTER_CONFIGS;
     checkConfigAccess(broker, context, operation, resourceType, resourceName);
@@ -215,7 +219,7 @@ function checkNodeId(name: string, nodeId: number): void {
   if (Number(name) !== nodeId) throw invalid(`Unexpected broker id, expected ${nodeId}, but received ${name}`);
 }
 
-/** APPEND and SUBTRACT work only with lists. */
+/** Checks that APPEND and SUBTRACT are applied only to configs whose value is a list. */
 function checkIsList({ name, configOperation }: Resource['configs'][number]): void {
   const isAppend = configOperation === AlterConfigOp.APPEND;
   if (!isAppend && configOperation !== AlterConfigOp.SUBTRACT) return;

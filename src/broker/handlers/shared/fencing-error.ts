@@ -1,7 +1,7 @@
 import { ErrorCode, type ErrorName, type KafkaError } from '../../../../protocol/errors.ts';
 
 /**
- * The error code for a transactional request.
+ * Returns the error code for a failed transactional request, adapted to the client's API version.
  * @param firstVersion the first API version that supports PRODUCER_FENCED
  */
 export function fencingErrorCode(failure: KafkaError | ErrorName, apiVersion: number, firstVersion: number): number {

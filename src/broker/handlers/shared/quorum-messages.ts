@@ -20,7 +20,10 @@ interface PartitionLike {
   readonly partition?: number;
 }
 
-/** The requested partition. Throws INVALID_REQUEST unless it is the `__cluster_metadata` partition. */
+/**
+ * Returns the partition that the request refers to. Throws INVALID_REQUEST unless it is the `__cluster_metadata`
+ * partition.
+ */
 export function metadataPartition<P extends PartitionLike>(topics: readonly TopicLike<P>[]): P {
   const [topic] = topics;
   const partition = topic?.partitions[0];

@@ -17,7 +17,7 @@ export type SequenceRange = Pick<BatchView, 'producerId' | 'producerEpoch' | 'ba
 /** The last batch that was rejected with a retriable error, for each connection and partition. */
 const lastRejected = new WeakMap<ClientSession, WeakMap<Partition, SequenceRange>>();
 
-/** Returns `undefined` unless the batch is from an idempotent producer. */
+/** Returns the batch's range of sequence numbers, or `undefined` if the batch is not from an idempotent producer. */
 export function sequenceRangeOf(records: Buffer): SequenceRange | undefined {
   const { producerId, producerEpoch, baseSequence, lastSequence } = new BatchView(records);
   return producerId < 0 ? undefined : { producerId, producerEpoch, baseSequence, lastSequence };

@@ -12,7 +12,10 @@ import { mayActAsNode } from '../access/access.ts';
 import type { BrokerContext } from '../context.ts';
 import type { RequestContext } from '../request-context.ts';
 
-/** The minimum timeout for storing scheduled records. It leaves enough time to create the scheduler's topic. */
+/**
+ * The minimum timeout for storing scheduled records. It allows enough time to create the scheduler's internal topic if
+ * that topic does not exist yet.
+ */
 const MIN_TIMEOUT_MS = 5_000;
 /**
  * The minimum timeout for requests with acks=0. It is long enough to outlast a scheduler failover, because such

@@ -32,7 +32,7 @@ export interface RequestedPartition extends PartitionId {
   readonly batches: readonly AcknowledgementBatch[];
 }
 
-/** The result of a partition's acknowledgements. */
+/** The result of applying a request's acknowledgements to one partition. */
 export interface Acknowledged extends PartitionId {
   readonly error: KafkaError | undefined;
 }
@@ -49,7 +49,7 @@ export function memberOf({ groupId, memberId }: ShareRequest, broker: BrokerCont
   return { groupId, memberId };
 }
 
-/** Deduplicates the requested partitions. The last entry wins, as in Kafka. */
+/** Removes duplicates from the requested partitions. As in Kafka, the last entry for a partition takes precedence. */
 export function requestedPartitions({ topics }: ShareRequest): RequestedPartition[] {
   const requested = new Map<string, RequestedPartition>();
   for (const { topicId, partitions } of topics) {
@@ -77,7 +77,8 @@ export function readableTopic(
 /** @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR */
 export function ledPartition(topic: string, { topicId, partition }: PartitionId, broker: BrokerContext): Partition {
   const found = broker.replicas.get({ topic, partition });
-  // Local replicas can briefly lag behind the metadata.
+  // The local replica may still belong to an earlier topic with the same name, because replicas can briefly lag behind
+  // the metadata.
   if (found.topicId !== topicId) throw new KafkaError('NOT_LEADER_OR_FOLLOWER', `${topic} is being recreated`);
   found.checkLeader(-1);
   return found;

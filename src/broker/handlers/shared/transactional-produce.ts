@@ -67,7 +67,7 @@ export function transactionalWrite(records: Buffer, transactionalId: string, api
   return { transactionalId, producerId, producerEpoch, baseSequence, addsPartition };
 }
 
-/** Translates the coordinator's error for a producer. */
+/** Converts an error from the transaction coordinator into the error that the producer should receive. */
 export function producerError(failure: KafkaError, apiVersion: number): KafkaError {
   const { error, message } = failure;
   const isTemporary =

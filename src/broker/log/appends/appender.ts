@@ -40,8 +40,9 @@ export interface AppendListener {
    */
   readonly client?: string;
   /**
-   * Receives the scheduled records that were taken out of a client batch, before the rest is appended. The listener
-   * must store them. It may throw to reject the batch, unless the batch is a duplicate.
+   * Receives the scheduled records that were removed from a client's batch. It is called before the remaining records
+   * are appended, and the listener must store the scheduled ones. It may throw to reject the batch, unless the batch is
+   * a duplicate.
    */
   scheduled?(records: Buffer, isDuplicate: boolean): void;
   appended(info: AppendInfo): void;
@@ -78,7 +79,7 @@ export interface PendingAppend {
 interface StagedAppend {
   readonly pending: PendingAppend;
   readonly info: AppendInfo;
-  /** The bytes to write; `null` for a duplicate. */
+  /** The bytes to write, or `null` if the batch is a duplicate and nothing needs to be written. */
   readonly bytes: Buffer | null;
 }
 
@@ -152,8 +153,8 @@ export class Appender {
   }
 
   /**
-   * Validates an append, assigns its offsets and updates the log state. Returns `roll` if it needs a new segment first,
-   * and `undefined` if it was rejected.
+   * Validates an append, assigns its offsets and updates the log state. Returns `roll` if a new segment must be started
+   * first, or `undefined` if the append was rejected.
    */
   #stage(pending: PendingAppend, nowMs: number): StagedAppend | 'roll' | undefined {
     try {
@@ -417,7 +418,10 @@ export class Appender {
     return this.#log.life === 'open' ? this.#after(this.#log.roll(this.#rollOffset), rest) : this.appendAll(rest);
   }
 
-  /** Resumes the appends after `step`. If `step` fails, the appends fail too; a disk error also fails the log. */
+  /**
+   * Resumes the appends once `step` has completed. If `step` fails, the appends fail too. If the cause is a disk error,
+   * the log is also marked as failed.
+   */
   async #after(step: Promise<void>, appends: PendingAppend[]): Promise<void> {
     try {
       await step;

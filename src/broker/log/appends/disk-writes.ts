@@ -13,8 +13,8 @@ import type { Clock } from '../../../common/platform/clock.ts';
  */
 const MAX_BLOCKING_BYTES = 2 * 1024 * 1024;
 /**
- * The smallest write worth running in parallel. Smaller writes finish in less time than it takes to hand them to
- * another thread.
+ * The smallest write that is worth running in parallel. Smaller writes finish in less time than it takes to hand them
+ * to another thread.
  */
 const MIN_PARALLEL_BYTES = 32 * 1024;
 /**
@@ -24,8 +24,8 @@ const MIN_PARALLEL_BYTES = 32 * 1024;
 const MAX_PARALLEL_WRITES = 2;
 const SLOW_MS = 5;
 /**
- * After a slow write, all writes use the thread pool for this many times the slow write's duration, so that the event
- * loop is blocked at most 10% of the time.
+ * After a slow write, all writes use the thread pool for a period equal to the slow write's duration multiplied by this
+ * factor. This keeps the event loop from being blocked more than 10% of the time.
  */
 const BACKOFF_FACTOR = 10;
 
@@ -36,7 +36,7 @@ export class DiskWrites {
   #waiting: (() => void)[] = [];
   /** The number of writes remaining in this event loop turn. */
   #later = 0;
-  /** Writes that are running in the thread pool. */
+  /** The number of writes that are currently running in the thread pool. */
   #parallel = 0;
 
   constructor(clock: Clock) {
@@ -65,7 +65,10 @@ export class DiskWrites {
     return bytes < MIN_PARALLEL_BYTES || this.#later === 0 || this.#parallel >= MAX_PARALLEL_WRITES;
   }
 
-  /** Runs a write on the event loop. A slow write starts the backoff. */
+  /**
+   * Runs a write on the event loop and measures its duration. If it is slow, subsequent writes use the thread pool for
+   * a while.
+   */
   timed<T>(write: () => T): T {
     const startMs = this.#clock.monotonic();
     const result = write();

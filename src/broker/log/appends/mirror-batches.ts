@@ -1,4 +1,4 @@
-/** Decides what the leader of a mirror partition appends (ADR 0093). */
+/** Determines which batches the leader of a mirror partition appends to its log (ADR 0093). */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { MAX_APPEND_OFFSETS, type MirrorOperation, mirroredProducerId } from '../../../../protocol/mirror.ts';
 import { allBatches, type BatchView } from '../../../../protocol/records/batch.ts';
@@ -52,14 +52,14 @@ export function mirrorBatches(log: LogState, operation: MirrorOperation, records
  * with a local producer's.
  */
 export function adoptBatch(batch: BatchView, leaderEpoch: number): void {
-  // Messages from before Kafka 0.11 have neither field.
+  // Message formats from before Kafka 0.11 have neither a leader epoch nor a producer ID.
   if (batch.magic < 2) return;
   batch.setPartitionLeaderEpoch(leaderEpoch);
   const producerId = mirroredProducerId(batch.producerId);
   if (producerId !== batch.producerId) batch.setProducerId(producerId);
 }
 
-/** One abort marker per open transaction, at consecutive offsets. */
+/** Builds one abort marker for each open transaction, at consecutive offsets starting from `baseOffset`. */
 export function abortMarkers(producers: Iterable<ProducerEntry>, baseOffset: number, timestamp: number): Buffer[] {
   return [...producers]
     .filter(({ currentTransactionFirstOffset }) => currentTransactionFirstOffset >= 0)

@@ -17,7 +17,8 @@ export interface PreparationInput extends PrepareRules {
 }
 
 /**
- * Most batches are unchanged by preparation, and returning a copy of them would only create garbage on the main thread.
+ * The result of preparing a batch. Most batches are not modified, so the worker returns 'unchanged' instead of a copy
+ * that the main thread would have to garbage-collect.
  */
 type Prepared = Uint8Array | 'unchanged';
 
@@ -59,7 +60,7 @@ export function mayNeedPreparation(records: Buffer, { compressionType }: LogConf
 
 export interface PreparationOptions {
   readonly executor: Executor;
-  /** Aborted when the log closes. */
+  /** Returns a signal that is aborted when the log closes. */
   readonly signal: () => AbortSignal;
   /** See `RunOptions.client`. */
   readonly sender?: { readonly client?: string };
@@ -72,7 +73,10 @@ export class Preparation {
   #records: Buffer | undefined;
   #failure: unknown;
 
-  /** Returns `undefined` if the batches are invalid, or cheap enough to prepare in place. */
+  /**
+   * Starts preparing the batches. Returns `undefined` if they are invalid, or if they are cheap enough to prepare
+   * during the append itself.
+   */
   static begin(input: PreparationInput, options: PreparationOptions): Preparation | undefined {
     const placed = placeOf(input);
     return placed === undefined ? undefined : new Preparation(input, placed === 'here', options);
@@ -133,13 +137,16 @@ function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
       place = 'here';
     }
   } catch {
-    // The append's own checks will report the error.
+    // Ignore the error here, because the append validates the batches again and will report it.
     return undefined;
   }
   return place;
 }
 
-/** Maps a worker failure to a `KafkaError`; `undefined` if the job can fall back to the event loop. */
+/**
+ * Converts a worker failure to a `KafkaError`. Returns `undefined` if the work can safely be retried on the event loop
+ * instead.
+ */
 function failureOf(error: unknown, name: string): KafkaError | undefined {
   if (error instanceof KafkaError) return error;
   if (error instanceof ExecutorError && error.code !== 'WORKER_DIED') return undefined;

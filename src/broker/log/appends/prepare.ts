@@ -44,7 +44,7 @@ function prepareBatch(batch: BatchView, rules: PrepareRules, maxBytes: number | 
   const work = workOn(batch, rules);
   if (work === 'nothing') return undefined;
   const isCompressed = batch.compression !== 'none';
-  // An uncompressed batch is checked in place.
+  // An uncompressed batch that needs no conversion is validated directly in its original buffer.
   const body =
     isCompressed || work === 'convert'
       ? recordBytes(batch, maxBytes, work === 'check' ? reused : undefined)
@@ -73,8 +73,8 @@ function reused(bytes: number): Buffer {
 }
 
 /**
- * The codec to store the batch with. Transaction markers are never converted, and a batch that already uses this codec
- * keeps its compression level.
+ * Returns the codec with which the batch should be stored. Transaction markers are never converted. A batch that
+ * already uses the topic's codec is not recompressed, even if its compression level differs.
  */
 function targetOf({ compression, isControl }: BatchView, { compressionType }: LogConfig): CompressionType {
   if (compressionType === 'producer' || (isControl && compression === 'none')) return compression;

@@ -8,8 +8,8 @@ import { NO_EPOCH, type ProducedBatch, type ProducerEntry } from './producer-ent
 import { staleEpoch, type TransactionalBatch, type Verification, Verifications } from './verification.ts';
 
 /**
- * Where a batch came from, which determines the checks that apply to it. `replication` also covers batches that are
- * read back from disk.
+ * Where a batch came from, which determines the checks that apply to it. Batches that are read back from disk also use
+ * the `replication` origin.
  */
 export type BatchOrigin = 'client' | 'coordinator' | 'raft' | 'replication';
 
@@ -170,7 +170,7 @@ function findRepeated(entry: ProducerEntry, batch: BatchView): ProducedBatch | u
   return entry.batches.find((kept) => kept.lastSequence === lastSequence && kept.offsetDelta === lastOffsetDelta);
 }
 
-/** The transaction marker in a control batch; `undefined` if compaction has emptied the batch. */
+/** Returns the transaction marker in a control batch, or `undefined` if compaction has removed the batch's record. */
 export function readMarker(batch: BatchView): EndTxnMarker | undefined {
   const first = records(batch).next();
   return first.done === true ? undefined : readEndTxnMarker(first.value);

@@ -1,4 +1,7 @@
-/** Kafka's `.snapshot` files: a log's producer state up to the offset in the file's name. */
+/**
+ * Encodes and decodes Kafka's `.snapshot` files. Each one stores a log's producer state as of the offset in its file
+ * name.
+ */
 import { codec, encodeWhole } from '../../../../protocol/codec.ts';
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 import { producerSnapshot } from '../../../../protocol/schema/records/producer-snapshot.ts';
@@ -10,7 +13,7 @@ const VERSION_BYTES = 2;
 const CRC_AT = VERSION_BYTES;
 const ENTRIES_AT = CRC_AT + 4;
 
-/** A snapshot contains only the last batch of each producer. */
+/** Encodes a producer snapshot. The format stores only the last batch of each producer. */
 export function encodeProducerSnapshot(entries: Iterable<ProducerEntry>): Buffer {
   const producerEntries = Array.from(entries, (entry) => {
     const last = entry.batches.at(-1);

@@ -1,6 +1,7 @@
 /**
- * The producer state of a partition: recent batches of idempotent producers, to detect duplicates and gaps, and ongoing
- * transactions, which determine the last stable offset. Kafka's `ProducerStateManager`.
+ * The producer state of a partition, equivalent to Kafka's `ProducerStateManager`. It tracks the recent batches of
+ * idempotent producers in order to detect duplicates and sequence gaps. It also tracks ongoing transactions, which
+ * determine the last stable offset.
  */
 
 import type { BatchView } from '../../../../protocol/records/batch.ts';
@@ -37,7 +38,7 @@ interface Completed {
 export class ProducerState {
   readonly #checks: ProducerChecks;
   readonly #producers = new Map<IntegerKey, MutableEntry>();
-  /** Ongoing transactions: first offset → producer ID. */
+  /** Maps the first offset of each ongoing transaction to its producer ID. */
   readonly #ongoing = new OrderedMap<number, number>(ascending);
   /**
    * Completed transactions whose markers have not been fully replicated yet (they are at or above the high watermark),
@@ -77,8 +78,8 @@ export class ProducerState {
   }
 
   /**
-   * Starts or joins the verification of the batch's transaction. Returns `undefined` if the transaction is already
-   * ongoing in this log.
+   * Starts verifying the batch's transaction, or returns the verification that is already in progress. Returns
+   * `undefined` if the transaction is already ongoing in this log.
    * @param addsPartition whether the verification adds the partition to the transaction
    * @throws INVALID_PRODUCER_EPOCH
    */
@@ -100,8 +101,9 @@ export class ProducerState {
   }
 
   /**
-   * Applies a batch whose offsets are final and that is or will be in the log.
-   * @returns the transaction that the batch aborted, for the transaction index
+   * Updates the producer state for a batch that is in the log or is about to be written. The batch's offsets must be
+   * final.
+   * @returns the transaction that the batch aborted, if any, so that it can be added to the transaction index
    */
   apply(batch: BatchView): AbortedTransaction | undefined {
     this.#endOffset = batch.nextOffset;

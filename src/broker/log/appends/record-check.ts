@@ -50,7 +50,8 @@ export function checkRecords(batch: BatchView, rules: RecordRules, body?: Buffer
   if (isStamped || !isInRange || (!hasKeys && config.cleanupPolicy.has('compact'))) checkEach(batch, rules, body);
   if (!isCreateTime) return hasScheduled;
   if (isStamped) {
-    // Kafka accepts client batches marked LogAppendTime, such as copies from another topic.
+    // Like Kafka, accept a client batch that is marked LogAppendTime, for example because it was copied from another
+    // topic, but reset its timestamp type.
     batch.setMaxTimestamp('CreateTime', batch.exactMaxTimestamp);
     return hasScheduled;
   }

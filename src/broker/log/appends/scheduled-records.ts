@@ -20,7 +20,7 @@ const MAX_BYTES = 16 * 1024 ** 2;
 const ISO_TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)$/;
 
 /**
- * The delay or the time in a record's schedule header.
+ * Parses a record's schedule header, which specifies either a delay or a delivery time.
  * @throws INVALID_RECORD
  */
 export function scheduleOf(headers: readonly RecordHeader[]): { readonly isDelay: boolean; readonly ms: number } {
@@ -64,7 +64,8 @@ export function splitScheduled(batch: BatchView, body: Buffer, { maxMessageBytes
       if (timestamp > keptMaxTimestamp) keptMaxTimestamp = timestamp;
       continue;
     }
-    // A scheduled record is delivered uncompressed, so it must fit into a batch by itself.
+    // A scheduled record is delivered uncompressed, so a batch that contains only this record must not exceed
+    // `max.message.bytes`.
     if (BATCH_HEADER_BYTES + end - start > maxMessageBytes) {
       const why = `exceeds max.message.bytes (${maxMessageBytes})`;
       throw new KafkaError('MESSAGE_TOO_LARGE', `a scheduled record of ${end - start} bytes before compression ${why}`);

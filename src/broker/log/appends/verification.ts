@@ -30,11 +30,12 @@ export interface VerificationListener {
 export class Verification {
   readonly producerEpoch: number;
   /**
-   * Whether the write adds the partition to the transaction. If so, the producer has a new epoch for each transaction.
+   * Whether the write implicitly adds the partition to the transaction. If it does, the producer uses a new epoch for
+   * each transaction.
    */
   readonly addsPartition: boolean;
   readonly sinceMs: number;
-  /** The lowest sequence number received. Its batch must be appended first. */
+  /** The lowest sequence number received so far. The batch with this sequence number must be appended first. */
   lowestSequence: number;
   isVerified = false;
   /** The batches waiting for the coordinator's response, in append order. */
@@ -68,7 +69,7 @@ export class Verifications {
     return this.#byProducer.get(integerKey(producerId))?.find((each) => each.producerEpoch === producerEpoch);
   }
 
-  /** Starts or joins the verification of the batch's transaction. */
+  /** Starts verifying the batch's transaction, or returns the verification that is already in progress. */
   begin(batch: TransactionalBatch, addsPartition: boolean, nowMs: number): Verification {
     const running = this.get(batch);
     if (running !== undefined) {

@@ -62,7 +62,8 @@ export interface FilterOptions {
   readonly transactions: TransactionTracker;
   readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
   /**
-   * The log's high watermark. The batch that ends there is always retained, so that the log does not lose that offset.
+   * The log's high watermark. The batch that ends at the high watermark is always retained, so that compaction does not
+   * change the offset at which the log ends.
    */
   readonly highWatermark: number;
   readonly nowMs: number;

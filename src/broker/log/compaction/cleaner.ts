@@ -24,7 +24,7 @@ const MIN_RING_BYTES = 64 * 1024;
 export interface CleanerOptions {
   readonly clock: Clock;
   readonly executor: Executor;
-  /** Memory for the offset map. */
+  /** The maximum size of the offset map, in bytes. */
   readonly mapBytes: number;
   /** `log.cleaner.io.buffer.load.factor`: the fraction of the offset map that may be filled. */
   readonly mapLoadFactor: number;
@@ -51,8 +51,8 @@ export interface CleanResult {
 }
 
 /**
- * Rejects with `CompactionAborted`, a `KafkaError` for corrupt data, an `ExecutorError`, or a file system error. Each
- * segment is then either unchanged or fully replaced.
+ * Compacts the dirty part of a log. Rejects with `CompactionAborted`, a `KafkaError` for corrupt data, an
+ * `ExecutorError`, or a file system error. Even after a failure, each segment is either unchanged or fully replaced.
  */
 export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: CleanerOptions): Promise<CleanResult> {
   const check = await log.begin();
@@ -80,7 +80,7 @@ export async function cleanLog(log: CompactableLog, dirty: DirtyPart, options: C
   try {
     return await cleaning.run();
   } catch (error) {
-    // The job exited first, so its error is the root cause.
+    // A closed channel means that the job has exited. Wait for it, because the job's own error is the root cause.
     if (error instanceof ChannelClosed) await job;
     throw error instanceof ChannelClosed ? (failure ?? error) : error;
   } finally {
@@ -225,7 +225,7 @@ class Cleaning {
     }
   }
 
-  /** Writes the records that the job returns. */
+  /** Writes the retained records that the compaction job sends back to the replacement segment. */
   async #receive(cleaned: Segment): Promise<void> {
     let position = cleaned.stagedBytes;
     for (;;) {

@@ -16,7 +16,10 @@ export class CompactableLog {
   readonly #state: LogState;
   readonly #alone: (run: () => Promise<void>) => Promise<void>;
 
-  /** @param alone runs a function in the log's queue, while no other operation on the log is running */
+  /**
+   * @param alone runs a function exclusively in the log's queue, so that no other operation on the log runs at the same
+   * time
+   */
   constructor(state: LogState, alone: (run: () => Promise<void>) => Promise<void>) {
     this.#state = state;
     this.#alone = alone;
@@ -61,7 +64,7 @@ export class CompactableLog {
     return this.segments(from, this.activeOffset);
   }
 
-  /** The first offset after a segment. */
+  /** Returns the first offset that follows a segment. */
   endOf(segment: Segment): number {
     return this.#state.segments.higher(segment.baseOffset)?.[0] ?? this.#state.logEndOffset;
   }
@@ -109,7 +112,7 @@ export class CompactableLog {
     return cleaned;
   }
 
-  /** Handles a disk failure during compaction: fails the log and takes its log directory offline. */
+  /** Handles a disk failure during compaction by marking the log as failed and taking its log directory offline. */
   fail(error: unknown): void {
     this.#state.fail(error, 'compact');
   }

@@ -19,7 +19,7 @@ export interface CompactionInput {
   /** The two ring buffers: `inbound` carries commands and segment bytes, `outbound` carries responses. */
   readonly inbound: SharedArrayBuffer;
   readonly outbound: SharedArrayBuffer;
-  /** Memory for the offset map. */
+  /** The maximum size of the offset map, in bytes. */
   readonly mapBytes: number;
   readonly mapLoadFactor: number;
   /** The first offset that has not been compacted yet. */
@@ -46,7 +46,7 @@ export type CompactionCommand =
 export type SegmentOptions = Pick<FilterOptions, 'highWatermark' | 'deleteRetentionMs' | 'keepsLegacyTombstones'>;
 
 export type CompactionResponse =
-  /** The offset map is full; do not send more keys. */
+  /** Reports that the offset map is full, so the sender must stop sending segment bytes for key collection. */
   | { readonly type: 'full' }
   | { readonly type: 'index'; readonly latestOffset: number }
   | { readonly type: 'aborted'; readonly transaction: AbortedTransaction }
@@ -82,7 +82,7 @@ class CompactionSteps {
   readonly #aborted: AbortedTransaction[] = [];
   readonly #cut = new CutBatches();
   #lastRecords: ReadonlyMap<IntegerKey, LastRecord> = new Map();
-  /** Set while a segment is filtered, undefined while keys are collected. */
+  /** The filter options while a segment is being filtered. Undefined during the earlier pass that collects keys. */
   #filtering: FilterOptions | undefined;
   #isFull = false;
 
@@ -195,7 +195,7 @@ class CutBatches {
     this.#end = wanted;
   }
 
-  /** Yields the complete batches, which stay valid until the next `add`. */
+  /** Yields the complete batches received so far. They remain valid only until the next call to `add`. */
   *take(): Generator<BatchView> {
     for (const batch of batches(this.#bytes, this.#start, this.#end)) {
       // Verify the checksum before compacting. Rewriting a corrupt batch would give it a valid checksum, and a

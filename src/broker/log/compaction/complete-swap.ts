@@ -72,7 +72,7 @@ function isLogSwap(name: string): boolean {
   return offsetOfFile(name, `.log${SWAP}`) !== undefined;
 }
 
-/** The offset that a file name starts with; `NaN` if it has none. */
+/** Returns the offset at the start of a file name, or `NaN` if the name does not start with an offset. */
 function offsetIn(name: string): number {
   const dot = name.indexOf('.');
   return offsetOfFile(name, name.slice(dot)) ?? Number.NaN;

@@ -1,6 +1,6 @@
 /**
- * The uncompacted range of a log, and how much of it may be compacted now. Kafka's `LogCleanerManager` and
- * `LogToClean`.
+ * Determines the uncompacted range of a log, and how much of it may be compacted now. Corresponds to Kafka's
+ * `LogCleanerManager` and `LogToClean`.
  */
 import type { Segment } from '../segments/segment.ts';
 import type { DirtyPart } from './cleaner.ts';
@@ -58,7 +58,8 @@ function firstDirty(
   const from = checkpoint ?? logStartOffset;
   if (from < logStartOffset)
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is below the log start offset' };
-  // The log was truncated below the checkpoint, so the records before the checkpoint may no longer be compacted.
+  // The log was truncated to below the checkpoint, so the records before the checkpoint can no longer be assumed to be
+  // compacted.
   if (from > logEndOffset)
     return { firstDirtyOffset: logStartOffset, resetReason: 'the cleaner checkpoint is above the log end offset' };
   return { firstDirtyOffset: from, resetReason: null };

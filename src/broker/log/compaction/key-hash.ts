@@ -35,7 +35,10 @@ export class KeyHash {
   }
 }
 
-/** Writes two words to `into` at `at`. Keeps its state in local variables, which is twice as fast as using fields. */
+/**
+ * Hashes `data`, and writes the two 32-bit result words to the array `into`, starting at index `at`. The hash state is
+ * kept in local variables, which is twice as fast as using fields.
+ */
 function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at: number): void {
   const { length } = data;
   const wholeWords = length >> 2;
@@ -43,7 +46,7 @@ function halfSipHash(data: Buffer, k0: number, k1: number, into: Uint32Array, at
   let v1 = k1 ^ OUTPUT_64;
   let v2 = 0x6c796765 ^ k0;
   let v3 = 0x74656462 ^ k1;
-  // One step per word (the last word contains the length), plus two finalization steps.
+  // Run one step for each 32-bit input word, plus two finalization steps. The last input word contains the data length.
   for (let step = 0; step <= wholeWords + 2; step++) {
     let word = 0;
     let rounds = COMPRESSION_ROUNDS;

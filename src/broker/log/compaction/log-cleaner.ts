@@ -71,9 +71,9 @@ class Stopped extends CompactionAborted {}
 type Work = 'compaction' | 'retention';
 
 /**
- * Returns the properties of a log that, if they change, may allow failed work to succeed: its config (for example
- * `max.decompressed.message.bytes`), and the counters and offsets that change when a corrupt batch is repaired, deleted
- * or truncated.
+ * Returns the properties of a log that determine whether a failed compaction or retention run is worth retrying. They
+ * are the log's config (for example, `max.decompressed.message.bytes`), and the counters and offsets that change when a
+ * corrupt batch is repaired, deleted or truncated.
  */
 function conditionsOf({ config, repairs, localStartOffset, truncations }: Log): readonly unknown[] {
   return [config, repairs, localStartOffset, truncations];
@@ -134,7 +134,7 @@ export class LogCleaner {
     this.#tasks.delete(task);
   }
 
-  /** Finds the dirtiest log that is due and marks it as busy. */
+  /** Finds the dirtiest log that is due for compaction, and marks it as busy. */
   async #filthiest(): Promise<{ cleanable: Cleanable; range: DirtyRange } | undefined> {
     let filthiest: { cleanable: Cleanable; range: DirtyRange } | undefined;
     for (const cleanable of [...this.#eligible('compaction')]) {
@@ -179,7 +179,7 @@ export class LogCleaner {
         ioBytes: Math.floor(config.ioBufferBytes / this.#threads / 2),
         throttle: async (bytes) => {
           log.diskSpace?.spend(bytes);
-          // Read the rate each time: it may change during a compaction that takes hours.
+          // Read the rate limit on every call, because it may be reconfigured during a compaction that takes hours.
           const waitMs = this.#throttle.spend(bytes, this.#options.config().maxIoBytesPerSecond);
           if (waitMs > 0) await this.#sleep(waitMs);
         },

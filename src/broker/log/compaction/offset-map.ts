@@ -3,7 +3,7 @@
  */
 import { KeyHash } from './key-hash.ts';
 
-/** A 128-bit hash plus an offset: the same entry size as in Kafka. */
+/** The size of one entry, which consists of a 128-bit hash and an offset. Kafka's entries are the same size. */
 const ENTRY_BYTES = 24;
 const WORDS = 4;
 const FIRST_CAPACITY = 1024;
@@ -78,7 +78,10 @@ export class OffsetMap {
   }
 }
 
-/** The slot that holds the hash, or the empty slot where it belongs. `newTable` guarantees an empty slot. */
+/**
+ * Returns the slot that holds the hash or, if the hash is absent, the empty slot where it should be stored. `newTable`
+ * guarantees that there is always an empty slot.
+ */
 function find({ capacity, hashes, offsets }: Table, words: Uint32Array): number {
   let slot = words[0]! % capacity;
   while (offsets[slot] !== 0 && !isAt(hashes, slot * WORDS, words)) slot = slot + 1 === capacity ? 0 : slot + 1;

@@ -1,6 +1,6 @@
 /**
- * Tracks transactions while compaction scans a log in offset order: which data was aborted, and which markers belong to
- * transactions with no remaining data. Kafka's `CleanedTransactionMetadata`.
+ * Tracks transactions while compaction scans a log in offset order. It determines which records were aborted, and which
+ * markers belong to transactions with no remaining records. Equivalent to Kafka's `CleanedTransactionMetadata`.
  */
 import { type BatchView, records } from '../../../../protocol/records/batch.ts';
 import { controlType } from '../../../../protocol/records/control.ts';
@@ -48,7 +48,7 @@ export class TransactionTracker {
 
   #passControl(batch: BatchView): boolean {
     const first = records(batch).next();
-    // An earlier compaction emptied the batch.
+    // The control batch is empty because an earlier compaction removed its marker.
     if (first.done === true) return true;
     const type = controlType(first.value);
     if (type === 'commit') return !this.#committed.delete(batch.producerId);

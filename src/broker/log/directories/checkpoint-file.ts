@@ -20,7 +20,7 @@ export interface EpochEntry {
   readonly startOffset: number;
 }
 
-/** A malformed checkpoint file. The message includes the location. */
+/** Thrown when a checkpoint file is malformed. The message says where the error was found. */
 export class CheckpointError extends Error {
   readonly code = 'MALFORMED_CHECKPOINT';
   override readonly name = 'CheckpointError';

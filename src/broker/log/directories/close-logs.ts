@@ -9,12 +9,15 @@ import type { LogDirectory } from './log-directory.ts';
 
 const PARALLELISM = 8;
 /**
- * If fewer logs than this were modified, each file is flushed individually, because flushing the whole file system also
- * waits for other programs' writes.
+ * If fewer logs than this were modified, their files are flushed individually. Flushing the whole file system is
+ * avoided in that case, because it also waits for other programs' writes.
  */
 const MANY_CHANGED = 50;
 
-/** If closing a log fails, its log directory goes offline and must not be marked as cleanly shut down. */
+/**
+ * Closes the logs. If a log fails to close, its log directory is taken offline and must not be marked as cleanly shut
+ * down.
+ */
 export async function closeLogs(
   logs: readonly HeldLog[],
   { fs, logger }: { readonly fs: FileSystem; readonly logger: Logger },
@@ -33,7 +36,7 @@ export async function closeLogs(
       logger.error({ err, log }, 'failed to close a log; it will be recovered at the next startup');
     };
     const isMany = !home.isOffline && inside.filter((log) => log.needsCleanStop).length >= MANY_CHANGED;
-    // Ignore disk errors here, because they will recur when the first log is closed.
+    // A disk error can be ignored here, because the same error will occur again when the first log is closed.
     const batch = isMany ? await WriteBatch.begin(fs, home.path).catch(() => undefined) : undefined;
     await inParallel(inside, PARALLELISM, (log) => log.close(batch).catch((error) => failed(error, log.directory)));
     await batch?.flush().catch((error) => failed(error, home.path));

@@ -14,7 +14,7 @@ export class DirectoryInUseError extends Error {
 }
 
 export interface LockedDirectories {
-  /** Directories that are unusable because of a disk error, with the error. */
+  /** Maps each directory that is unusable because of a disk error to that error. */
   readonly failed: ReadonlyMap<string, Error>;
   release(): Promise<void>;
 }

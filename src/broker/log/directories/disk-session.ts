@@ -34,8 +34,8 @@ export function epochOfSession(fs: FileSystem, directory: string): number {
 }
 
 /**
- * Records that the logs contain everything written in this broker epoch. The record is valid only until the machine
- * reboots or the disk is remounted.
+ * Records in the session file that the logs contain everything written during this broker epoch. This information is
+ * valid only until the machine reboots or the disk is remounted.
  */
 export async function recordEpoch(fs: FileSystem, directory: string, brokerEpoch: number): Promise<void> {
   if (fs.detectsRemount(directory)) await writeSession(fs, directory, `\n${brokerEpoch}\n`);
@@ -47,8 +47,9 @@ export async function forgetEpoch(fs: FileSystem, directory: string): Promise<vo
 }
 
 /**
- * Call this only after all logs in the directory are recovered. Otherwise, if startup were interrupted, the next
- * startup would mistake writes lost in a power failure for bit rot and keep the records that follow them.
+ * Writes the session file for the current OS boot and disk mount. Call this only after all logs in the directory have
+ * been recovered. Otherwise, if startup were interrupted, the next startup would mistake writes lost in a power failure
+ * for disk corruption, and would keep the records that follow them.
  */
 export async function recordSession(fs: FileSystem, directory: string): Promise<void> {
   if (!isSameSession(fs, directory)) await writeSession(fs, directory);

@@ -13,7 +13,9 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { systemRandom } from '../../../common/platform/random.ts';
 
 export interface DiskSpaceOptions {
-  /** `samsa.log.dir.reserve.bytes`; 0 lets the logs fill the disk. */
+  /**
+   * `samsa.log.dir.reserve.bytes`: the amount of disk space to reserve. If it is 0, the logs may fill the whole disk.
+   */
   readonly reserveBytes: number;
   readonly fs: FileSystem;
   readonly clock: Clock;
@@ -24,7 +26,8 @@ const RESERVE_FILE = '.samsa-reserve';
 const PROBE_FILE = '.samsa-probe';
 const CHECK_INTERVAL_MS = 1_000;
 /**
- * How often `react` runs on a nearly full disk, so that deletions need not wait for `log.retention.check.interval.ms`.
+ * How often the `react` callback runs while the disk is nearly full, so that expired segments are deleted without
+ * waiting for `log.retention.check.interval.ms`.
  */
 const REACT_INTERVAL_MS = 5_000;
 const REACTION = 'low disk space handling';
@@ -36,8 +39,8 @@ const MAX_PART = 1 / 20;
 const ENOUGH_RESERVES = 2.5;
 const MIN_RESERVE_BYTES = 64 * 1024;
 /**
- * If the free space exceeds this multiple of the reserve size, the broker waits `PLENTY_MS` after startup before it
- * writes the reserve file. Short-lived brokers then never write it.
+ * If the free space is more than this multiple of the reserve size, the broker waits `PLENTY_MS` after startup before
+ * it writes the reserve file. This lets short-lived brokers avoid writing the file at all.
  */
 const PLENTY_OF_RESERVES = 64;
 const PLENTY_MS = 10_000;
@@ -79,7 +82,7 @@ export class DiskSpace {
   /** The size of the reserve file. */
   #heldBytes = 0;
   #mustReact = false;
-  /** Bytes that the logs may still append, as of the last check. */
+  /** The number of bytes that may still be appended to the logs, based on the last free space check. */
   #leftBytes = Number.POSITIVE_INFINITY;
   #checkBelowBytes = Number.NEGATIVE_INFINITY;
   /** The earliest time for the next attempt to refill the reserve. */
@@ -88,7 +91,10 @@ export class DiskSpace {
   #refusedBytes = 0;
   #checking: Promise<void> | undefined;
 
-  /** Releases some of the reserve if the disk is full. Call it before anything else is written to the directory. */
+  /**
+   * Starts tracking a directory's disk space, and releases part of the reserve if the disk is full. Call this before
+   * anything else is written to the directory.
+   */
   static async open(directory: string, options: DiskSpaceOptions): Promise<DiskSpace> {
     const diskSpace = new DiskSpace(directory, options);
     if (options.reserveBytes === 0) return diskSpace;
@@ -129,7 +135,10 @@ export class DiskSpace {
     await this.#checking;
   }
 
-  /** Accounts for an append before it is written. Throws a `DiskFullError` if there is not enough space. */
+  /**
+   * Deducts an append from the remaining space before it is written. Throws a `DiskFullError` if there is not enough
+   * space.
+   */
   take(bytes: number, isOfCoordinator: boolean): void {
     this.spend(bytes);
     const isRefused = isOfCoordinator ? this.#isExhausted : this.#isFull || this.#leftBytes < 0;
@@ -143,7 +152,7 @@ export class DiskSpace {
     return !this.#isFull && bytes <= this.#leftBytes;
   }
 
-  /** Accounts for writes other than appends. */
+  /** Deducts `bytes` from the remaining space. Call this directly for writes other than appends. */
   spend(bytes: number): void {
     this.#leftBytes -= bytes;
     if (this.#leftBytes < this.#checkBelowBytes) void this.check();
@@ -257,9 +266,10 @@ export class DiskSpace {
     const { fs, clock } = this.#options;
     if (clock.monotonic() < this.#nextTryMs) return false;
     this.#nextTryMs = clock.monotonic() + RETRY_MS;
-    // Free space does not reflect quotas, so only a write proves that space is available again.
+    // The reported free space does not reflect disk quotas, so only a successful write proves that space is available
+    // again.
     const writtenBytes = this.#isFull ? ENOUGH_RESERVES * bytes : bytes;
-    // Use random bytes: zeros would take no space on a compressing file system.
+    // Fill the file with random bytes, because zeros would take up no space on a file system that uses compression.
     const piece = systemRandom.bytes(PIECE_BYTES);
     const file = await fs.open(this.#reservePath, { create: true });
     try {

@@ -39,7 +39,7 @@ export function offsetOfFile(name: string, suffix: string): number | undefined {
   return /^\d+$/.test(digits) ? Number(digits) : undefined;
 }
 
-/** The offset in the name of a file with this `KeptSuffix`; `undefined` for other files. */
+/** Returns the offset in a file's name if the name ends with the given `KeptSuffix`, or `undefined` otherwise. */
 export function offsetOfKept(name: string, suffix: KeptSuffix): number | undefined {
   const counted = /^(.*?)(?:-\d+)?$/.exec(name)?.[1] ?? name;
   return offsetOfFile(counted, `.log${suffix}`);

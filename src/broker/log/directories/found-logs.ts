@@ -9,7 +9,7 @@ import { contentOf } from './log-files.ts';
 
 export interface FoundLog {
   readonly directory: string;
-  /** Undefined if `partition.metadata` is missing or damaged. */
+  /** The log's topic ID, or undefined if `partition.metadata` is missing or damaged. */
   readonly topicId: string | undefined;
 }
 
@@ -46,7 +46,10 @@ export function topicIdIn(fs: FileSystem, directory: string): FoundTopicId {
   }
 }
 
-/** The last metadata offset applied to the logs in this directory, as checkpointed; −1 if unknown. */
+/**
+ * Returns the checkpointed offset of the last metadata record that was applied to the logs in this directory, or −1 if
+ * it is unknown.
+ */
 export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
   const path = `${logDir}/${HIGH_WATERMARKS}`;
   const text = fs.startup.readFile(path)?.toString() ?? '';
@@ -54,7 +57,7 @@ export function metadataOffsetIn(fs: FileSystem, logDir: string): number {
     const entries = parseOffsets(text, path);
     return entries.find(({ topic, partition }) => topic === METADATA_TOPIC && partition === 0)?.offset ?? -1;
   } catch (damage) {
-    // `LogDirectory` logs a warning about the corrupt file when it is opened.
+    // Do not log the corrupt file here, because `LogDirectory` logs a warning about it when the directory is opened.
     if (!(damage instanceof CheckpointError)) throw damage;
     return -1;
   }

@@ -21,7 +21,7 @@ export interface FutureLogsOptions {
   readonly directories: LogDirectories;
   readonly fs: FileSystem;
   readonly logger: Logger;
-  /** Generates 32 hex digits. */
+  /** Generates a unique ID of 32 hex digits for use in a directory name. */
   readonly uniqueId: () => string;
   readonly opener: LogOpener;
   readonly remover: LogRemover;
@@ -111,7 +111,7 @@ export class FutureLogs {
     return held.log;
   }
 
-  /** Cancels a move, if there is one. */
+  /** Cancels the partition's move between log directories, if one is in progress. */
   async end(tp: TopicPartition): Promise<void> {
     const held = this.get(tp);
     if (held === undefined) return;
@@ -157,9 +157,9 @@ export class FutureLogs {
     } else {
       // If the current log lost records in a crash or a truncation, the future log must drop them too.
       const end = Math.min(held.log.logEndOffset, commonEnd(held.log, current.log));
-      // Restart the copy if the current log has been compacted beyond this point. If the future log's directory was
-      // offline for a while, compaction may have removed tombstones for keys that the future log still contains, and
-      // the broker cannot tell whether that happened.
+      // Restart the copy if the current log has been compacted beyond `end`. While the future log's directory was
+      // offline, compaction may have removed tombstones for keys that the future log still contains, and the broker
+      // cannot tell whether it did.
       const mayLackTombstones = (current.home.cleanerOffset(topicPartition) ?? 0) > end;
       await held.log.truncateTo(mayLackTombstones ? 0 : end);
       logger.info({ log: name, from: current.home.path, to: home.path }, 'resuming a move between log directories');
@@ -190,7 +190,8 @@ export class FutureLogs {
         await this.#assignBack(current, assign);
         throw error;
       }
-      // Config changes and DeleteRecords bypass the log's queue, so copy the state again.
+      // Copy the log's state again, because config changes and DeleteRecords bypass the log's queue and may have
+      // changed it during the swap.
       copyState(current.log, log);
       onSwapped(log);
       return log;
@@ -258,7 +259,10 @@ function contains(copy: Log, log: Log): boolean {
   return Math.min(commonEnd(log, copy), copy.logEndOffset) >= log.logEndOffset;
 }
 
-/** The offset up to which a copy matches the source log; 0 if the source does not know the copy's last epoch. */
+/**
+ * Returns the offset up to which a copy matches the source log, or 0 if the copy's last leader epoch is unknown to the
+ * source log.
+ */
 function commonEnd(copy: Log, log: Log): number {
   const epoch = copy.latestEpoch();
   if (epoch === undefined) return log.logEndOffset;

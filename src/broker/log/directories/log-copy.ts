@@ -46,7 +46,9 @@ export class LogCopy {
     } while ((await this.#copyNext()) > 0);
   }
 
-  /** Returns the number of bytes copied; 0 at the end of the log. */
+  /**
+   * Copies the next batches. Returns the number of bytes copied, which is 0 once the end of the log has been reached.
+   */
   async #copyNext(): Promise<number> {
     const { from, to, signal } = this.#options;
     signal.throwIfAborted();

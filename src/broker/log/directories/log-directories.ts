@@ -31,7 +31,10 @@ export class LogDirectories {
     return this.#options.isCordoned?.(path) === true;
   }
 
-  /** The requested directory, or else the uncordoned directory with the fewest logs. Undefined if all are offline. */
+  /**
+   * Chooses the directory for a new log: the requested one, or else the uncordoned directory with the fewest logs.
+   * Returns undefined if all directories are offline.
+   */
   forNewLog(tp: TopicPartition, directoryId: string | undefined): LogDirectory | undefined {
     const online = this.all.filter(({ isOffline }) => !isOffline);
     if (directoryId !== undefined) {

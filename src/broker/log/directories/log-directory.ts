@@ -59,7 +59,7 @@ export class LogDirectory {
    * `#checkpoints`.
    */
   readonly #writes = new Map<CheckpointName, Promise<void>>();
-  /** Per-entry changes that are waiting to be written. */
+  /** The changes to each checkpoint file that are waiting to be written. */
   readonly #edits = new Map<CheckpointName, Edit>();
   /** The future logs found by `open`. */
   readonly futures: FutureDirectory[] = [];
@@ -84,12 +84,12 @@ export class LogDirectory {
     return this.#wasCleanlyClosed;
   }
 
-  /** Whether all earlier writes to the directory are known to have survived. */
+  /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
   get keptWrites(): boolean {
     return this.#keptWrites;
   }
 
-  /** The broker epoch at the last clean shutdown; −1 if there is none. */
+  /** The broker epoch stored in the clean shutdown marker, or −1 if no epoch was stored. */
   get previousBrokerEpoch(): number {
     return this.#previousBrokerEpoch;
   }
@@ -207,7 +207,7 @@ export class LogDirectory {
         if (REPLACED.has(replacedBy(name))) await this.#fs.remove(`${this.path}/${name}`);
         continue;
       }
-      // `lost+found` exists in the root of every ext4 file system.
+      // Skip `lost+found`, which exists in the root of every ext4 file system.
       if (name === 'lost+found') continue;
       const parsed = parseDirectoryName(name);
       if (parsed === undefined) {

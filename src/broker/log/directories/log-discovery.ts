@@ -24,9 +24,11 @@ import type { LogRemover } from './log-remover.ts';
 
 export interface LogDiscoveryOptions extends Pick<LogManagerOptions, 'topicName' | 'topicId' | 'assignedDirectory'> {
   readonly directories: LogDirectories;
-  /** Receives the loaded logs, by name. */
+  /** The map to which the loaded logs are added, keyed by partition name. */
   readonly logs: Map<string, HeldLog>;
-  /** Logs that failed to load, by name, with the error. Their files are left untouched. */
+  /**
+   * The error for each log that failed to load, keyed by partition name. The files of these logs are left untouched.
+   */
   readonly unreadable: Map<string, KafkaError>;
   readonly futures: FutureLogs;
   readonly opener: LogOpener;
@@ -52,7 +54,7 @@ export class LogDiscovery {
       for (const each of home.strays) await this.#loadStray(home, each);
     });
     for (const { home } of logs.values()) home.logCount++;
-    // Load future logs last, because their current logs may be in any directory.
+    // Load future logs last, because the logs that they will replace may be in any directory.
     await directories.forEachOnline(async (home) => {
       for (const each of home.futures) await this.#loadFuture(home, each);
     });
@@ -227,7 +229,10 @@ export class LogDiscovery {
   }
 }
 
-/** Whether `log` has every record of `other`, judging by where the last leader epoch of `other` ends in both logs. */
+/**
+ * Whether `log` contains every record of `other`. This is determined by comparing the end offset of `other`'s last
+ * leader epoch in the two logs.
+ */
 function holdsAllOf(log: Log, other: Log): boolean {
   if (other.logEndOffset === other.logStartOffset) return true;
   const epoch = other.latestEpoch();

@@ -9,10 +9,16 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { KEPT_SUFFIXES, LEADER_EPOCH_CHECKPOINT, offsetOfKept, PARTITION_METADATA } from './file-names.ts';
 
 const SEGMENT_FILE = /^\d{20}\.(log|index|timeindex|txnindex|snapshot)(\.(cleaned|swap|deleted))*$/;
-/** `quorum-state` is stored in the metadata log's directory. */
+/**
+ * The files in which a log stores its state. `quorum-state` is included because it is stored in the metadata log's
+ * directory.
+ */
 const STATE_FILES: ReadonlySet<string> = new Set([LEADER_EPOCH_CHECKPOINT, PARTITION_METADATA, 'quorum-state']);
 
-/** Matches a segment, one of its indexes or a producer snapshot, even while it is being replaced or deleted. */
+/**
+ * Whether the name is that of a segment, an index or a producer snapshot. The temporary names used while such a file is
+ * replaced or deleted also match.
+ */
 export function isSegmentFile(name: string): boolean {
   return SEGMENT_FILE.test(name);
 }

@@ -12,7 +12,7 @@ import type { LogConfig } from '../log-config.ts';
 import type { DiskSpace } from './disk-space.ts';
 
 export interface LogManagerOptions extends Partial<Intervals> {
-  /** Absolute paths. Missing directories are created. */
+  /** The absolute paths of the log directories. Missing directories are created. */
   readonly dirs: readonly string[];
   /** Directories that are known to be unusable. */
   readonly offlineDirs?: ReadonlySet<string>;
@@ -53,7 +53,7 @@ export interface LogManagerOptions extends Partial<Intervals> {
    * limit.
    */
   readonly maxOpenFiles?: number;
-  /** `log.cleaner.*`; `null` disables compaction. Default: Kafka's values. */
+  /** Returns the `log.cleaner.*` settings, which default to Kafka's values. Pass `null` to disable compaction. */
   readonly cleaner?: (() => CleanerConfig) | null;
   /** Called when a log directory's disk fails. Its logs then reject all operations. */
   readonly onDirectoryFailure?: (directory: string, error: KafkaError) => void;

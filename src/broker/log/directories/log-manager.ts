@@ -48,8 +48,8 @@ const MAX_CONCURRENT_DELETIONS = 8;
 const FIRST_CHECK_DELAY_MS = 30_000;
 const TRIM_INTERVAL_MS = 10_000;
 /**
- * How often the files of truncated records are checked. The health report can therefore list a `.lost` file for up to
- * this long after the operator has deleted it.
+ * How often the broker checks the files in which truncated records were saved. The health report can list a `.lost`
+ * file for up to this long after the operator has deleted it.
  */
 const DISCARDED_CHECK_INTERVAL_MS = 10_000;
 
@@ -203,8 +203,8 @@ export class LogManager {
   }
 
   /**
-   * The data for DescribeLogDirs: each directory with its logs and their sizes. A directory whose disk cannot be
-   * queried is reported as offline.
+   * Returns the data for a DescribeLogDirs response: each directory with its logs and their sizes. A directory whose
+   * disk cannot be queried is reported as offline.
    */
   describeDirectories(): Promise<DescribedDirectory[]> {
     return Promise.all(
@@ -375,8 +375,8 @@ export class LogManager {
   }
 
   /**
-   * Compacts the dirtiest log if it is dirty enough, and returns whether it did. Also applies retention to compacted
-   * logs.
+   * Compacts the log with the highest dirty ratio, if any log is due for compaction, and returns whether a log was
+   * compacted. Also applies retention to compacted logs.
    */
   async compact(): Promise<boolean> {
     return this.#cleaner === undefined ? false : this.#cleaner.cleanOnce();
@@ -460,7 +460,8 @@ export class LogManager {
       try {
         await run(log);
       } catch (error) {
-        // The log went offline and already logged the cause, or was closed or deleted in the meantime.
+        // Ignore the error if the log is closed. Either it went offline, and the cause has already been logged, or it
+        // was closed or deleted in the meantime.
         if (!log.isClosed) throw error;
       }
     }

@@ -20,7 +20,7 @@ export interface LogRemoverOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly tasks: BackgroundTasks;
-  /** Generates 32 hex digits. */
+  /** Generates a unique ID of 32 hex digits for the name of a renamed log directory. */
   readonly uniqueId: () => string;
 }
 

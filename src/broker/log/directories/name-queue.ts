@@ -1,7 +1,7 @@
 import { inParallel } from '../../../common/async/in-parallel.ts';
 import { KeyedMutex } from '../../../common/async/mutex.ts';
 
-/** Serializes the creation and deletion of logs with the same name. */
+/** Ensures that operations that create or delete a log with the same name run one at a time. */
 export class NameQueue extends KeyedMutex {
   /**
    * Runs `work` for each name, at most `width` at a time. All names are locked immediately, so later work on them

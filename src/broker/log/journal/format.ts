@@ -12,11 +12,14 @@
 import { crc32c } from '../../../../protocol/records/crc32c.ts';
 
 export const JOURNAL_FILE = '.samsa-journal';
-/** A journal with a corrupt block is kept under this name. A number is added if the name is taken. */
+/**
+ * The name to which a journal with a corrupt block is renamed. A number is added if a file with that name already
+ * exists.
+ */
 export const DAMAGED_JOURNAL_FILE = `${JOURNAL_FILE}.damaged`;
 /** Blocks start on page boundaries, so that a torn write cannot damage an earlier block. */
 export const PAGE_BYTES = 4096;
-/** The file offset of the ring. */
+/** The position in the file at which the ring of blocks begins. */
 export const RING_AT = 2 * PAGE_BYTES;
 export const SALT_BYTES = 8;
 export const BLOCK_HEADER_BYTES = 32;
@@ -70,7 +73,7 @@ export function alignToPage(bytes: number): number {
   return Math.ceil(bytes / PAGE_BYTES) * PAGE_BYTES;
 }
 
-/** Returns the file's content up to `RING_AT`. */
+/** Encodes both copies of the header, which make up the first `RING_AT` bytes of the file. */
 export function encodeHeader({ salt, capacityBytes, start }: JournalHeader): Buffer {
   const pages = Buffer.alloc(RING_AT);
   MAGIC.copy(pages);
@@ -120,7 +123,7 @@ export function encodeBlock(salt: Buffer, position: number, previousEnd: number,
 }
 
 export interface Block {
-  /** Only the entries whose bytes are intact. */
+  /** The block's entries, excluding any whose bytes are torn or corrupt. */
   readonly entries: readonly Entry[];
   /** False if an entry is torn or corrupt. */
   readonly isComplete: boolean;

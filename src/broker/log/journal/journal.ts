@@ -37,7 +37,7 @@ export interface JournalOptions {
 export interface JournalClient {
   /** See `encodeKey`. */
   readonly key: Buffer;
-  /** Flushes everything that was passed to `Journal.append` so far. */
+  /** Flushes the segment file, including all batches passed to `Journal.append` so far. */
   flush(): Promise<void>;
 }
 
@@ -84,7 +84,7 @@ export class Journal {
   #salt: Buffer = NO_BYTES;
   #capacityBytes = 0;
   #allocatedBytes = 0;
-  /** The ring positions between which blocks are still needed. */
+  /** The start and end positions of the part of the ring whose blocks are still needed. */
   #start = 0;
   #end = 0;
   /** The segments with entries that the next checkpoint will free. */
@@ -116,7 +116,10 @@ export class Journal {
     return file;
   }
 
-  /** The journal must not grow into the disk's reserve. */
+  /**
+   * Whether there is enough disk space for the journal, which must not grow into the space that the broker keeps in
+   * reserve.
+   */
   get #hasSpace(): boolean {
     const isAllocated = this.#capacityBytes > 0 && this.#allocatedBytes === this.#capacityBytes;
     return isAllocated || this.#options.diskSpace?.hasSpaceFor(MAX_GROWTH_BYTES) !== false;

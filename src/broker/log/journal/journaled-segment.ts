@@ -15,7 +15,7 @@ export class JournaledSegment implements JournalClient {
   /** The segment is flushed or in the journal up to this position. */
   #durableBytes = 0;
   #hasEntries = false;
-  /** The segment write that runs concurrently with the latest journal entry. */
+  /** The write to the segment file that runs concurrently with the write of the latest journal entry. */
   #writing: Promise<void> | undefined;
 
   /** @param sync flushes the segment's file */
@@ -38,7 +38,7 @@ export class JournaledSegment implements JournalClient {
    */
   append(buffers: readonly Buffer[], writing: Promise<void> | undefined): Promise<void> | undefined {
     const { sizeInBytes, stagedBytes } = this.#segment;
-    // Earlier appends may be unflushed if `flush.messages` had a different value then.
+    // Earlier appends may not be durable yet if `flush.messages` has changed since they were made.
     if (sizeInBytes !== this.#durableBytes) return undefined;
     const flushed = this.#journal.append(this, sizeInBytes, buffers);
     if (flushed === undefined) return undefined;
@@ -46,7 +46,8 @@ export class JournaledSegment implements JournalClient {
     this.#durableBytes = stagedBytes;
     this.#writing = writing;
     if (writing === undefined) return flushed;
-    // Wait for both even if one fails, because the buffers are reused afterwards.
+    // Wait for both the segment write and the journal flush even if one fails, because the buffers are reused
+    // afterwards.
     return Promise.allSettled([writing, flushed]).then(() => writing.then(() => flushed));
   }
 

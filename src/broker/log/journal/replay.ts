@@ -63,7 +63,7 @@ export async function replayJournal(options: ReplayOptions): Promise<void> {
   logger.info({ directory, segments: segments.size }, 'replayed the journal');
 }
 
-/** The intact entries that no checkpoint has freed. */
+/** Returns the intact journal entries that have not been freed by a checkpoint. */
 function readEntries(file: Buffer, path: string): { readonly entries: Entry[]; readonly isCorrupt: boolean } {
   const header = decodeHeader(file);
   if (header === undefined) {
@@ -88,7 +88,7 @@ function readEntries(file: Buffer, path: string): { readonly entries: Entry[]; r
   return { entries: blocks.flatMap(({ entries }) => entries), isCorrupt };
 }
 
-/** The entries that are not cancelled, by segment key. */
+/** Groups the entries by segment key and merges adjacent ones. Cancelled entries are omitted. */
 function runsOf(entries: readonly Entry[]): Map<string, Run[]> {
   const segments = new Map<string, Run[]>();
   for (const { key, position, bytes } of entries) {
@@ -138,7 +138,10 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   if (unapplied.length > 0) await saveUnapplied(key, unapplied, options);
 }
 
-/** Writes a `.lost` file to the partition directory, or to the log directory if the former is gone. */
+/**
+ * Saves batches that could not be replayed to a `.lost` file in the partition directory, or in the log directory if the
+ * partition directory no longer exists.
+ */
 async function saveUnapplied(key: SegmentKey, unapplied: readonly Buffer[], options: ReplayOptions): Promise<void> {
   const { fs, logger } = options;
   const original = `${options.directory}/${key.directory}`;

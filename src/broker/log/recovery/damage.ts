@@ -20,7 +20,9 @@ export interface DamagedPart {
   readonly position: number;
   /** The position of the next valid batch, or the end of the segment. */
   readonly end: number;
-  /** The first lost offset; `nextOffset` is the first intact offset after it. */
+  /**
+   * `offset` is the first offset that was lost, and `nextOffset` is the first intact offset after the corrupt range.
+   */
   readonly offset: number;
   readonly nextOffset: number;
   readonly leaderEpoch: number;
@@ -86,7 +88,7 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   if (left < BATCH_HEADER_BYTES) return true;
   const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   await segment.readInto(header, position);
-  // An all-zero header is the unused part of a preallocated file.
+  // Skip ranges that are all zeros, which are unused space in a preallocated file.
   if (header.every((byte) => byte === 0)) return true;
   if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
@@ -96,7 +98,9 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   return frameFault(bytes, 0) !== undefined || !new BatchView(bytes).isValid();
 }
 
-/** Replaces the corrupt ranges with empty batches. Returns the files that their bytes were saved to. */
+/**
+ * Replaces the corrupt ranges with empty batches. Returns the paths of the files in which the corrupt bytes were saved.
+ */
 export async function takeOut(segment: Segment, storage: LogStorage, parts: readonly DamagedPart[]): Promise<string[]> {
   const { fs } = storage;
   const kept: string[] = [];
@@ -133,12 +137,12 @@ export interface KeptBytes {
   readonly suffix: KeptSuffix;
 }
 
-/** A path for a new file that preserves the records from `offset`. */
+/** Returns an unused path for a file in which to save the records that start at `offset`. */
 export function unusedKeptPath(fs: FileSystem, directory: string, offset: number, suffix: KeptSuffix): Promise<string> {
   return unusedPath(fs, `${directory}/${segmentFileName(offset, '.log')}${suffix}`);
 }
 
-/** Adds a number to the path if the file exists. */
+/** Returns the path `first`, with a number added if a file with that name already exists. */
 export async function unusedPath(fs: FileSystem, first: string): Promise<string> {
   let path = first;
   for (let count = 2; await fs.exists(path); count++) path = `${first}-${count}`;
@@ -190,7 +194,7 @@ async function writing<T>(fs: FileSystem, path: string, write: (file: File) => P
   }
 }
 
-/** Returns the position after the copied bytes in the target. */
+/** Copies a byte range from `source` to `target`, and returns the position in `target` just after the copied bytes. */
 async function copy(
   source: File,
   target: File,
@@ -258,7 +262,7 @@ class Search {
     const { sizeInBytes } = this.#segment;
     for (let at = start; at + MIN_BATCH_BYTES <= sizeInBytes; at += WINDOW_BYTES) {
       const window = await this.#read(at, WINDOW_BYTES + BATCH_HEADER_BYTES);
-      // An all-zero header is the unused part of a preallocated file.
+      // Skip ranges that are all zeros, which are unused space in a preallocated file.
       if (window.equals(Buffer.alloc(window.length))) continue;
       const end = Math.min(WINDOW_BYTES, window.length - MIN_BATCH_BYTES + 1);
       for (let inWindow = 0; inWindow < end; inWindow++) {

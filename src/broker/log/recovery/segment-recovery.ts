@@ -22,9 +22,11 @@ export interface SegmentRecoveryOptions {
   readonly indexIntervalBytes: number;
   readonly producers: ProducerState;
   readonly epochs: LeaderEpochs;
-  /** The base offset of the next segment; undefined for the last one. */
+  /** The base offset of the next segment, or undefined if this is the last segment. */
   readonly limit: number | undefined;
-  /** Attempts a repair, and returns whether the position now holds valid batches. */
+  /**
+   * Tries to repair the segment at the given position, and returns whether valid batches can now be read from there.
+   */
   readonly repair: (at: DamageAt) => Promise<boolean>;
 }
 
@@ -72,7 +74,8 @@ export class SegmentRecovery {
         'truncated a torn write at the end of the log',
       );
       await segment.truncateAt(position);
-      // Flush the truncation, or another power failure could restore the old bytes in place of newer batches.
+      // Flush the truncation to disk. Otherwise, after another power failure, the truncated bytes could reappear in
+      // place of newer batches.
       await segment.sync();
     }
     const indexes = { offsets: this.#offsets, times: this.#times, transactions: this.#transactions };
@@ -151,7 +154,7 @@ export class SegmentRecovery {
     try {
       for await (const [next] of this.#segment.scan(position + batch.sizeInBytes)) return next?.batch;
     } catch (error) {
-      // The following batch is invalid, and is handled when the scan reaches it.
+      // Ignore an invalid batch here. It is handled when the main scan reaches it.
       if (!(error instanceof KafkaError)) throw error;
     }
     return undefined;

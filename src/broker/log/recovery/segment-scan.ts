@@ -34,7 +34,7 @@ export async function scanSealed(
       await scanned(end.position - from);
     }
   } catch (error) {
-    // A `KafkaError` means that a batch has an invalid size. The damage is located below.
+    // A `KafkaError` means that a batch has an invalid size. The code below finds the extent of the corruption.
     if (!(error instanceof KafkaError)) throw error;
   }
   if (end.position < segment.sizeInBytes) return findDamage(segment, end, nextOffset);

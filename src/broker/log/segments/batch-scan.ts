@@ -5,7 +5,7 @@ import type { TimestampOffset } from './time-index.ts';
 
 const CHUNK_BYTES = 1024 ** 2;
 
-/** Reads from a position into the buffer. Returns the part that was filled. */
+/** Reads from the given file position into `buffer`, and returns the part of the buffer that was filled. */
 type ReadAt = (position: number, buffer: Buffer) => Promise<Buffer>;
 
 /**

@@ -6,7 +6,7 @@ import { readInt32, readInt64 } from '../../../../protocol/wire/integers.ts';
 
 export interface LocatedBatch {
   readonly batch: BatchView;
-  /** Position in the `.log`. */
+  /** The position of the batch in the segment's `.log` file. */
   readonly position: number;
 }
 
@@ -25,7 +25,7 @@ export interface Cut {
   readonly firstBatchBytes: number;
 }
 
-/** The size of the batch at `at`. The buffer must contain its first 12 bytes. */
+/** Returns the size of the batch at position `at`. The buffer must contain the first 12 bytes of the batch. */
 export function batchSizeAt(buffer: Buffer, at: number): number {
   return LOG_OVERHEAD_BYTES + readInt32(buffer, at + LENGTH);
 }
@@ -35,7 +35,7 @@ export function baseOffsetAt(buffer: Buffer, at: number): number {
   return readInt64(buffer, at);
 }
 
-/** The last offset of the batch at `at`. The buffer must contain its header. */
+/** Returns the last offset of the batch at position `at`. The buffer must contain the batch header. */
 export function lastOffsetAt(buffer: Buffer, at: number): number {
   const offset = readInt64(buffer, at);
   return buffer[at + MAGIC]! >= 2 ? offset + readInt32(buffer, at + LAST_OFFSET_DELTA) : offset;
@@ -44,7 +44,10 @@ export function lastOffsetAt(buffer: Buffer, at: number): number {
 /** The size of the smallest legacy message, which has magic 0 and no key or value. */
 export const MIN_BATCH_BYTES = 26;
 
-/** Whether the bytes from `at` to `end` suffice to call `batchSizeAt` and `lastOffsetAt`. */
+/**
+ * Whether the buffer holds enough of a batch header between `at` and `end` for `batchSizeAt` and `lastOffsetAt` to be
+ * called.
+ */
 export function hasHeaderAt(buffer: Buffer, at: number, end = buffer.length): boolean {
   if (at + MIN_BATCH_BYTES > end) return false;
   return buffer[at + MAGIC]! < 2 || at + LAST_OFFSET_DELTA + 4 <= end;

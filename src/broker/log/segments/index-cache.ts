@@ -46,8 +46,8 @@ export class IndexCache {
   }
 
   /**
-   * Returns a segment's cached indexes. Use them before the next `await`, because they may then be evicted and their
-   * files closed.
+   * Returns a segment's cached indexes. Use them before the next `await`, because after that they may be evicted and
+   * their files closed.
    */
   get(segment: object): SegmentIndexes | undefined {
     const entry = this.#entries.get(segment);

@@ -10,7 +10,7 @@ const MAX_BYTES = 1024 ** 2;
 export interface LocatedBatches {
   readonly position: number;
   readonly sizeInBytes: number;
-  /** The offset after the last batch. */
+  /** The offset that follows the last of these batches. */
   readonly nextOffset: number;
 }
 

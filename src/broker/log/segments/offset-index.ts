@@ -62,7 +62,7 @@ export class OffsetIndex {
     return new OffsetIndex(this.#baseOffset, Buffer.from(this.bytes));
   }
 
-  /** Releases the bytes, which must not be used afterwards. */
+  /** Drops the index's reference to its buffer. The buffer must not be used afterwards. */
   detach(): void {
     this.#bytes = Buffer.alloc(0);
     this.#count = 0;
@@ -74,8 +74,8 @@ export class OffsetIndex {
   }
 
   /**
-   * Whether the entries increase and are consistent with a log of `logSize` bytes. Corrupt files usually fail this
-   * check.
+   * Whether the entries are in increasing order and are consistent with a `.log` file of `logSize` bytes. A corrupt
+   * index usually fails this check.
    */
   isSane(logSize: number): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
@@ -98,7 +98,7 @@ export class OffsetIndex {
   }
 }
 
-/** Returns a buffer of at least `size` bytes that starts with `bytes`. */
+/** Returns a buffer of at least `size` bytes that begins with the contents of `bytes`. */
 export function ensureCapacity(bytes: Buffer, size: number): Buffer {
   if (bytes.length >= size) return bytes;
   const grown = Buffer.alloc(Math.max(size, bytes.length * 2, 64));

@@ -11,7 +11,7 @@ interface Handle {
   readonly owner: SharedFile;
   uses: number;
   wasUsed: boolean;
-  /** Whether to close the file after its last use. */
+  /** Whether the file should be closed as soon as it is no longer in use. */
   isDoomed: boolean;
 }
 
@@ -31,7 +31,10 @@ export class OpenFiles {
     return this.#count;
   }
 
-  /** @internal Opens a file. `adopt` is called as soon as it is open, and returns the number of waiting users. */
+  /**
+   * @internal Opens a file. `adopt` is called as soon as the file is open, and must return the number of callers that
+   * are waiting to use it.
+   */
   async open(owner: SharedFile, open: () => Promise<File>, adopt: (handle: Handle) => number): Promise<Handle> {
     await this.#acquireSlot();
     try {
@@ -64,7 +67,7 @@ export class OpenFiles {
     this.#wakeOne();
   }
 
-  /** @internal Closes a file, now or after its last use. */
+  /** @internal Closes a file immediately if it is idle, or otherwise as soon as it is no longer in use. */
   async discard(handle: Handle): Promise<void> {
     if (handle.isDoomed) return;
     handle.isDoomed = true;
@@ -102,7 +105,8 @@ export class OpenFiles {
     for (const handle of this.#handles) {
       if (this.#busy >= this.#handles.size) return undefined;
       if (handle.uses === 0 && !handle.wasUsed) return handle;
-      // Second chance: move it to the end of the queue, and evict it if it is still unused on the next pass.
+      // Give the file a second chance: move it to the end of the queue, so that it is evicted only if it is still
+      // unused on the next pass.
       handle.wasUsed = false;
       this.#handles.delete(handle);
       this.#handles.add(handle);
@@ -132,7 +136,7 @@ export class SharedFile {
   readonly #open: () => Promise<File>;
   #handle: Handle | undefined;
   #opening: Promise<Handle> | undefined;
-  /** The number of users waiting for the file to open. */
+  /** The number of callers that are waiting for the file to be opened. */
   #claims = 0;
 
   constructor(files: OpenFiles, open: () => Promise<File>) {

@@ -1,4 +1,7 @@
-/** Selects segments for deletion by retention: always the oldest ones, and only below the high watermark. */
+/**
+ * Selects the segments that retention should delete. It always takes the oldest segments first, and only those below
+ * the high watermark.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Segment } from './segment.ts';
 

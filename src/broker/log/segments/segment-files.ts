@@ -27,7 +27,7 @@ export async function renameDirectory(storage: LogStorage, directory: string): P
   const renamed = storage.fs.rename(storage.directory, directory).then(() => {
     storage.directory = directory;
   });
-  // The caller handles the failure.
+  // Ignore the error here, because the `await` below passes it on to the caller.
   storage.moving = renamed.catch(() => {});
   await renamed;
 }
@@ -37,7 +37,10 @@ const SUFFIXES = ['.log', '.index', '.timeindex', '.txnindex'] as const;
 export class SegmentFiles {
   readonly storage: LogStorage;
   readonly baseOffset: number;
-  /** The suffix that the files have while compaction creates the segment, or after it is removed from the log. */
+  /**
+   * The temporary suffix of the segment's files, used while compaction is creating the segment and after the segment
+   * has been removed from the log.
+   */
   #suffix: TransientSuffix | '';
   #renamed: Promise<void> = Promise.resolve();
   readonly #mutex = new Mutex();
@@ -108,7 +111,10 @@ export class SegmentFiles {
     }
   }
 
-  /** Runs `go`, ignoring its failure if the files were removed before or during the call. */
+  /**
+   * Runs the file operation `go`, and ignores its failure if the segment's files were removed before or during the
+   * call.
+   */
   async unlessGone(go: () => Promise<void>): Promise<void> {
     try {
       if (!this.#isGone) await go();

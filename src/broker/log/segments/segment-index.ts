@@ -19,7 +19,7 @@ export interface ActiveIndexes extends SegmentIndexes {
   readonly transactions: TransactionIndex;
 }
 
-/** The segment's `.log`. */
+/** The parts of a segment's `.log` file that its indexes need access to. */
 export interface IndexedLog {
   readonly sizeInBytes: number;
   scan(): AsyncIterable<readonly LocatedBatch[]>;
@@ -52,7 +52,7 @@ export class SegmentIndex {
     return this.#active !== undefined;
   }
 
-  /** Whether the files are up to date and flushed. */
+  /** Whether the index files are up to date and flushed. */
   get isWritten(): boolean {
     return this.#isWritten;
   }
@@ -88,7 +88,7 @@ export class SegmentIndex {
     return this.#active;
   }
 
-  /** Makes the segment active, with the indexes from recovery. */
+  /** Makes the segment active, using the indexes that were rebuilt during recovery. */
   resume(indexes: ActiveIndexes): void {
     this.#active = indexes;
     this.#isWritten = false;
@@ -126,7 +126,7 @@ export class SegmentIndex {
     this.#unwritten = undefined;
   }
 
-  /** Replaces the files with indexes from recovery, after invalidating the old files. */
+  /** Invalidates the old index files, and then replaces them with the indexes that were rebuilt during recovery. */
   async replace(indexes: ActiveIndexes): Promise<void> {
     const { fs, directory } = this.#files.storage;
     const [index] = this.#paths();
@@ -191,7 +191,7 @@ export class SegmentIndex {
     return this.#transactions;
   }
 
-  /** Releases mapped or cached files. */
+  /** Evicts this segment's indexes from the cache, which releases their files. */
   forget(): void {
     this.#files.storage.indexes.delete(this);
   }

@@ -1,4 +1,7 @@
-/** A segment: a `.log` with batches, which is opened on demand, and its indexes (`segment-index.ts`). */
+/**
+ * A log segment, which consists of a `.log` file of record batches and its indexes (see `segment-index.ts`). The file
+ * is opened on demand.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { BatchView } from '../../../../protocol/records/batch.ts';
 import type { BufferPool } from '../../../common/collections/buffer-pool.ts';
@@ -30,7 +33,7 @@ export interface SegmentOptions {
   readonly baseOffset: number;
   readonly createdMs: number;
   readonly rollJitterMs?: number;
-  /** The size of an existing segment. */
+  /** The size of the `.log` file, if the segment already exists on disk. */
   readonly sizeInBytes?: number;
   /** Whether there are index files that can be trusted. */
   readonly hasIndexes?: boolean;
@@ -53,7 +56,7 @@ export class Segment {
   readonly #rollJitterMs: number;
   readonly #createdMs: number;
   readonly #modifiedMs: number;
-  /** Whether the `.log` exists. */
+  /** Whether the `.log` file has been created. */
   #isMade: boolean;
   #isPreallocated = false;
   #sizeInBytes: number;
@@ -79,12 +82,12 @@ export class Segment {
     if (sizeInBytes === 0) this.#largest = { timestamp: -1, offset: baseOffset };
   }
 
-  /** The size of the written, readable batches. */
+  /** The total size of the batches that have been written and can be read. */
   get sizeInBytes(): number {
     return this.#sizeInBytes;
   }
 
-  /** The size including in-flight writes, which is the position of the next batch. */
+  /** The size of the segment including writes in progress. The next batch will be written at this position. */
   get stagedBytes(): number {
     return this.#stagedBytes;
   }
@@ -161,7 +164,7 @@ export class Segment {
     this.#index.changing.transactions.append(aborted);
   }
 
-  /** Writes on the event loop. Returns false and writes nothing if the file is not open. */
+  /** Writes synchronously, blocking the event loop. If the file is not open, writes nothing and returns false. */
   writeSync(buffers: readonly Buffer[], position: number): boolean {
     const file = this.#file.current;
     file?.writeSync(buffers, position);
@@ -286,7 +289,7 @@ export class Segment {
     return 0;
   }
 
-  /** Whether the batch at `position` ends at `lastOffset`. */
+  /** Whether the batch at `position` has `lastOffset` as its last offset. */
   async #endsAt(position: number, lastOffset: number): Promise<boolean> {
     if (position < 0 || position >= this.#sizeInBytes) return false;
     const header = Buffer.allocUnsafe(Math.min(LAST_OFFSET_END, this.#sizeInBytes - position));
@@ -304,7 +307,10 @@ export class Segment {
     return this.#sizeInBytes;
   }
 
-  /** The highest timestamp and the last offset of the batch that has it. The timestamp is −1 if no record has one. */
+  /**
+   * Returns the highest timestamp in the segment, along with the last offset of the batch that contains it. The
+   * timestamp is −1 if no record has a timestamp.
+   */
   async largestTimestamp(): Promise<TimestampOffset> {
     if (this.#stagedBytes > this.#sizeInBytes) return this.#writtenLargest!;
     this.#largest ??= await this.withIndexes(({ times }) => times.last());
@@ -346,7 +352,7 @@ export class Segment {
     return this.#index.transactions();
   }
 
-  /** Makes the segment active, with the state from recovery. */
+  /** Makes the segment active, using the state that was rebuilt during recovery. */
   resume(indexes: ActiveIndexes, largest: TimestampOffset, firstTimestamp: number | undefined): void {
     this.#index.resume(indexes);
     this.#largest = largest;

@@ -69,7 +69,7 @@ export class TimeIndex {
     return new TimeIndex(this.#baseOffset, Buffer.from(this.bytes));
   }
 
-  /** Releases the bytes, which must not be used afterwards. */
+  /** Drops the index's reference to its buffer. The buffer must not be used afterwards. */
   detach(): void {
     this.#bytes = Buffer.alloc(0);
     this.#count = 0;
@@ -80,7 +80,7 @@ export class TimeIndex {
     this.#count = countWhile(this.#count, (entry) => this.#offsetAt(entry) < offset);
   }
 
-  /** Whether the entries increase. Corrupt files usually fail this check. */
+  /** Whether the entries are in increasing order. A corrupt index usually fails this check. */
   isSane(): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
     if (this.#count === 0) return true;

@@ -13,11 +13,17 @@ export interface AbortedTransaction {
   readonly firstOffset: number;
   /** The offset of the abort marker. */
   readonly lastOffset: number;
-  /** The last stable offset after the marker. Every transaction that started below it had completed by then. */
+  /**
+   * The last stable offset just after the abort marker was written. By then, every transaction that started below that
+   * offset had completed.
+   */
   readonly lastStableOffset: number;
 }
 
-/** The aborted transactions that overlap `[from, to)`. `segments` starts with the segment that contains `from`. */
+/**
+ * Returns the aborted transactions that overlap the offset range `[from, to)`. The first element of `segments` must be
+ * the segment that contains `from`.
+ */
 export async function abortedBetween(
   segments: Iterable<{ readonly hasTransactions: boolean; transactions(): Promise<TransactionIndex> }>,
   from: number,
@@ -77,7 +83,10 @@ export class TransactionIndex {
     while (this.#count > 0 && this.at(this.#count - 1).lastOffset >= offset) this.#count--;
   }
 
-  /** Whether this is a complete file of a known version, for a segment starting at `baseOffset`. */
+  /**
+   * Whether the index is complete, has a known format version, and is consistent with a segment that starts at
+   * `baseOffset`.
+   */
   isSane(baseOffset: number): boolean {
     if (this.#bytes.length % ENTRY_BYTES !== 0) return false;
     for (let entry = 0; entry < this.#count; entry++) {

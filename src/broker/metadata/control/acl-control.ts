@@ -1,4 +1,4 @@
-/** CreateAcls and DeleteAcls, with the checks of Kafka's `AclApis` and `AclControlManager`. */
+/** Implements CreateAcls and DeleteAcls, with the same validation as Kafka's `AclApis` and `AclControlManager`. */
 
 import {
   type Acl,
@@ -29,7 +29,7 @@ const MAX_REMOVED_PER_REQUEST = 10_000;
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;
 
-/** Returns one result per ACL: null on success. */
+/** Creates ACLs, and returns one result for each: an error, or null on success. */
 export function createAcls(
   state: MetadataImage,
   random: Random,
@@ -119,8 +119,8 @@ function aclIndex(all: readonly AclEntry[]): (filter: AclFilter) => readonly Acl
 }
 
 /**
- * Throws INVALID_REQUEST if the filter contains an UNKNOWN enum code. Codes added in later Kafka versions match
- * nothing.
+ * Returns the ACLs that match the filter. Throws INVALID_REQUEST if the filter contains an UNKNOWN enum code. A code
+ * that was added in a later Kafka version matches nothing.
  */
 export function describeAcls(state: MetadataImage, filter: AclFilter): Acl[] {
   const { resourceType, patternType, operation, permissionType } = filter;
@@ -180,7 +180,7 @@ function invalidFilter({ resourceType, patternType, operation, permissionType }:
 
 type Codes = Readonly<Record<string, number>>;
 
-/** Whether the code is valid in an ACL: neither UNKNOWN nor ANY. */
+/** Whether an enum code may appear in an ACL, which is true of all codes except UNKNOWN and ANY. */
 function isOne(codes: Codes, code: number): boolean {
   return code !== ANY && nameOf(codes, code) !== 'UNKNOWN';
 }

@@ -108,8 +108,8 @@ function mayBeInSync(
 ): boolean {
   const broker = state.brokers.get(brokerId);
   if (broker === undefined || broker.inControlledShutdown || broker.fenced) return false;
-  // Do not add a replica whose log directory is unavailable. A replica on a full disk keeps fetching, so it appears to
-  // be caught up until the next append.
+  // Do not add a replica to the ISR if its log directory is unavailable. A replica on a full disk keeps fetching, so it
+  // appears to be caught up until the next append.
   if (!partition.isr.includes(brokerId) && !hasDirectory(state, brokerId, partition)) return false;
   return brokerEpoch === ANY_EPOCH || brokerEpoch === broker.epoch;
 }

@@ -1,6 +1,6 @@
 /**
- * Splits a decision's records into metadata log batches, with Kafka's size limits. Uses a metadata transaction if they
- * do not fit into one batch.
+ * Splits the records of a controller operation into metadata log batches, using Kafka's size limits. Uses a metadata
+ * transaction if the records do not fit into one batch.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { MetadataVersion } from '../features.ts';

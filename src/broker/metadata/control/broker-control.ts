@@ -32,7 +32,10 @@ import {
 import { isElrEnabled } from './topic-configs.ts';
 
 const PRODUCER_ID_BLOCK_SIZE = 1000;
-/** Versions of BrokerRegistrationChangeRecord. Each change is written with the lowest version that supports it. */
+/**
+ * The versions of BrokerRegistrationChangeRecord. Each kind of change is written with the lowest record version that
+ * supports it.
+ */
 export const CHANGE = { FENCING: 0, CONTROLLED_SHUTDOWN: 1, DIRECTORIES: 2, CORDONED_DIRECTORIES: 3 } as const;
 
 /**
@@ -176,8 +179,8 @@ function registration(state: MetadataImage, brokerId: number): BrokerRegistratio
 
 /**
  * Returns the partition changes for a restarted broker. After an unclean shutdown, its replicas may have lost records.
- * So may a replica whose log directory is missing, because the broker recreates that replica as an empty log in another
- * directory.
+ * The same is true of a replica whose log directory is missing, because the broker recreates that replica as an empty
+ * log in another directory.
  */
 function recordsForShutdown(
   state: MetadataImage,

@@ -1,4 +1,7 @@
-/** Handles heartbeats (KIP-631): fences and unfences brokers, permits shutdowns, and marks failed directories. */
+/**
+ * Handles broker heartbeats (KIP-631): fences and unfences brokers, decides when a broker may shut down, and marks
+ * failed log directories as offline.
+ */
 import type { ControllerConfig } from '../controller-config.ts';
 import type { BrokerHeartbeatReply, BrokerHeartbeatRequest } from '../controller-requests.ts';
 import { MetadataVersion } from '../features.ts';
@@ -22,9 +25,12 @@ export interface BrokerSituation {
    * is unfenced.
    */
   readonly registrationOffset: number;
-  /** The offset of the records that moved leadership off the broker; undefined outside a controlled shutdown. */
+  /**
+   * The offset of the metadata records that transferred the broker's partitions to other leaders. Undefined unless the
+   * broker is in controlled shutdown.
+   */
   readonly shutdownOffset: number | undefined;
-  /** The lowest metadata offset of all active brokers; infinite if there are none. */
+  /** The lowest metadata offset reported by any active broker, or infinity if no brokers are active. */
   readonly lowestActiveOffset: number;
 }
 

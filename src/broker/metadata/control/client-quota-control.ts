@@ -1,4 +1,4 @@
-/** AlterClientQuotas, with the checks of Kafka's `ClientQuotaControlManager`. */
+/** Implements AlterClientQuotas, with the same validation as Kafka's `ClientQuotaControlManager`. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { AlteredQuotas, QuotaAlteration } from '../controller-requests.ts';
 import { type QuotaEntity, QuotaEntityType, quotaEntityParts, quotaKey } from '../image/client-quotas.ts';

@@ -1,4 +1,7 @@
-/** Dynamic configs of topics, brokers, groups and client metrics subscriptions, with Kafka's checks. */
+/**
+ * Alters the dynamic configs of topics, brokers, groups and client metrics subscriptions, with the same validation as
+ * Kafka.
+ */
 
 import { AlterConfigOp, ConfigResourceType, NO_LEADER } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -153,7 +156,7 @@ function nullValues(names: readonly string[]): KafkaError {
 }
 
 export interface ResourceChange extends Resource {
-  /** New values by key; null removes the key. */
+  /** The new config values, keyed by config name. A null value removes the config. */
   readonly changes: ReadonlyMap<string, string | null>;
   /** Whether the topic is being created by this request. */
   readonly isNew: boolean;

@@ -1,4 +1,7 @@
-/** Types shared by controller operations. Each operation returns a decision: the records to write and the response. */
+/**
+ * Types shared by controller operations. Each operation returns a `Decision`, which consists of the metadata records to
+ * write and the response to send.
+ */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Encodable } from '../../../../protocol/schema/table.ts';
 import type { Clock } from '../../../common/platform/clock.ts';
@@ -45,8 +48,8 @@ export const ATOMIC: Writing = { isAtomic: true, maxRecords: Number.POSITIVE_INF
 export const NON_ATOMIC: Writing = { isAtomic: false, maxRecords: Number.POSITIVE_INFINITY };
 
 /**
- * Throws POLICY_VIOLATION if a request generates too many records. Call it while collecting the records, before they
- * can exhaust memory.
+ * Throws POLICY_VIOLATION if a request generates too many records. Call this while the records are still being
+ * collected, so that an oversized request fails before it exhausts memory.
  */
 export function checkUserRecords(records: readonly MetadataRecord[]): void {
   if (records.length <= MAX_USER_RECORDS) return;

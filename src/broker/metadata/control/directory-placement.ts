@@ -5,7 +5,7 @@ import { DirectoryId, type MetadataImage } from '../image/image.ts';
 export class DirectoryPlacement {
   readonly isSupported: boolean;
   readonly #state: MetadataImage;
-  /** Partitions per directory, for brokers with several directories. Computed lazily. */
+  /** The number of partitions in each directory, computed lazily and only for brokers that have several directories. */
   #counts: Map<string, number> | undefined;
 
   constructor(state: MetadataImage) {

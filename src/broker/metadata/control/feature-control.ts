@@ -1,4 +1,4 @@
-/** UpdateFeatures (KIP-584, KIP-778), with the checks of Kafka's `FeatureControlManager`. */
+/** Implements UpdateFeatures (KIP-584, KIP-778), with the same validation as Kafka's `FeatureControlManager`. */
 import { ConfigResourceType, UpgradeType } from '../../../../protocol/constants.ts';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import {
@@ -32,9 +32,9 @@ export interface FeatureUpdates {
 export interface FeatureContext {
   readonly nodeId: number;
   readonly kraftVersion: number;
-  /** The voters of `controller.quorum.voters`. */
+  /** The IDs of the voters listed in `controller.quorum.voters`. */
   readonly staticVoterIds: readonly number[];
-  /** The static `min.insync.replicas`. */
+  /** The value of `min.insync.replicas` in the node's static configuration. */
   readonly minInsyncReplicas: number;
 }
 

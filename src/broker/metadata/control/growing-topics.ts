@@ -57,7 +57,10 @@ function isGrowing({ partitions }: TopicImage): boolean {
   return [...partitions.values()].some((each) => each.addingReplicas.length > each.removingReplicas.length);
 }
 
-/** Until the topic has all its replicas, sets the minimum ISR so that writes survive the loss of one replica. */
+/**
+ * While the topic is still short of its target replica count, sets `min.insync.replicas` low enough that writes
+ * continue if one replica fails.
+ */
 function minIsrChange(
   state: MetadataImage,
   config: ControllerConfig,
@@ -141,7 +144,8 @@ class Spread {
   }
 
   /**
-   * The broker with the fewest replicas, in another rack if possible. Ties favor replicas that are already being added.
+   * Returns the broker with the fewest replicas, preferring a rack that the partition does not use yet. In a tie, it
+   * prefers a broker that is already being added to the partition.
    */
   #next(target: readonly number[], adding: readonly number[]): number | undefined {
     const racks = target.map((id) => this.#racks.get(id));

@@ -1,4 +1,7 @@
-/** Changes to partitions when brokers join or leave (`ReplicationControlManager.generateLeaderAndIsrUpdates`). */
+/**
+ * Computes the partition changes needed when brokers join or leave the cluster, like Kafka's
+ * `ReplicationControlManager.generateLeaderAndIsrUpdates`.
+ */
 import { NO_LEADER } from '../../../../protocol/constants.ts';
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage, PartitionRegistration, TopicImage } from '../image/image.ts';

@@ -38,8 +38,8 @@ export interface TopicElection {
 }
 
 /**
- * For a request that covers all partitions, the result omits those that need no election. Throws INVALID_REQUEST for an
- * unknown election type.
+ * Runs the requested leader elections. If the request covers all partitions, the result omits those that need no
+ * election. Throws INVALID_REQUEST for an unknown election type.
  */
 export function electLeaders(
   state: MetadataImage,
@@ -88,7 +88,10 @@ export function electPreferredLeaders(
   return electionRound(state, config, ElectionType.PREFERRED, led);
 }
 
-/** Runs unclean elections where the topic allows them. Returns true if the per-round election limit was reached. */
+/**
+ * Runs unclean leader elections for the topics that allow them. Returns true if the per-round election limit was
+ * reached.
+ */
 export function electUncleanLeaders(state: MetadataImage, config: ControllerConfig): Decision<boolean> {
   return electionRound(state, config, ElectionType.UNCLEAN, leaderlessAndUnclean(state, config));
 }

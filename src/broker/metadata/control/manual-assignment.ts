@@ -1,7 +1,7 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { hasOpenDirectory, type MetadataImage } from '../image/image.ts';
 
-/** Throws INVALID_REPLICA_ASSIGNMENT for an invalid list of replicas from a client. */
+/** Validates a replica list that a client has supplied. Throws INVALID_REPLICA_ASSIGNMENT if it is invalid. */
 export function checkAssignment(
   state: MetadataImage,
   brokerIds: readonly number[],

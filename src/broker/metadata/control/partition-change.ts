@@ -39,9 +39,9 @@ export interface PartitionSituation {
   readonly metadataVersion: number;
   /** The target assignment. Defaults to the current replicas. */
   readonly assignment?: Assignment;
-  /** The directory for a new replica of the partition. */
+  /** Returns the log directory in which to place a new replica of the partition. */
   readonly defaultDirectory?: (replica: number) => string;
-  /** The recovery state that the leader reports. Default: unchanged. */
+  /** The leader recovery state that the leader reports. If omitted, the state is left unchanged. */
   readonly leaderRecoveryState?: number;
 }
 

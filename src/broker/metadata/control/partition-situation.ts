@@ -34,7 +34,7 @@ export function partitionSituation(
   };
 }
 
-/** Brokers that are fenced or shutting down do not become leaders. */
+/** Whether the broker is neither fenced nor shutting down. Only such a broker can become a partition leader. */
 export function isActive(state: MetadataImage, brokerId: number): boolean {
   const broker = state.brokers.get(brokerId);
   return broker !== undefined && !broker.fenced && !broker.inControlledShutdown;

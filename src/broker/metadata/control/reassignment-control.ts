@@ -63,7 +63,10 @@ export interface OngoingReassignment {
   readonly partitions: readonly PartitionRegistration[];
 }
 
-/** Ongoing reassignments of all topics or of the given partitions. Unknown partitions are omitted. */
+/**
+ * Returns the ongoing reassignments, either for all topics or only for the given partitions. Unknown partitions are
+ * omitted.
+ */
 export function ongoingReassignments(
   state: MetadataImage,
   topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null,
@@ -132,7 +135,8 @@ function moved(
     );
   }
   const assignment = reassignment(partition.replicas, target);
-  // As in Kafka, if a request is repeated, its new replicas remain in `addingReplicas`, so a cancellation removes them.
+  // As in Kafka, if a reassignment request is repeated, the replicas that it adds stay in `addingReplicas`, so that
+  // cancelling the reassignment still removes them.
   const stillAdding = partition.addingReplicas.filter((id) => target.includes(id));
   const addingReplicas = assignment.addingReplicas.length > 0 ? assignment.addingReplicas : stillAdding;
   return { ...situation, election: 'online', assignment: { ...assignment, addingReplicas } };

@@ -44,7 +44,10 @@ export function completedReassignment(
   return { replicas, removingReplicas: [], addingReplicas: [], isr: newIsr };
 }
 
-/** The assignment after a cancelled reassignment. `isUnclean` means that no in-sync replica would remain. */
+/**
+ * Returns the assignment that results from cancelling a reassignment. `isUnclean` is true if no in-sync replica would
+ * remain.
+ */
 export function revertedReassignment({ replicas, isr, addingReplicas }: PartitionRegistration): {
   readonly assignment: Assignment;
   readonly isr: readonly number[];

@@ -7,7 +7,7 @@ import { replicationFactor } from '../../../common/config/cluster-size.ts';
 import type { Random } from '../../../common/platform/random.ts';
 import { type BrokerRegistration, hasOpenDirectory } from '../image/image.ts';
 
-/** Throws INVALID_REPLICATION_FACTOR if there are too few brokers. */
+/** Chooses the replicas for new partitions. Throws INVALID_REPLICATION_FACTOR if there are too few brokers. */
 export function placeReplicas(
   brokers: Iterable<BrokerRegistration>,
   numPartitions: number,

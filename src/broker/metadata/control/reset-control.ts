@@ -29,7 +29,8 @@ export function resetMetadata(
     // A topic's configs are removed with it.
     if (resourceType === ConfigResourceType.TOPIC && state.topicsByName.has(resourceName)) continue;
     for (const [name, before] of configs) {
-      // With ELR, the cluster-level `min.insync.replicas` must remain in the metadata (KIP-966).
+      // While eligible leader replicas (KIP-966) are enabled, the cluster-level `min.insync.replicas` must remain in
+      // the metadata.
       const isKept = resourceType === ConfigResourceType.BROKER && resourceName === '' && name === MIN_ISR;
       const value = isKept && isElrEnabled(state) ? String(minInsyncReplicas) : null;
       if (value !== before) records.push(writer.write('ConfigRecord', { resourceType, resourceName, name, value }));

@@ -1,4 +1,4 @@
-/** AlterUserScramCredentials, with the checks of Kafka's `ScramControlManager`. */
+/** Implements AlterUserScramCredentials, with the same validation as Kafka's `ScramControlManager`. */
 import { type ErrorName, KafkaError } from '../../../../protocol/errors.ts';
 import { type ScramMechanism, scramMechanisms, serverKeysOf } from '../../../../protocol/sasl/scram.ts';
 import type { AlteredScramUser, ScramAlterations, ScramDeletion, ScramUpsertion } from '../controller-requests.ts';
@@ -16,7 +16,7 @@ export function alterScramCredentials(
 ): Decision<AlteredScramUser[]> {
   const writer = new RecordWriter(state);
   const isSupported = writer.metadataVersion >= MetadataVersion.SCRAM;
-  /** The record or error for each user. */
+  /** The outcome for each user: either the metadata record to write or an error. */
   const outcomes = new Map<string, MetadataRecord | KafkaError>();
   const alter = (name: string, check: () => KafkaError | undefined, write: () => MetadataRecord): void => {
     const earlier = outcomes.get(name);

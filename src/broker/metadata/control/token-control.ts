@@ -16,7 +16,7 @@ export interface TokenCreation {
   readonly owner: string;
   readonly requester: string;
   readonly renewers: readonly string[];
-  /** Zero or a negative value selects the configured maximum. */
+  /** The token's maximum lifetime. If this is zero or negative, the configured maximum is used. */
   readonly maxLifetimeMs: number;
 }
 
@@ -72,7 +72,7 @@ export function renewToken(
   return expiringAt(state, token, nowMs + periodMs);
 }
 
-/** Changes the expiry time. A negative period deletes the token immediately. */
+/** Changes a token's expiry time. If the requested expiry period is negative, the token is deleted immediately. */
 export function expireToken(
   state: MetadataImage,
   { config: { tokens: config }, clock }: DecisionPorts,
@@ -116,7 +116,9 @@ function hmacOf(token: DelegationToken, secret: string): Buffer {
   return made.hmac;
 }
 
-/** Whether the principal is the token's owner, requester or a renewer, and so may describe it. */
+/**
+ * Whether the principal may describe the token, which requires being its owner, its requester or one of its renewers.
+ */
 export function isOwnerOrRenewer({ owner, requester, renewers }: DelegationToken, principal: string): boolean {
   return owner === principal || requester === principal || renewers.includes(principal);
 }

@@ -1,4 +1,4 @@
-/** Creates topics and partitions atomically, with Kafka's checks in the same order. */
+/** Creates topics and partitions atomically. Runs the same validation checks as Kafka, in the same order. */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
@@ -232,7 +232,10 @@ function newPartition(
   });
 }
 
-/** A topic that occurs more than once is rejected with a single error. */
+/**
+ * Deletes topics. A topic that appears more than once in the request is not deleted, and gets only one error in the
+ * response.
+ */
 export function deleteTopics(
   state: MetadataImage,
   topics: readonly TopicReference[],

@@ -1,4 +1,4 @@
-/** Checks topic names, with Kafka's error messages. */
+/** Validates topic names, using the same error messages as Kafka. */
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';
 import { getOrInsert } from '../../../common/collections/get-or-insert.ts';
 
@@ -22,7 +22,10 @@ function reasonAgainst(name: string): string | undefined {
   return `'${name}' contains one or more characters other than ASCII alphanumerics, '.', '_' and '-'`;
 }
 
-/** Finds topics whose names differ only in '.' and '_', since their metrics would have the same names. */
+/**
+ * Finds topics whose names differ only in the use of '.' versus '_'. Such topics collide because their metrics would
+ * have the same names.
+ */
 export class CollidingNames {
   readonly #existing: ReadonlyMap<string, unknown>;
   /** Normalized topic names, grouped by length. Built lazily and cached, so that each name is normalized only once. */

@@ -69,7 +69,10 @@ export class UncleanRecovery {
     return records;
   }
 
-  /** The most complete replica that can lead now, for a forced election. Undefined if the logs cannot be compared. */
+  /**
+   * For a forced election, returns the replica with the most complete log among those that can become the leader now.
+   * Returns undefined if the logs cannot be compared.
+   */
   bestAvailable(state: MetadataImage, topicId: string, partition: PartitionRegistration): number | undefined {
     if (!this.#canCompare(partition)) return undefined;
     const available = this.#candidates(state, topicId, partition).filter(({ brokerId }) =>
@@ -123,7 +126,10 @@ function hasDiverged({ epochs }: Candidate, { lastEpoch, endOffset }: Candidate)
   return lastEpoch >= 0 && epochs.some(({ epoch, startOffset }) => epoch > lastEpoch && startOffset < endOffset);
 }
 
-/** The brokers whose logs end in the latest epoch, and at the highest offset in that epoch. */
+/**
+ * Returns the brokers with the most complete logs: those that end in the latest leader epoch, and at the highest offset
+ * within that epoch.
+ */
 function mostComplete(all: readonly Candidate[], { lastKnownElr }: PartitionRegistration): number[] {
   const lastLeader = all.find(({ brokerId }) => brokerId === lastKnownElr[0]);
   const candidates = all.filter((each) => lastLeader === undefined || !hasDiverged(each, lastLeader));

@@ -1,4 +1,7 @@
-/** Moves leadership off brokers that send heartbeats, but that their followers cannot reach (ADR 0084). */
+/**
+ * Transfers partition leadership away from brokers that still send heartbeats to the controller but cannot be reached
+ * by their followers (ADR 0084).
+ */
 import type { ControllerConfig } from '../controller-config.ts';
 import type { MetadataImage } from '../image/image.ts';
 import type { MetadataRecord } from '../image/records.ts';
@@ -7,7 +10,7 @@ import { partitionsWhere } from './leader-and-isr.ts';
 import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
 
-/** For each reported broker, the brokers that cannot reach it. */
+/** Maps the ID of each broker that was reported as unreachable to the IDs of the brokers that reported it. */
 export type UnreachableReports = ReadonlyMap<number, readonly number[]>;
 
 /**
@@ -17,8 +20,8 @@ export type UnreachableReports = ReadonlyMap<number, readonly number[]>;
 const MIN_REPORTERS = 2;
 
 /**
- * Returns the brokers that count as unreachable: more brokers report being unable to reach them than they have in-sync
- * followers that report no problem.
+ * Returns the brokers that are considered unreachable. A broker is unreachable if the brokers that report it outnumber
+ * its in-sync followers that report no problem.
  */
 export function unreachableBrokers(state: MetadataImage, reports: UnreachableReports): Set<number> {
   const unreachable = new Set<number>();
@@ -57,7 +60,8 @@ export function replaceUnreachableLeaders(
       if (!partition.isr.some(isAcceptableLeader)) continue;
       const targetIsr = partition.isr.filter((id) => id !== brokerId);
       const change = partitionChange({ ...situation, targetIsr, isAcceptableLeader, election: 'online' });
-      // The change may complete a reassignment that removes the only acceptable replica.
+      // Check that the partition would still have a leader. The change may complete a reassignment that removes the
+      // only replica that could become the leader.
       if (change?.leader !== undefined && change.leader >= 0)
         records.push(writer.write('PartitionChangeRecord', change));
     }

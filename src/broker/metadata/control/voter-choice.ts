@@ -7,7 +7,7 @@ import type { ReplicaKey } from '../../raft/replica-key.ts';
 
 /** A controller's replica of the metadata log. A node whose disk was replaced appears twice, once per directory ID. */
 export interface QuorumSeat extends ReplicaKey {
-  /** The host of its controller listener. */
+  /** The hostname of the node's controller listener, which identifies the machine that it runs on. */
   readonly machine: string;
   readonly rack: string | null;
   readonly isVoter: boolean;
@@ -26,8 +26,8 @@ export interface VoterChange<Seat> {
 }
 
 /**
- * The next single-voter change, or undefined if none is needed. After every change, a majority of voters is still
- * ready, so the change can be committed. The leader is never removed.
+ * Returns the next voter to add or remove, or undefined if no change is needed. After each change, a majority of the
+ * voters is still ready, so the change can be committed. The leader is never removed.
  */
 export function nextVoterChange<Seat extends QuorumSeat>(
   seats: readonly Seat[],
@@ -46,7 +46,8 @@ export function nextVoterChange<Seat extends QuorumSeat>(
   const apart = onOwnMachines(byPreference(ready, leader));
   const isSpread = apart.length === MAX_CONTROLLERS;
   if (silent.length > 0) {
-    // Keep a lost voter unless there is a replacement: if it returns, it can still restore the majority.
+    // Keep a lost voter until there is a replacement for it. If it comes back, it can still help the voters regain a
+    // majority.
     if (!isSpread || silent.some(({ state }) => state === 'away')) return undefined;
     return { kind: 'remove', seat: silent[0]!, reason: 'it is down and another machine can replace it' };
   }

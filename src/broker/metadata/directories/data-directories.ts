@@ -1,6 +1,6 @@
 /**
- * Validates a node's directories before anything is opened. They must all belong to this node and the same cluster, and
- * have distinct IDs. If all directories are new, the node is formatted; otherwise only the new ones are.
+ * Validates a node's directories before anything is opened. They must all belong to this node and to the same cluster,
+ * and must have distinct IDs. Any directories that are new are then formatted.
  */
 
 import { join } from 'node:path';
@@ -22,7 +22,10 @@ export interface DataDirectoriesOptions {
   readonly metadataLogDir: string;
   /** If set, formatted directories must have this cluster ID. */
   readonly clusterId?: string;
-  /** Called if the metadata directory is new. By default this node bootstraps a cluster with a random ID. */
+  /**
+   * Called to decide how to format the metadata directory if it is new. By default, this node bootstraps a new cluster
+   * with a random ID.
+   */
   readonly firstStart?: ((directory: NewDirectory) => Promise<FirstStart>) | undefined;
   readonly controllerEndpoint: VoterEndpoint;
   readonly fs: FileSystem;
@@ -37,7 +40,7 @@ export interface NewDirectory {
   readonly clusterId: string | undefined;
   /** Whether other directories are formatted or contain logs, meaning that this node already belonged to a cluster. */
   readonly hasData: boolean;
-  /** Assigns the directory ID and resolves once it is durable. */
+  /** Assigns an ID to the directory, and resolves with the ID once it is safely on disk. */
   readonly keepId: () => Promise<string>;
 }
 
@@ -45,8 +48,8 @@ export interface NewDirectory {
 export interface FirstStart {
   readonly clusterId: string;
   /**
-   * The initial voters of a new cluster. Null if they are configured statically or this node learns them from the
-   * leader.
+   * The initial voters of a new cluster. Null if the voters are configured statically, or if this node will learn them
+   * from the quorum leader.
    */
   readonly voters: 'self' | Voters | null;
 }
@@ -60,7 +63,10 @@ export interface DataDirectories {
   readonly directoryIds: ReadonlyMap<string, string>;
 }
 
-/** Throws `DirectoryError` if a directory belongs to another cluster or node. */
+/**
+ * Validates the node's directories and formats any new ones. Throws `DirectoryError` if a directory belongs to another
+ * cluster or node.
+ */
 export async function openDataDirectories(options: DataDirectoriesOptions): Promise<DataDirectories> {
   const { fs, logDirs, metadataLogDir } = options;
   const paths = [...new Set([metadataLogDir, ...logDirs])];

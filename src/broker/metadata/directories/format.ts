@@ -27,7 +27,7 @@ export interface FormatOptions {
   readonly logDirs: readonly string[];
   readonly metadataLogDir: string;
   readonly clusterId?: string;
-  /** The ID for a new cluster if `clusterId` is not given. Random by default. */
+  /** The cluster ID to use for a new cluster if `clusterId` is not given. Defaults to a random ID. */
   readonly newClusterId?: string;
   readonly controllerEndpoint: VoterEndpoint;
   readonly quorum: InitialQuorum;
@@ -35,14 +35,17 @@ export interface FormatOptions {
   /** Feature levels that override the defaults for `metadataVersion`. */
   readonly features: ReadonlyMap<string, number>;
   readonly scram: readonly ScramUpsertion[];
-  /** Skips formatted directories instead of failing. */
+  /** Whether to skip directories that are already formatted, instead of failing. */
   readonly ignoreFormatted: boolean;
   readonly fs: FileSystem;
   readonly clock: Clock;
   readonly random: Random;
 }
 
-/** Returns a message for each directory. Throws `DirectoryError` or `FeatureLevelError` before anything is written. */
+/**
+ * Formats the directories, and returns a message to print for each one. If the options or directories are invalid,
+ * throws `DirectoryError` or `FeatureLevelError` before anything is written.
+ */
 export async function formatDirectories(options: FormatOptions): Promise<string[]> {
   const { fs, metadataLogDir, nodeId, quorum, random } = options;
   const paths = [...new Set([metadataLogDir, ...options.logDirs])];
@@ -99,7 +102,7 @@ function describeQuorum({ kind }: InitialQuorum): string {
 function scramRecords(upsertions: readonly ScramUpsertion[], levels: ReadonlyMap<string, number>): Buffer[] {
   const { configs: _, ...fields } = emptyImage('');
   const state = makeImage({ ...fields, features: levels });
-  // One call per credential, because a single request can alter a user only once.
+  // Add the credentials one at a time, because a single request can alter each user only once.
   return upsertions.flatMap((upsertion) => {
     const { records, response } = alterScramCredentials(state, { deletions: [], upsertions: [upsertion] });
     const error = response[0]?.error;

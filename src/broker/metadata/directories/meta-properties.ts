@@ -22,7 +22,7 @@ export interface MetaProperties {
   readonly directoryId?: string;
 }
 
-/** Thrown for a directory that this node must not use or cannot read. The message includes the fix. */
+/** Thrown for a directory that this node must not use or cannot read. The message explains how to fix the problem. */
 export class DirectoryError extends Error {
   readonly code = 'UNUSABLE_DIRECTORY';
   override readonly name = 'DirectoryError';
@@ -88,7 +88,10 @@ export function parseMetaProperties(text: string, path: string): MetaProperties 
   return { clusterId, nodeId, ...(directoryId === undefined ? {} : { directoryId }) };
 }
 
-/** Exported for tests. Same format as Java's `Properties.store`, with a date comment. */
+/**
+ * Serializes the properties in the same format as Java's `Properties.store`, including the date comment. Exported for
+ * tests.
+ */
 export function formatMetaProperties({ clusterId, nodeId, directoryId }: MetaProperties, nowMs: number): string {
   const lines = ['#', `#${javaDate(nowMs)}`, `node.id=${nodeId}`];
   if (directoryId !== undefined) lines.push(`directory.id=${directoryId}`);
@@ -97,7 +100,7 @@ export function formatMetaProperties({ clusterId, nodeId, directoryId }: MetaPro
 
 /** Formats a date as Java does: "Mon Nov 23 18:54:20 UTC 2026". */
 function javaDate(nowMs: number): string {
-  // toUTCString: "Mon, 23 Nov 2026 18:54:20 GMT"
+  // `toUTCString` returns a string such as "Mon, 23 Nov 2026 18:54:20 GMT".
   const [weekday, day, month, year, time] = new Date(nowMs).toUTCString().replace(',', '').split(' ');
   return `${weekday} ${month} ${day} ${time} UTC ${year}`;
 }

@@ -16,7 +16,7 @@ const MAGIC_POSITION = 16;
 export interface StoredMetadata {
   /** The metadata image, including any records at the end of the log that were not known to be committed. */
   readonly image: MetadataImage;
-  /** Empty if the voters are static. */
+  /** The voters recorded in the metadata log. The list is empty if the voters are configured statically. */
   readonly voters: Voters;
   /** The timestamp of the last record. */
   readonly timestamp: number;

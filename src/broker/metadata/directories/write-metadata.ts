@@ -28,7 +28,7 @@ export interface NewMetadata {
   readonly clock: Clock;
 }
 
-/** A voter that supports kraft.version 0 and 1. */
+/** Describes a voter at the given endpoint that supports kraft.version 0 and 1. */
 export function voterAt({ id, directoryId }: ReplicaKey, endpoint: VoterEndpoint): Voters[number] {
   return {
     voterId: id,

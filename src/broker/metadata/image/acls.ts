@@ -42,7 +42,7 @@ function matchesPattern({ patternType, resourceName }: AclFilter, acl: Acl): boo
   if (!isOfAnyType && patternType !== acl.patternType) return false;
   if (resourceName === null) return true;
   if (patternType !== PatternType.MATCH) return resourceName === acl.resourceName;
-  // MATCH selects every ACL that applies to the named resource.
+  // The MATCH pattern type selects every ACL that applies to the named resource.
   if (acl.patternType === PatternType.PREFIXED) return resourceName.startsWith(acl.resourceName);
   return resourceName === acl.resourceName || acl.resourceName === WILDCARD;
 }

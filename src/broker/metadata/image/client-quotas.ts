@@ -15,7 +15,7 @@ export type QuotaEntity = ReadonlyMap<string, string | null>;
 
 export interface ClientQuotas {
   readonly entity: QuotaEntity;
-  /** Quota values by key; never empty. */
+  /** The quota values, keyed by quota name. This map is never empty. */
   readonly values: ReadonlyMap<string, number>;
 }
 
@@ -35,7 +35,7 @@ export function quotaKey(entity: QuotaEntity): string {
   return textKey(JSON.stringify([...entity].sort(([a], [b]) => (a < b ? -1 : 1))));
 }
 
-/** Applies a ClientQuotaRecord to an entity's quotas. Returns undefined if none are left. */
+/** Applies a ClientQuotaRecord to an entity's quotas. Returns undefined if the entity has no quotas left. */
 export function replayClientQuota(
   before: ClientQuotas | undefined,
   { value: { entity, key, value, remove } }: RecordOf<'ClientQuotaRecord'>,

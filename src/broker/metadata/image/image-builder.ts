@@ -1,6 +1,6 @@
 /**
- * Replays records onto an image and creates the next image and the delta. This is the only place that interprets
- * records; the controller and the broker both use it.
+ * Applies metadata records to an image, producing the next image and a delta that describes the changes. This is the
+ * only code that interprets the records; the controller and the broker both use it.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { withChanges } from '../../../common/collections/layered-map.ts';
@@ -59,7 +59,7 @@ export class ImageBuilder {
     return this.#topics.leaderEpoch(topicId, partition);
   }
 
-  /** Throws if the record is inconsistent with earlier records, which indicates a corrupt log or a bug. */
+  /** Applies a record. Throws if it is inconsistent with earlier records, which indicates a corrupt log or a bug. */
   replay(record: MetadataRecord): void {
     switch (record.type) {
       case 'TopicRecord':
@@ -128,7 +128,7 @@ export class ImageBuilder {
     }
   }
 
-  /** Level 0 removes the feature. */
+  /** Sets a feature's level. A level of 0 removes the feature. */
   setFeature(name: string, level: number): void {
     if (level === 0) this.#features.delete(name);
     else this.#features.set(name, level);

@@ -9,7 +9,7 @@ import { quotaEntityParts } from './client-quotas.ts';
 import { configResource, type MetadataImage, type TopicImage } from './image.ts';
 import { type metadataRecords, type RecordType, recordFrame } from './records.ts';
 
-/** Yields one frame for each record. */
+/** Yields the image as a sequence of encoded metadata records. */
 export function* imageRecords(image: MetadataImage): Generator<Buffer, void, undefined> {
   const metadataVersion = image.features.get(METADATA_VERSION) ?? 0;
   const frame = <T extends RecordType>(type: T, value: Encodable<(typeof metadataRecords)[T]>): Buffer =>

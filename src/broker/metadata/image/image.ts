@@ -24,13 +24,15 @@ export interface PartitionRegistration {
   readonly isr: readonly number[];
   readonly removingReplicas: readonly number[];
   readonly addingReplicas: readonly number[];
-  /** `NO_LEADER` if the partition is offline. */
+  /** The broker ID of the leader, or `NO_LEADER` if the partition is offline. */
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
   /** Directory IDs in the order of `replicas`. */
   readonly directories: readonly string[];
-  /** 0: recovered; 1: recovering from an unclean election. */
+  /**
+   * The leader recovery state: 0 if the leader has recovered, or 1 if it is still recovering from an unclean election.
+   */
   readonly leaderRecoveryState: number;
   /** Eligible leader replicas (KIP-966). */
   readonly elr: readonly number[];
@@ -48,7 +50,9 @@ export interface Endpoint {
   readonly name: string;
   readonly host: string;
   readonly port: number;
-  /** Kafka's code: PLAINTEXT 0, SSL 1, SASL_PLAINTEXT 2, SASL_SSL 3. */
+  /**
+   * Kafka's numeric ID for the security protocol: 0 for PLAINTEXT, 1 for SSL, 2 for SASL_PLAINTEXT and 3 for SASL_SSL.
+   */
   readonly securityProtocol: number;
 }
 
@@ -60,7 +64,7 @@ export interface SupportedFeature {
 
 export interface BrokerRegistration {
   readonly id: number;
-  /** The offset of the RegisterBrokerRecord. */
+  /** The broker epoch, which is the offset of the broker's RegisterBrokerRecord. */
   readonly epoch: number;
   readonly incarnationId: string;
   readonly endpoints: readonly Endpoint[];
@@ -119,9 +123,9 @@ export interface ControllerRegistration {
 export type Configs = ReadonlyMap<string, string>;
 
 export interface MetadataImage {
-  /** The last offset in this image; −1 if it is empty. */
+  /** The offset of the last record included in this image, or −1 if the image is empty. */
   readonly offset: number;
-  /** The leader epoch of that offset. */
+  /** The leader epoch of the record at `offset`. */
   readonly epoch: number;
   readonly clusterId: string;
   /** The quorum's leader when the image was created; −1 if unknown. */
@@ -140,7 +144,10 @@ export interface MetadataImage {
   readonly clientQuotas: ReadonlyMap<string, ClientQuotas>;
   /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, ScramCredential>;
-  /** Records stored without interpretation (ACLs, tokens): the latest record per key. */
+  /**
+   * Records that the image stores without interpreting them, such as ACLs and delegation tokens. Only the latest record
+   * for each key is kept.
+   */
   readonly kept: ReadonlyMap<string, MetadataRecord>;
   /** The dynamic configs of a resource, possibly empty. The cluster-wide broker default has the name ''. */
   configs(resourceType: number, name: string): Configs;

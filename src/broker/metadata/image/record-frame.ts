@@ -13,7 +13,7 @@ const FRAME_VERSION = 1;
 export interface Frame {
   readonly apiKey: number;
   readonly version: number;
-  /** Decodes the body. Call it only once. Throws `DecodeError`. */
+  /** Decodes the record body, and throws `DecodeError` if it is malformed. This method may be called only once. */
   decode<M extends Message>(message: M): Decoded<M>;
 }
 
@@ -26,7 +26,7 @@ export function writeFrame<M extends Message>(message: M, version: number, value
   return writer.toBuffer();
 }
 
-/** Reads a frame's header. Throws `DecodeError`. */
+/** Reads a frame's header. Throws `DecodeError` if the header is malformed. */
 export function openFrame(bytes: Buffer): Frame {
   const reader = new Reader(bytes);
   const frameVersion = reader.uvarint();

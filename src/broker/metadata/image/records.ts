@@ -107,7 +107,10 @@ export class UnknownRecordError extends DecodeError {
   }
 }
 
-/** Decodes a frame. Throws `DecodeError`, and `UnknownRecordError` for an unknown type. */
+/**
+ * Decodes a metadata record from its frame. Throws `DecodeError` if the frame is malformed, or `UnknownRecordError` if
+ * the record type is unknown.
+ */
 export function decodeRecord(frame: Buffer): MetadataRecord {
   const { apiKey, version, decode } = openFrame(frame);
   const type = typeByApiKey.get(apiKey);

@@ -18,12 +18,18 @@ export function scramKey(mechanism: number, user: string): string {
 
 export interface DescribedScramUser {
   readonly user: string;
-  /** RESOURCE_NOT_FOUND, or DUPLICATE_RESOURCE for a user that occurs twice in the request. */
+  /**
+   * The error for this user, if any: RESOURCE_NOT_FOUND if the user has no credentials, or DUPLICATE_RESOURCE if the
+   * user appears twice in the request.
+   */
   readonly error: KafkaError | null;
   readonly credentials: readonly ScramCredential[];
 }
 
-/** The result of DescribeUserScramCredentials (`ScramImage.describe`). An empty `users` means all users. */
+/**
+ * Builds the result of DescribeUserScramCredentials, like Kafka's `ScramImage.describe`. If `users` is empty, all users
+ * are described.
+ */
 export function describeScramUsers(
   credentials: ReadonlyMap<string, ScramCredential>,
   users: readonly string[],

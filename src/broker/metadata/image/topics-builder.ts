@@ -74,7 +74,7 @@ export class TopicsBuilder {
     return name;
   }
 
-  /** Clears the ELR of one topic, or of all topics if the name is ''. */
+  /** Clears the eligible leader replicas (ELR) of one topic, or of all topics if `topicName` is empty. */
   clearElr(topicName: string): void {
     for (const id of topicName === '' ? this.#ids() : [this.#idOf(topicName)]) {
       const topic = this.#edited.get(id) ?? this.#from.topicsById.get(id)!;
@@ -156,7 +156,10 @@ function list<T>(values: readonly T[] | null): readonly T[] {
   return values === null || values.length === 0 ? NONE : values;
 }
 
-/** Reuses `other` if the lists are equal. This saves memory, since the ISR usually equals the replica list. */
+/**
+ * Returns `other` instead of `values` if the two lists are equal, so that they share memory. This helps because the ISR
+ * usually equals the replica list.
+ */
 function shared<T>(values: readonly T[], other: readonly T[]): readonly T[] {
   if (values.length === 0) return NONE;
   return values.length === other.length && values.every((value, i) => value === other[i]) ? other : values;
@@ -190,7 +193,7 @@ export function mergeChange(before: PartitionRegistration, value: PartitionChang
     removingReplicas: value.removingReplicas === null ? before.removingReplicas : list(value.removingReplicas),
     addingReplicas: value.addingReplicas === null ? before.addingReplicas : list(value.addingReplicas),
     leader: leaderChanges ? value.leader : before.leader,
-    // Every leader change bumps the epoch, including a change to no leader.
+    // Every leader change bumps the leader epoch, even when the partition is left without a leader.
     leaderEpoch: leaderChanges ? before.leaderEpoch + 1 : before.leaderEpoch,
     partitionEpoch: before.partitionEpoch + 1,
     directories: value.directories ?? directoriesFor(replicas, before),

@@ -42,9 +42,9 @@ import {
 const DYNAMIC_VOTERS = 21;
 
 export interface RecoveryOptions {
-  /** The nodes on this machine. The caller locks their directories. */
+  /** The directories of the nodes on this machine. The caller must hold the locks on them. */
   readonly nodes: readonly NodeDirectories[];
-  /** The surviving nodes on other machines. */
+  /** The IDs of the surviving nodes on other machines. */
   readonly keep: readonly number[];
   /** `controller.quorum.voters`. */
   readonly staticVoters: Voters;
@@ -63,7 +63,7 @@ export interface RecoveryReport {
   /** The end of the surviving metadata log. */
   readonly metadata: { readonly epoch: number; readonly offset: number; readonly time: string };
   readonly partitions: readonly PartitionOutcome[];
-  /** The directories with the original metadata logs. */
+  /** The directories in which the original metadata logs are backed up. */
   readonly copies: readonly string[];
 }
 
@@ -76,8 +76,8 @@ export interface RecoveryPlan {
 }
 
 /**
- * Plans the recovery without changing any file. Returns undefined if a majority of the voters has survived. Throws
- * `DirectoryError`.
+ * Plans the recovery without changing any file. Returns undefined if a majority of the voters has survived, because no
+ * recovery is needed then. Throws `DirectoryError` if recovery is not possible.
  */
 export function planRecovery(fs: FileSystem, options: RecoveryOptions): RecoveryPlan | undefined {
   const interrupted = readMarker(fs, options.nodes);

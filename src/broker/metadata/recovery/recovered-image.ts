@@ -1,4 +1,4 @@
-/** Computes the metadata of a cluster that continues with only its surviving nodes (ADR 0100). */
+/** Computes the metadata for a recovered cluster, which consists of only the surviving nodes (ADR 0100). */
 import { ConfigResourceType, LeaderRecoveryState, NO_LEADER } from '../../../../protocol/constants.ts';
 import { isElrEnabled } from '../control/topic-configs.ts';
 import { DirectoryId, type MetadataImage, makeImage, type PartitionRegistration } from '../image/image.ts';
@@ -28,12 +28,15 @@ export interface PartitionOutcome {
 
 export interface Survivors {
   readonly ids: readonly number[];
-  /** The survivors on this machine. */
+  /** The IDs of the surviving nodes on this machine. */
   readonly localIds: readonly number[];
   hasLog(nodeId: number, topic: string, partition: number): boolean;
 }
 
-/** At least one survivor must be a registered broker if there are topics. */
+/**
+ * Computes the recovered cluster's metadata image and the outcome for each partition. If the cluster has topics, at
+ * least one surviving node must be a registered broker.
+ */
 export function recoveredImage(
   before: MetadataImage,
   survivors: Survivors,

@@ -129,7 +129,10 @@ export async function replaceMetadata(
   await quorumStateFile(fs, directory).write({ ...initialQuorumState, leaderEpoch: image.epoch }, { kraftVersion: 1 });
 }
 
-/** A broker keeps a partition offline if its only log is missing, so the empty log must exist before it starts. */
+/**
+ * Creates an empty log for a partition. The log must exist before the broker starts, because a broker keeps a partition
+ * offline if the log of its only replica is missing.
+ */
 export async function createEmptyLog(
   fs: FileSystem,
   { logDirs }: NodeDirectories,
@@ -172,7 +175,10 @@ function filesIn(fs: FileSystem, directory: string): string[] {
 
 export type OnProgress = (progress: { label: string; done: number; total: number; bytes: number }) => void;
 
-/** Starts reporting the progress of a pass over these metadata logs. Call the result with each increment, in bytes. */
+/**
+ * Starts reporting the progress of an operation that reads through these metadata logs. Returns a function to call with
+ * the number of bytes processed in each step.
+ */
 export function trackProgress(
   fs: FileSystem,
   label: string,

@@ -24,8 +24,8 @@ import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 /** The number of partitions reassigned concurrently. Repairs use larger batches because they are more urgent. */
 const BATCH_SIZE = { balance: 10, repair: 50 };
 /**
- * The maximum length of a serialized batch of reassignments. The batch is stored in a config value, and long topic
- * names can make it reach this limit.
+ * The maximum length of a serialized batch of reassignments. The batch is stored as a config value, and can reach this
+ * limit if topic names are long.
  */
 const MAX_BATCH_CHARACTERS = 30_000;
 /** The maximum time spent measuring traffic before the replicas on a lost broker are replaced. */
@@ -33,10 +33,10 @@ const SHORT_SAMPLE_MS = 3_000;
 const IDLE = 'has nothing to move';
 const STUCK = 'They have no leader, or no other broker has capacity for them. Start the lost brokers, or add new ones.';
 
-/** A period during which this broker is the balancer. */
+/** A period during which this broker is responsible for automatic balancing. */
 interface Term {
   readonly cluster: Cluster;
-  /** Aborting this cancels the ongoing reassignments, unless the cluster client is already closed. */
+  /** Aborting this controller cancels the ongoing reassignments, unless the cluster client has already been closed. */
   readonly ending: AbortController;
 }
 
@@ -98,7 +98,7 @@ export class AutoBalancer {
     this.#term = undefined;
   }
 
-  /** Runs balancing rounds until the term ends. Never rejects. */
+  /** Runs balancing rounds for as long as this broker is responsible for balancing. Never rejects. */
   async #work(term: Term): Promise<void> {
     const { cluster, ending } = term;
     const rest = (signal: AbortSignal) =>
@@ -119,7 +119,7 @@ export class AutoBalancer {
     } catch (failure) {
       if (cluster.isClosed) return;
       this.#failed(failure);
-      // Back off; the next metadata image starts a new term, which retries the cancellation.
+      // Wait before trying again. The next metadata update restarts the balancer, which then retries the cancellation.
       await rest(this.#stopping);
     }
   }
@@ -210,8 +210,8 @@ export class AutoBalancer {
   }
 
   /**
-   * Replaces the replicas on lost brokers. Returns null if any were reassigned, otherwise the number of partitions that
-   * cannot be repaired.
+   * Reassigns the replicas of lost brokers to other brokers. Returns null if any replicas were reassigned; otherwise
+   * returns the number of partitions that cannot be repaired.
    */
   async #replace(term: Term, lost: readonly number[]): Promise<number | null> {
     const { cluster, ending } = term;
@@ -232,7 +232,7 @@ export class AutoBalancer {
     return null;
   }
 
-  /** Runs the batches one after another for as long as `isValid` returns true. */
+  /** Runs the reassignments one batch at a time, for as long as `isValid` returns true. */
   async #move(
     term: Term,
     layout: Layout,

@@ -41,7 +41,10 @@ export class ClusterHistory {
     return new Map([...this.#downSinceMs].map(([id, sinceMs]) => [id, this.#clock.monotonic() - sinceMs]));
   }
 
-  /** The names of the partitions reassigned within the last `restMs`. Prunes older entries. */
+  /**
+   * Returns the names of the partitions that were reassigned within the last `restMs` milliseconds, and discards older
+   * entries.
+   */
   resting(restMs: number): Set<string> {
     for (const [name, movedMs] of this.#movedMs)
       if (this.#clock.monotonic() - movedMs >= restMs) this.#movedMs.delete(name);
@@ -69,7 +72,8 @@ export class ClusterHistory {
     const hasUnregistered = [...this.#downSinceMs.keys()].some((id) => !image.brokers.has(id));
     if (delta.brokers.size > 0 || (hasUnregistered && delta.topics.size > 0)) this.#followBrokers(image);
     if (delta.topics.size === 0) return;
-    // Check the previous image too, since one delta can both complete a batch and remove it.
+    // Check the previous image too, because a single metadata update can both complete a batch's reassignments and
+    // remove the stored batch.
     const own = new Set([image, delta.from].flatMap((each) => batchIn(each)?.moves.map(partitionName) ?? []));
     for (const { after: topic, partitions } of delta.topics.values()) {
       for (const [partition, { before, after }] of partitions) {

@@ -16,7 +16,10 @@ export interface Batch {
   readonly moves: readonly Move[];
 }
 
-/** Undefined if no batch is stored. A malformed value is treated as an empty batch. */
+/**
+ * Returns the batch stored in the metadata, or undefined if there is none. A malformed value is treated as an empty
+ * batch.
+ */
 export function batchIn(image: MetadataImage): Batch | undefined {
   const text = image.configs(ALL_BROKERS.type, ALL_BROKERS.name).get(KEY);
   if (text === undefined) return undefined;
@@ -24,7 +27,7 @@ export function batchIn(image: MetadataImage): Batch | undefined {
     const { bytesPerSecond, moves } = JSON.parse(text);
     if (Number.isSafeInteger(bytesPerSecond) && moves.every(isMove)) return { bytesPerSecond, moves };
   } catch {
-    // Invalid JSON, or no `moves` array.
+    // The value is not valid JSON or has no `moves` array, so treat it as an empty batch.
   }
   return { bytesPerSecond: 0, moves: [] };
 }

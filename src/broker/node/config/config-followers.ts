@@ -2,16 +2,19 @@ import type { Settings } from '../../../common/config/settings.ts';
 
 /** A broker component that depends on dynamic configs. */
 export interface ConfigFollower {
-  /** Called before new settings are written. Rejects with `KafkaError` INVALID_REQUEST if they are unusable. */
+  /**
+   * Validates new settings before they are stored. Rejects with `KafkaError` INVALID_REQUEST if the component cannot
+   * use them.
+   */
   check(settings: Settings): Promise<void>;
-  /** Called when the settings are in effect. */
+  /** Called once the new settings have taken effect. */
   altered(settings: Settings): void;
 }
 
 export class ConfigFollowers {
   readonly #followers = new Set<ConfigFollower>();
 
-  /** Returns a function that removes the follower. */
+  /** Subscribes `follower` to config changes, and returns a function that unsubscribes it. */
   add(follower: ConfigFollower): () => void {
     this.#followers.add(follower);
     return () => void this.#followers.delete(follower);

@@ -136,13 +136,19 @@ export class ConfigView {
     return logConfigFor(current, new Map([...overrides, [REMOTE_STORAGE_ENABLE, 'false']]));
   }
 
-  /** Set by `kafka-reassign-partitions --replica-alter-log-dirs-throttle`. It cannot be set as a static config. */
+  /**
+   * The rate limit for moving replicas between log directories, as set by `kafka-reassign-partitions
+   * --replica-alter-log-dirs-throttle`. It cannot be set as a static config.
+   */
   logDirMoveBytesPerSecond(): number {
     const altered = this.#dynamic().broker.get('replica.alter.log.dirs.io.max.bytes.per.second');
     return altered === undefined ? Number.POSITIVE_INFINITY : Math.max(Number(altered), 1);
   }
 
-  /** Set by `kafka-reassign-partitions --throttle`, per broker or cluster-wide. */
+  /**
+   * The replication rate limit, as set by `kafka-reassign-partitions --throttle` for this broker or for the whole
+   * cluster.
+   */
   replicationBytesPerSecond(role: 'leader' | 'follower'): number {
     const key = `${role}.replication.throttled.rate`;
     const { broker, clusterDefault } = this.#dynamic();
@@ -175,7 +181,10 @@ export class ConfigView {
     return [...this.#reports].flatMap(([key, read]) => (keys.includes(key) ? [describeReport(key, read())] : []));
   }
 
-  /** DescribeConfigs for a resource. Throws `KafkaError` if it does not exist or its type is unknown. */
+  /**
+   * Returns the DescribeConfigs entries for a resource. Throws `KafkaError` if the resource does not exist or its type
+   * is unknown.
+   */
   describe(resourceType: number, name: string): ConfigEntry[] {
     switch (resourceType) {
       case ConfigResourceType.TOPIC:

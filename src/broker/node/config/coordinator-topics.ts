@@ -1,4 +1,7 @@
-/** Derives the internal topics of the coordinators and tiered storage from the broker configuration. */
+/**
+ * Derives the definitions of the internal topics used by the coordinators and by tiered storage from the broker
+ * configuration.
+ */
 
 import { ConfigError } from '../../../common/config/config-error.ts';
 import {
@@ -15,8 +18,8 @@ import type { GrowingTopic } from '../../metadata/controller-config.ts';
 
 /** The internal topics whose replication factor is not configured explicitly. */
 export function growingTopics(config: BrokerConfig): GrowingTopic[] {
-  // The schema registry creates its own topic as a client. That topic gets the same replication factor as the offsets
-  // topic.
+  // Unlike the other internal topics, the schema registry's topic is created through the client API. It gets the same
+  // replication factor as the offsets topic.
   const schemas = { ...offsetsTopic(config), name: config.schemaRegistryTopic, configs: [] };
   const ofCoordinators = [
     offsetsTopic(config),
@@ -59,7 +62,10 @@ export function offsetsTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** As in Kafka, unclean leader election is disabled so that no commit or abort decision is lost. */
+/**
+ * Defines the transaction state topic. As in Kafka, unclean leader election is disabled so that no commit or abort
+ * decision is lost.
+ */
 export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     name: TRANSACTION_STATE_TOPIC,
@@ -79,7 +85,10 @@ export function transactionTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** Uses the configs of Kafka's `TopicBasedRemoteLogMetadataManager`. Throws `ConfigError` for a non-integer value. */
+/**
+ * Defines the remote log metadata topic, using the same configs as Kafka's `TopicBasedRemoteLogMetadataManager`. Throws
+ * `ConfigError` if one of their values is not an integer.
+ */
 export function remoteMetadataTopic(config: BrokerConfig): CoordinatorTopic {
   const configPrefix = `${config.remoteLogMetadataManagerImplPrefix}remote.log.metadata.topic`;
   const number = (name: string, byDefault: number): number => {
@@ -120,7 +129,7 @@ export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
-      // This limit is twice the maximum size of the messages that a single produced batch can schedule.
+      // A single produced batch can schedule messages that total at most half of this size.
       { name: 'max.message.bytes', value: String(32 * 1024 ** 2) },
       { name: 'min.insync.replicas', value: String(config.shareCoordinatorStateTopicMinIsr) },
       { name: 'segment.bytes', value: String(100 * 1024 ** 2) },
@@ -130,7 +139,9 @@ export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
   };
 }
 
-/** Retention is unlimited, because the coordinator deletes old records itself. */
+/**
+ * Defines the share group state topic. Its retention is unlimited, because the coordinator deletes old records itself.
+ */
 export function shareStateTopic(config: BrokerConfig): CoordinatorTopic {
   return {
     name: SHARE_GROUP_STATE_TOPIC,

@@ -60,7 +60,10 @@ export class ListenersTls {
     return new Map(this.#listeners.map(({ name, current }) => [name, current]));
   }
 
-  /** Maps a client certificate to a principal name. Throws `NoMatchingRuleError`. */
+  /**
+   * Maps a client certificate to a principal name. Throws `NoMatchingRuleError` if no mapping rule matches the
+   * certificate.
+   */
   principalOf(listener: string, certificate: Buffer): string {
     return this.#listeners.find(({ name }) => name === listener)!.mapper.principalOf(subjectName(certificate));
   }

@@ -48,7 +48,7 @@ function registered(
   return { ...withBoundPort(listener, bound), securityProtocol };
 }
 
-/** Replaces port 0 with the port that was bound. */
+/** If the listener is configured with port 0, substitutes the port that it was actually bound to. */
 function withBoundPort(
   { name, host, port }: { readonly name: string; readonly host: string; readonly port: number },
   bound: readonly BoundListener[],

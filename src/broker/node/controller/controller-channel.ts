@@ -110,7 +110,10 @@ export class ControllerChannel {
     await this.#request('own', CONTROLLER_REGISTRATION, request, REQUEST_TIMEOUT_MS);
   }
 
-  /** Retries until a controller responds. Per-partition errors are returned in the result. */
+  /**
+   * Sends an AlterPartition request, retrying until a controller responds. Per-partition errors are returned in the
+   * result.
+   */
   async alterPartitions({ topics, ...broker }: PartitionAlterations): Promise<AlteredTopic[]> {
     const request = {
       ...broker,
@@ -196,7 +199,7 @@ export class ControllerChannel {
     this.#controller.close();
   }
 
-  /** Rejects if the response has a top-level error. */
+  /** Sends a request to the controller, and rejects if the response has a top-level error. */
   async #request<Req extends Message, Res extends Message>(
     connection: ConnectionName,
     api: Api<Req, Res>,

@@ -3,7 +3,7 @@ import type { ReplicaManager } from '../../replication/replica-manager.ts';
 import type { TotalTraffic } from '../../replication/traffic.ts';
 import type { RequestStats } from './request-stats.ts';
 
-/** Traffic and latency totals across all partitions and clients. Reading them is inexpensive. */
+/** Traffic and latency totals across all partitions and clients. These values are cheap to read. */
 export interface Activity {
   readonly traffic: TotalTraffic;
   /** Request processing times, excluding the time that fetches wait for records. */

@@ -1,6 +1,6 @@
 /**
- * Collects the metrics of a running node on demand. Names follow the JMX exporter for Kafka's metrics, and
- * kafka_exporter for consumer lag.
+ * Collects the metrics of a running node on demand. Broker metrics use the same names as the Prometheus JMX exporter
+ * for Kafka, and consumer lag metrics use the same names as kafka_exporter.
  */
 
 import { ConfigResourceType } from '../../../../protocol/constants.ts';

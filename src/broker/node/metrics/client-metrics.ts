@@ -21,21 +21,24 @@ import { type Configs, configResource, DirectoryId, type MetadataImage } from '.
 import { ClientMetricTotals, type ClientSample } from './client-metric-totals.ts';
 import type { decodeMetrics } from './otlp-metrics.ts';
 
-/** Kafka's limits and defaults. */
+/** The same limits and defaults as in Kafka. */
 const MAX_INSTANCES = 16_384;
 const DEFAULT_INTERVAL_MS = 300_000;
 /** An idle instance expires after this many push intervals or `MIN_SILENCE_MS`, whichever is longer. */
 const SILENT_INTERVALS = 3;
 const MIN_SILENCE_MS = 60_000;
-/** The maximum decompression ratio of a push, and the maximum total size of stored pushes. */
+/**
+ * The maximum factor by which pushed metrics may grow when decompressed, and the maximum total size of the stored
+ * metrics.
+ */
 const MAX_EXPANSION = 16;
 const MAX_KEPT_BYTES = 64 * 1024 * 1024;
 const LAST_COMPRESSION_TYPE = 4;
 
 interface Instance extends InstanceSubscription {
   /**
-   * The client whose resource limits this instance counts against, along with the instance's stored metrics and time
-   * series.
+   * The client that this instance, its stored metrics and its time series are charged to when resource limits are
+   * enforced.
    */
   readonly owner: string;
   readonly madeFor: ReadonlyMap<string, ClientMetricsSubscription>;
@@ -70,7 +73,7 @@ export class ClientMetrics {
    * have stored patterns that Samsa cannot evaluate.
    */
   readonly #reported = new WeakSet<ClientMetricsSubscription>();
-  /** Ordered by last request, oldest first. */
+  /** The known client instances, ordered by the time of their last request, oldest first. */
   readonly #instances = new Map<string, Instance>();
   readonly #slots = new FairPool(MAX_INSTANCES);
   readonly #keptBytes = new FairPool(MAX_KEPT_BYTES);
@@ -112,12 +115,18 @@ export class ClientMetrics {
     }
   }
 
-  /** The last push (OTLP `MetricsData`) of each known client instance, by ID. */
+  /**
+   * Yields the ID of each known client instance, together with the metrics that it pushed most recently (as OTLP
+   * `MetricsData`).
+   */
   *latest(): Generator<[clientInstanceId: string, metrics: Buffer]> {
     for (const [id, { last }] of this.#instances) if (last !== null) yield [id, last];
   }
 
-  /** Throws THROTTLING_QUOTA_EXCEEDED if the client repeats the request too soon, or has too many instances. */
+  /**
+   * Returns the metrics subscription for a client instance. Throws THROTTLING_QUOTA_EXCEEDED if the client repeats the
+   * request too soon or has too many instances.
+   */
   async subscribe(askedId: string, client: ClientDescription): Promise<InstanceSubscription> {
     const id = askedId === ZERO_UUID ? randomUuid(this.#options.random) : askedId;
     const instance = await this.#instance(id, client);
@@ -129,7 +138,7 @@ export class ClientMetrics {
     return instance;
   }
 
-  /** Throws a `KafkaError` if the push is rejected. */
+  /** Accepts the metrics that a client has pushed, or throws a `KafkaError` to reject them. */
   async push(push: Push, client: ClientDescription): Promise<void> {
     const { clientInstanceId: id, terminating } = push;
     if (Object.values<string>(DirectoryId).includes(id)) {
@@ -291,7 +300,7 @@ function createInstance(
     for (const prefix of subscription.metrics) metrics.add(prefix);
     pushIntervalMs = Math.min(pushIntervalMs, subscription.intervalMs);
   }
-  // In the protocol `*` means all metrics; internally it is an empty prefix.
+  // In the protocol, `*` requests all metrics. Internally, that is represented by an empty prefix.
   const requested = metrics.has('') ? ['*'] : [...metrics].sort();
   return {
     clientInstanceId: id,

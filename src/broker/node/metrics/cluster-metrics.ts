@@ -4,7 +4,7 @@ import { isReplicaOffline, type MetadataImage } from '../../metadata/image/image
 import type { ObservedNode } from './observed-parts.ts';
 
 const MIN_ISR = 'min.insync.replicas';
-/** The value in Kafka's `BrokerState` enum. */
+/** The numeric value of RUNNING in Kafka's `BrokerState` enum. */
 const RUNNING = 3;
 
 /** Cluster-wide metrics from this node's metadata image, plus its own replica counts if it is a broker. */

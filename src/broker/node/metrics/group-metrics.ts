@@ -19,7 +19,7 @@ const STATES = {
   streams: ['Empty', 'NotReady', 'Assigning', 'Reconciling', 'Stable', 'Dead'],
 } as const;
 const NEW_TYPES = ['consumer', 'share', 'streams'] as const;
-/** `kafka.server:type=group-coordinator-metrics`. */
+/** The metric name prefix for Kafka's `kafka.server:type=group-coordinator-metrics` MBean. */
 const COORDINATOR = 'kafka_server_group_coordinator_metrics';
 
 /** Metrics for the groups that this broker coordinates. Lag is reported only for partitions with a local replica. */

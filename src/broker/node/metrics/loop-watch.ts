@@ -33,7 +33,7 @@ export class LoopWatch {
   /** The start of the current turn; undefined between turns. */
   #turnStartMs: number | undefined;
   #startsBeforeTurn = 0;
-  /** The duration of the longest turn that ran a request since the last check. */
+  /** The duration of the longest turn since the last check, counting only turns that processed a request. */
   #longestMs = 0;
   #longestRequest: LatestRequest | undefined;
   #timer: Timer;
@@ -82,8 +82,8 @@ export class LoopWatch {
   }
 
   #report(heldMs: number, cpuMs: number): void {
-    // The process may have been off the CPU for part of the stall. To avoid blaming a request wrongly, assume that all
-    // of that time fell within the longest turn.
+    // The process may not have been running on a CPU for part of the stall. To avoid wrongly blaming a request, assume
+    // that all of that time fell within the longest turn.
     const offCpuMs = Math.max(0, heldMs - cpuMs);
     const by = this.#longestMs - offCpuMs >= LONG_MS ? this.#longestRequest : undefined;
     const holds = this.holds.get(by?.api ?? '') ?? { count: 0, totalMs: 0 };

@@ -9,9 +9,9 @@ export interface Measured {
   /** For example, `org.apache.kafka.producer.connection.creation.total`. */
   readonly name: string;
   readonly kind: 'gauge' | 'counter';
-  /** Whether the value is the increase since the last push. */
+  /** Whether the value is the increase since the previous push, rather than a cumulative total. */
   readonly isDelta: boolean;
-  /** The resource and data point attributes. Data point attributes take precedence. */
+  /** The attributes of the resource merged with those of the data point, which take precedence. */
   readonly attributes: ReadonlyMap<string, string>;
   readonly value: number;
 }

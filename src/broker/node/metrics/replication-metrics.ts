@@ -1,4 +1,4 @@
-/** Follower lag on this broker, ISR changes, and throttled replication traffic. */
+/** Metrics for the lag of this broker's follower replicas, for ISR changes, and for throttled replication traffic. */
 import { counter, gauge, type MetricFamily, type Sample } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 

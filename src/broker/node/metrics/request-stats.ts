@@ -7,7 +7,7 @@ export class ApiStats {
   readonly name: string;
   /** Request counts by version. */
   readonly requests: number[];
-  /** Requests that failed as a whole. Per-topic and per-partition errors appear only in the responses. */
+  /** The number of requests that failed entirely, by error. Per-topic and per-partition errors are not counted. */
   readonly errors = new Map<ErrorName, number>();
   readonly times = new TimeHistogram();
   /** Processing times, excluding the time that fetches wait for records. */
@@ -35,13 +35,13 @@ interface Sender {
 
 /** A request that ran on the event loop. */
 export interface LatestRequest extends Sender {
-  /** The API name as used in Kafka's metrics, such as `Produce`. */
+  /** Converts a message name such as `ProduceRequest` to the API name used in Kafka's metrics, such as `Produce`. */
   readonly api: string;
 }
 
 /** Request statistics for all APIs on all listeners. */
 export class RequestStats {
-  /** How many times a request has started or resumed. */
+  /** The total number of times that any request has started or resumed running on the event loop. */
   starts = 0;
   #latestApi: ApiStats | undefined;
   #latestSender: Sender | undefined;
@@ -95,7 +95,7 @@ export class RequestStats {
   }
 }
 
-/** The API name as used in Kafka's metrics, such as `Produce`. */
+/** Converts a message name such as `ProduceRequest` to the API name used in Kafka's metrics, such as `Produce`. */
 export function apiName(messageName: string): string {
   return messageName.replace(/Request$/, '');
 }

@@ -34,7 +34,7 @@ export class MirrorCoordinator {
   readonly #destination: Cluster;
   readonly #source: { readonly cluster: Cluster; readonly sync: MetadataSync } | Error;
   readonly #logger: Logger;
-  /** Undefined before the first sync. */
+  /** The result of the latest metadata sync, or undefined if none has run yet. */
   #result: SyncResult | undefined;
   #syncedAtMs: number;
   #waitingFor: string | null = null;
@@ -75,7 +75,7 @@ export class MirrorCoordinator {
     return { cluster, sync };
   }
 
-  /** The time since all metadata was last copied without a problem. */
+  /** The time since the last metadata sync that completed without errors. */
   get syncAgeMs(): number {
     return this.#ports.clock.monotonic() - this.#syncedAtMs;
   }
@@ -174,7 +174,7 @@ export class MirrorCoordinator {
   async #promote(): Promise<void> {
     const topics = this.#topics().map(({ name }) => name);
     await promoteTopics(this.#destination, topics);
-    // A topic may have been created while the mirror began to stop.
+    // Check again for mirror topics, because one may have been created just as mirroring was being stopped.
     if (this.#topics().length > 0) return;
     this.#logger.info({ mirror: this.#name }, `promoted mirror ${this.#name}; its topics are now writable`);
     await removeMirror(this.#destination, this.#name);

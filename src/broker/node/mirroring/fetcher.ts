@@ -43,7 +43,7 @@ const MAX_ERROR_CHARS = 1_000;
 
 type PartitionResponse = Decoded<typeof fetchResponse>['responses'][number]['partitions'][number];
 
-/** The mirroring progress of those partitions of a topic that this broker leads. */
+/** The mirroring progress of a topic, covering only the partitions that this broker leads. */
 export interface TopicProgress {
   readonly topic: string;
   readonly partitions: number;
@@ -63,11 +63,11 @@ export class MirrorFetcher {
   readonly #destination: Cluster;
   readonly #bytesPerSecond: number;
   readonly #copies = new Map<Partition, PartitionCopy>();
-  /** The source brokers that have a fetch loop. */
+  /** The IDs of the source brokers for which a fetch loop is running. */
   readonly #fetching = new Set<number>();
   readonly #closing = new AbortController();
   #isLookingUp = false;
-  /** The number of lookups since a fetch last succeeded for all its partitions. */
+  /** The number of leader lookups since the last fetch that succeeded for all of its partitions. */
   #retries = 0;
   /** When the throttle allows the next fetch, in monotonic time. */
   #throttledUntilMs = 0;

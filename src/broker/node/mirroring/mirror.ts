@@ -1,4 +1,7 @@
-/** One mirror on one broker: fetches for the partitions that the broker leads, and may also coordinate the mirror. */
+/**
+ * Runs one mirror on this broker. It fetches records for the mirror partitions that the broker leads, and may also act
+ * as the mirror's coordinator.
+ */
 import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
 import type { Cluster } from '../../../client/cluster.ts';
 import { hostAndPort } from '../../../common/net/address.ts';
@@ -22,7 +25,7 @@ export class Mirror {
   readonly settings: MirrorSettings;
   readonly #ports: MirrorPorts;
   readonly #destination: Cluster;
-  /** Undefined while the source is being opened. */
+  /** The source cluster, or the error that prevented it from being opened. Undefined while it is still being opened. */
   #source: MirrorSource | Error | undefined;
   #fetcher: MirrorFetcher | undefined;
   #coordinator: MirrorCoordinator | undefined;

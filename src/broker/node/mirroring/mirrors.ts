@@ -1,4 +1,4 @@
-/** Runs this broker's share of each mirror that the metadata defines (ADR 0094). */
+/** Runs this broker's part of every mirror that is defined in the cluster metadata (ADR 0094). */
 import type { MirrorReport } from '../../../../protocol/broker-reports.ts';
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { mirrorFields } from '../../../common/config/mirror-keys.ts';
@@ -7,7 +7,8 @@ import { Mirror } from './mirror.ts';
 import type { MirrorPorts } from './ports.ts';
 
 /**
- * A report is a config value, which is limited to 32,767 bytes. This limit leaves room for the report's other fields.
+ * The size limit for the topic list in a report. A report is sent as a config value, which cannot exceed 32,767 bytes,
+ * so this limit leaves room for the other fields.
  */
 const MAX_TOPIC_REPORT_BYTES = 16_000;
 
@@ -37,8 +38,8 @@ export class Mirrors {
 
   #applyDefinitions(image: MetadataImage): void {
     const defined = mirrorFields(image.configs(ConfigResourceType.BROKER, ''));
-    // When a mirror starts stopping, replace its instance with a new one. This cancels the old instance's requests,
-    // which could otherwise hang if the source is unreachable.
+    // When a mirror enters the stopping state, replace its instance with a new one. This cancels the old instance's
+    // requests, which could otherwise hang if the source is unreachable.
     this.#retain(({ name, settings }) => {
       const fields = defined.get(name);
       return fields?.get('definition') === settings.definition && fields.has('stopping') === settings.isStopping;

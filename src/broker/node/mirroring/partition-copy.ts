@@ -18,7 +18,7 @@ export interface SourceLeader {
   readonly epoch: number;
 }
 
-/** One partition of the source's Fetch response. */
+/** The data for one partition in a Fetch response from the source cluster. */
 export interface Fetched {
   readonly records: Buffer | null;
   readonly highWatermark: number;
@@ -32,9 +32,12 @@ export class PartitionCopy {
   readonly sourceTopicId: string;
   /** Whether a fetch for this partition is in flight. */
   isBusy = false;
-  /** Why the copy is stalled; null if it is not. */
+  /** The reason why mirroring of this partition is stalled, or null if it is not stalled. */
   problem: string | null = null;
-  /** Set once the source's history is known to differ from what was copied. Nothing more is appended. */
+  /**
+   * The reason why mirroring has failed permanently. This is set once the source's log is known to have diverged from
+   * the local copy, after which nothing more is appended.
+   */
   failure: string | null = null;
   readonly #clock: Clock;
   readonly #logger: Logger;
@@ -65,7 +68,10 @@ export class PartitionCopy {
     return this.partition.isLeader && this.partition.leaderEpoch === this.leaderEpoch;
   }
 
-  /** Null while the source's end offset is unknown or out of date. */
+  /**
+   * The number of offsets by which the local log is behind the source. Null while the source's end offset is unknown or
+   * out of date.
+   */
   get lag(): number | null {
     if (this.#sourceEndOffset === undefined || this.problem !== null) return null;
     return Math.max(0, this.#sourceEndOffset - Math.max(this.partition.log.highWatermark, this.#sourceStartOffset));
@@ -85,7 +91,10 @@ export class PartitionCopy {
     this.#missingSinceMs = undefined;
   }
 
-  /** Forgets the source leader. After any error, there may be a new leader with a different log. */
+  /**
+   * Records a problem and clears the cached source leader, because after any error there may be a new leader with a
+   * different log.
+   */
   interrupt(problem: string): void {
     this.problem = problem;
     this.#leader = undefined;
@@ -101,7 +110,10 @@ export class PartitionCopy {
     if (nowMs - this.#doubtSinceMs >= DOUBT_MS) this.failure = reason;
   }
 
-  /** Like `interrupt`, but treats the copy as complete once the topic has been missing for long enough. */
+  /**
+   * Handles a topic that is missing from the source. Works like `interrupt`, but considers the partition fully copied
+   * once the topic has been missing for long enough.
+   */
   missing(reason: string): void {
     const nowMs = this.#clock.monotonic();
     this.#missingSinceMs ??= nowMs;

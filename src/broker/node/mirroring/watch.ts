@@ -23,7 +23,7 @@ export class MirrorWatch {
     return this.#mirrors;
   }
 
-  /** Call this once the broker is serving. */
+  /** Starts watching for mirrors. Call this once the broker is serving requests. */
   start(configs: ConfigFollowers, running: RunningParts): void {
     running.add('mirrors', () => this.#stopping.abort());
     configs.add({ check: async () => {}, altered: () => void this.#load() });

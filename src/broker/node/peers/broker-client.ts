@@ -13,7 +13,7 @@ import type { BrokerPorts } from '../ports.ts';
 import type { NodeClient } from './node-client.ts';
 import { type User, UserLink } from './user-link.ts';
 
-/** Large enough to receive most responses in one read. */
+/** The size of the socket read buffer, which is large enough to receive most responses in a single read. */
 const READ_BUFFER_BYTES = 64 * 1024;
 
 /** Matches Kafka's inter-broker timeout (`request.timeout.ms`). */

@@ -1,4 +1,4 @@
-/** Produces the batches that a broker writes itself, with acks=all. */
+/** Sends batches that the broker itself has created to their partition leaders, using acks=all. */
 import { ErrorCode, errorName, KafkaError } from '../../../../protocol/errors.ts';
 import { produce } from '../../../../protocol/produce.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';

@@ -17,7 +17,7 @@ interface ThisNode {
 }
 
 export interface NodeClientOptions {
-  /** The listener on which other nodes are reached. */
+  /** The name of the listener to connect to on other nodes. */
   readonly listenerName: string;
   readonly connect: (address: Address) => Promise<BrokerLink>;
   /** The local node. Set this if the client needs to send requests to the local node too. */
@@ -25,8 +25,8 @@ export interface NodeClientOptions {
 }
 
 /**
- * Sends requests to the nodes of the cluster. `NodeConnections.client` creates one per purpose. Requests to the local
- * node use the same frames, but no socket.
+ * Sends requests to the nodes of the cluster. `NodeConnections.client` creates a separate client for each kind of
+ * traffic. Requests to the local node are encoded in the same way, but do not go through a socket.
  */
 export class NodeClient {
   readonly #options: NodeClientOptions;
@@ -58,7 +58,7 @@ export class NodeClient {
     }
   }
 
-  /** Opens a separate connection, which the caller closes. */
+  /** Opens a dedicated connection to the node. The caller must close it. */
   async open(node: Peer): Promise<BrokerLink> {
     return this.#routeTo(node).open();
   }

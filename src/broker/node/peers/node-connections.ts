@@ -25,7 +25,7 @@ import type { BrokerConfig } from '../../config/broker-config.ts';
 import type { CertificateExpiry } from '../certificate-expiry.ts';
 import { NodeClient } from './node-client.ts';
 
-/** Client settings for connections with a common purpose. */
+/** The client settings shared by all connections that are used for the same kind of traffic. */
 export interface Purpose {
   readonly clientId: string;
   /** How long to wait for a response. */
@@ -192,7 +192,10 @@ function nodeCredentials(settings: Settings, listener: string, mechanismKey: str
   }
 }
 
-/** Network error codes such as ECONNREFUSED, which are normal when nodes stop. EPROTO comes from OpenSSL. */
+/**
+ * Matches network error codes such as ECONNREFUSED, which are expected when a node stops. EPROTO is excluded because it
+ * comes from OpenSSL.
+ */
 const NETWORK_CODE = /^E(?!PROTO$)[A-Z]+$/;
 
 /** Advice on fixing a connection failure. Undefined if the other node is merely unreachable. */

@@ -30,7 +30,10 @@ export class QuorumNetwork implements RaftNetwork {
     this.#listenerName = listenerName;
   }
 
-  /** Rejects with a `KafkaError`: NETWORK_EXCEPTION (see `NodeDownError`), REQUEST_TIMED_OUT, UNSUPPORTED_VERSION. */
+  /**
+   * Sends a Raft request to a peer. On failure, rejects with a `KafkaError` whose code is NETWORK_EXCEPTION (see
+   * `NodeDownError`), REQUEST_TIMED_OUT or UNSUPPORTED_VERSION.
+   */
   async send<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     const exchange = exchanges[api];
     try {

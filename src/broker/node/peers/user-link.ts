@@ -14,7 +14,10 @@ import { encodePrincipal, type Principal } from '../../../common/security/princi
 export interface User {
   readonly clientId: string | null;
   readonly principal: Principal;
-  /** The client address in Java's format: `/192.0.2.7`. ACLs can depend on it. */
+  /**
+   * The client's address in Java's format, such as `/192.0.2.7`. It is forwarded because ACLs can be restricted to
+   * specific hosts.
+   */
   readonly clientHost: string;
 }
 

@@ -14,7 +14,10 @@ import type { RequestContext } from '../../handlers/request-context.ts';
 import type { AccessDecision, Requester } from '../../security/authorizer.ts';
 import { apiName } from '../metrics/request-stats.ts';
 
-/** Request fields that identify what is being changed. Excludes config values, passwords and tokens. */
+/**
+ * The request fields that identify the resource being changed. Config values, passwords and tokens are deliberately
+ * excluded.
+ */
 const NAMING_FIELDS: ReadonlySet<string> = new Set([
   ...['name', 'topic', 'topicName', 'topicNames', 'resourceName', 'resourceNameFilter', 'entityName', 'key', 'feature'],
   ...[
@@ -28,7 +31,9 @@ const NAMING_FIELDS: ReadonlySet<string> = new Set([
     'voterId',
   ],
 ]);
-/** How many values to scan before yielding. This takes about half a millisecond. */
+/**
+ * The number of values to scan before yielding to the event loop. Scanning this many takes about half a millisecond.
+ */
 const VALUES_PER_STEP = 2000;
 /** Limits on the number and length of resource names in an audit entry, so that a client cannot flood the log. */
 const MAX_NAMES = 50;
@@ -141,7 +146,10 @@ function* namesIn(request: object): Generator<undefined, string[]> {
   return [...names];
 }
 
-/** Visits the primitive values of a message, yielding periodically. Array elements use the array's field name. */
+/**
+ * Calls `visit` for each primitive value in a message, yielding periodically. Array elements are reported under the
+ * field name of their array.
+ */
 function* forEachField(message: unknown, visit: (field: string, value: unknown) => void): Generator<undefined, void> {
   let visited = 0;
   function* enter(field: string, value: object): Generator<undefined, void> {

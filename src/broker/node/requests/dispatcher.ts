@@ -18,9 +18,12 @@ import type { RequestStats } from '../metrics/request-stats.ts';
 import { ConnectionRequestContext, type PrincipalOf } from './request-context.ts';
 import { type Request, RunningRequest, Served } from './running-request.ts';
 
-/** Requests with more array elements than this run one at a time, since each can use hundreds of megabytes. */
+/**
+ * Requests with more array elements than this are processed one at a time, because each can use hundreds of megabytes
+ * of memory.
+ */
 const HUGE_ELEMENTS = 50_000;
-/** Requests below this size rarely have `HUGE_ELEMENTS` elements. */
+/** A request smaller than this rarely contains more than `HUGE_ELEMENTS` array elements. */
 const HUGE_BYTES = 1024 * 1024;
 
 /** A decoded request, as passed to an `Interceptor` before the request's handler runs. */
@@ -93,8 +96,8 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /**
-   * Handles a frame. Must be called in arrival order. Throwing or rejecting closes the connection. If `failure` is
-   * given, responds with that error without running the handler.
+   * Handles a request frame. Call this in the order in which the frames arrive. If this method throws or rejects, the
+   * connection is closed. If `failure` is given, that error is sent as the response and the handler is not run.
    */
   dispatch(frame: Buffer, connection: Connection, turn: ResponseTurn, failure?: KafkaError): ReturnType<FrameHandler> {
     const apiKey = frame.length >= 2 ? frame.readInt16BE(0) : -1;
@@ -232,7 +235,8 @@ export class Dispatcher<Context extends ServingContext> {
       throw new KafkaError('UNSUPPORTED_VERSION', 'the request in the envelope cannot be read', { cause });
     }
     const { apiVersion, correlationId, clientId } = header;
-    // The request was counted and timed on the broker that received it.
+    // Do not time the request here, because the broker that received it from the client has already counted and timed
+    // it.
     const startedMs = Number.NaN;
     // Do not pause this shared connection; the forwarding broker throttles the client's connection instead.
     const client = { principal: envelope.principal, clientId: clientId ?? '', pause: () => {} };
@@ -250,7 +254,10 @@ export class Dispatcher<Context extends ServingContext> {
     }
   }
 
-  /** KIP-511: responds in version 0 with an error and the supported ApiVersions range, so that the client can retry. */
+  /**
+   * Responds to an unsupported ApiVersions version. As specified in KIP-511, the response uses version 0 and contains
+   * an error and the supported version range, so that the client can retry.
+   */
   #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameResponse {
     const { apiKey, versions } = apiVersionsResponse;
     const { low, high } = versionRange(versions);

@@ -18,8 +18,8 @@ export const SMALL_REQUEST_ELEMENTS = 2_000;
 /** Responses with more array elements than this are encoded in time slices. Smaller ones take under a millisecond. */
 export const SMALL_RESPONSE_ELEMENTS = 10_000;
 /**
- * The element limit for requests that change cluster metadata. Kafka rejects changes that need more than 10,000
- * records.
+ * The maximum number of array elements in a request that changes cluster metadata. Kafka itself rejects changes that
+ * need more than 10,000 metadata records.
  */
 const MAX_ELEMENTS_OF_CHANGES = 50_000;
 /** The maximum number of array elements in a request whose API does not allow it to be split into smaller pieces. */
@@ -89,7 +89,7 @@ async function responseOf<Context extends ServingContext>(
   try {
     return await handler.handle(request, context, broker);
   } catch (failure) {
-    // The broker retries the whole request if another node has become the active controller.
+    // Rethrow NOT_CONTROLLER, so that the broker retries the whole request with the new active controller.
     if (!(failure instanceof KafkaError) || failure.error === 'NOT_CONTROLLER') throw failure;
     return handler.failed(request, failure, context);
   }
@@ -100,13 +100,15 @@ interface Piece {
   /** The number of entries, including those in inner arrays. */
   readonly size: number;
   /**
-   * If the previous piece ended partway through an entry, this is the number of nesting levels that this piece
-   * continues.
+   * The number of nested entries that were split between the previous piece and this one. For example, it is 1 if a
+   * topic was split between two of its partitions, and 0 if this piece starts with a new top-level entry.
    */
   readonly depth: number;
 }
 
-/** Splits entries into pieces, descending into their inner arrays. */
+/**
+ * Splits a request's entries into smaller pieces. An entry with large nested arrays may be split across several pieces.
+ */
 function* divide(entries: readonly unknown[], inner: Pieces['entries']): Generator<Piece> {
   let piece: unknown[] = [];
   let size = 0;

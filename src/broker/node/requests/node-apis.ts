@@ -63,7 +63,10 @@ export async function controllerApis(node: NodeParts, parts: ApisParts): Promise
 
 type BeforeMetadata = Omit<NodeParts, 'metadata' | 'authorizer' | 'quotas' | 'audit'>;
 
-/** The APIs served before the node belongs to a cluster. All other requests wait. */
+/**
+ * The APIs that a new node serves before it belongs to a cluster. Requests for all other APIs wait until it has joined
+ * one.
+ */
 const SERVED_WHILE_NEW: ReadonlySet<number | undefined> = new Set(
   [
     saslHandshakeRequest,

@@ -5,7 +5,7 @@ import type { ClientSession, RequestContext } from '../../handlers/request-conte
 import type { RequestQuota } from '../../security/quotas/request-quota.ts';
 import type { RequestStats } from '../metrics/request-stats.ts';
 
-/** Kafka's value for unknown client software. */
+/** The name and version that Kafka reports for client software that has not identified itself. */
 const UNKNOWN = 'unknown';
 
 /**
@@ -18,7 +18,7 @@ interface Peer {
   readonly session: ClientSession;
 }
 
-/** Determines the client's principal. If it throws, the connection is closed. */
+/** Determines the principal of a connection's client. If this function throws, the connection is closed. */
 export type PrincipalOf = (connection: Connection) => Principal;
 
 const peers = new WeakMap<Connection, Peer>();

@@ -121,7 +121,7 @@ export class RunningRequest<Context extends ServingContext> {
     this.#stats = stats;
   }
 
-  /** Runs the request. Throwing or rejecting closes the connection. */
+  /** Runs the request. If this method throws or rejects, the connection is closed. */
   serve(): ReturnType<FrameHandler> {
     try {
       const response = this.handle();
@@ -169,7 +169,7 @@ export class RunningRequest<Context extends ServingContext> {
   /** Encodes the response, asynchronously if it has thousands of elements. */
   encode(value: object | null): FrameResponse | Promise<FrameResponse> {
     const { startedMs, workedSinceMs } = this.#context;
-    // `nowMs` is NaN if timing is off, and `startedMs` is NaN if it was off when the request started.
+    // `nowMs` is NaN if request timing is disabled, and `startedMs` is NaN if it was disabled when the request started.
     const nowMs = this.#stats.now();
     if (nowMs >= startedMs) this.#served.stats.took(nowMs - startedMs, nowMs - workedSinceMs);
     const auditing = this.#context.decisions === null ? undefined : this.#audit(value);

@@ -34,7 +34,7 @@ export interface AuthenticationCounts {
   failedAuthentications: number;
   reauthentications: number;
   failedReauthentications: number;
-  /** Connections closed on the first request after their session expired. */
+  /** The number of connections that were closed because they sent a request after their session had expired. */
   expiredConnectionsKilled: number;
 }
 
@@ -196,7 +196,10 @@ export class SaslListener {
     );
   }
 
-  /** Returns the response. If authentication failed, delays it and then closes the connection. */
+  /**
+   * Returns the response. If authentication has failed, the response is delayed and the connection is closed
+   * afterwards.
+   */
   #settled(
     session: SaslSession,
     connection: Connection,
@@ -236,8 +239,8 @@ export class SaslListener {
     return new Promise((resolve, reject) => {
       clock.after(failureDelayMs, () => {
         this.#delayedFailures.release(network);
-        // Rejecting closes the connection and logs the reason. If the connection is already closed, nothing would be
-        // logged that way, so the reason is logged below instead.
+        // Rejecting the promise closes the connection and logs the reason. That does not happen if the connection is
+        // already closed, so in that case the code below logs the reason instead.
         if (response === null && !connection.isClosed) {
           reject(new CloseConnection(reason));
           return;

@@ -33,7 +33,7 @@ export interface FetcherLimits {
   readonly maxBackoffMs: number;
 }
 
-/** The leader's log offsets, for a follower whose fetch was out of range. */
+/** The leader's log start offset and log end offset. A follower needs them to recover from OFFSET_OUT_OF_RANGE. */
 export interface LeaderLog {
   readonly logStartOffset: number;
   readonly logEndOffset: number;
@@ -93,7 +93,7 @@ export class Fetcher {
   /** Resolves when the responses to all requests so far have been processed. */
   #taken: Promise<void> = Promise.resolve();
   #isScheduled = false;
-  /** Consecutive failed requests. */
+  /** The number of consecutive requests that have failed. */
   #failures = 0;
   #pause: Timer | undefined;
   #isClosed = false;
@@ -137,7 +137,7 @@ export class Fetcher {
     this.#followed.clear();
   }
 
-  // Requests
+  // Sending requests
 
   /**
    * Resumes fetching a partition. Partitions that resume in the same event loop turn are included in the same request.
@@ -181,7 +181,7 @@ export class Fetcher {
     this.#taken = this.#taken.then(() => this.#take(request, response));
   }
 
-  // Responses
+  // Handling responses
 
   async #take(request: number, result: Promise<FetchOutcome>): Promise<void> {
     try {
@@ -330,7 +330,7 @@ export class Fetcher {
     }
   }
 
-  // Errors
+  // Error handling
 
   #refused(followed: FollowedPartition, error: unknown): void {
     // The leader has a newer epoch, so wait for the metadata update.

@@ -8,14 +8,14 @@ type NextFetch = Follower['nextFetch'];
 export class FollowedPartition {
   readonly partition: Partition;
   readonly follower: Follower;
-  /** Identifies the partition in responses. */
+  /** The key that is used to match this partition to its entry in a fetch response. */
   readonly key: string;
   /**
    * Whether `Follower.begin` has succeeded. The partition must not be fetched before then, or new records could be
    * appended after ones that need to be truncated.
    */
   hasBegun = false;
-  /** Errors since the last success. */
+  /** The number of consecutive errors for this partition. */
   failures = 0;
   /** Set while the partition is backing off after an error. */
   retry: Timer | undefined;

@@ -36,7 +36,7 @@ export class LeaderReachability {
     this.#options = options;
   }
 
-  /** Observes a fetch from a leader, and returns its response. */
+  /** Tracks a pending fetch to detect whether the leader is responding, and passes the response through. */
   track<T>(leaderId: number, response: Promise<T>): Promise<T> {
     const { clock, broker } = this.#options;
     const contact: Contact = getOrInsert(this.#contacts, leaderId, () => ({

@@ -23,7 +23,7 @@ export class LeaderSession {
   #epoch = INITIAL_EPOCH;
   #isRefused = false;
   readonly #partitions = new Set<FollowedPartition>();
-  /** In an open session, the partitions whose parameters have changed. */
+  /** The partitions whose fetch parameters have changed since they were last sent in this session. */
   readonly #news = new Set<FollowedPartition>();
   readonly #forgotten = new Map<string, FollowedPartition>();
 
@@ -63,7 +63,7 @@ export class LeaderSession {
     if (this.#partitions.has(followed) && followed.hasChanged) this.#news.add(followed);
   }
 
-  /** The session-related fields of the next request. */
+  /** Builds the session-related fields of the next fetch request. */
   next(request: number, partitionMaxBytes: number) {
     const topics: { topicId: string; partitions: WantedPartition[] }[] = [];
     for (const followed of this.isOpen ? this.#news : this.#partitions) {

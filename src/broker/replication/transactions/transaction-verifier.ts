@@ -30,7 +30,10 @@ export interface TransactionVerifierOptions {
   readonly ask: (brokerId: number, request: VerificationRequest) => Promise<readonly ErrorName[]>;
   /** `add.partitions.to.txn.retry.backoff.ms` */
   readonly retryBackoffMs: number;
-  /** `add.partitions.to.txn.retry.backoff.max.ms`: how long to keep retrying to add partitions. */
+  /**
+   * `add.partitions.to.txn.retry.backoff.max.ms`: how long to keep retrying when partitions cannot be added to a
+   * transaction.
+   */
   readonly retryMaxMs: number;
 }
 
@@ -38,7 +41,7 @@ export interface TransactionVerifierOptions {
 const FOR_PRODUCERS: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   CLUSTER_AUTHORIZATION_FAILED: 'INVALID_TXN_STATE',
   PRODUCER_FENCED: 'INVALID_PRODUCER_EPOCH',
-  // The coordinator predates transaction verification.
+  // The coordinator is too old to support transaction verification, so allow the write.
   UNSUPPORTED_VERSION: 'NONE',
 };
 

@@ -83,7 +83,8 @@ export class TransactionalWrites {
 
   async #verifyAll(transaction: string, { addsPartition: mayAdd, ...write }: TransactionalWrite): Promise<void> {
     const { transactionalId, producerId, producerEpoch } = write;
-    // Yield, so that other partitions of the same Produce request are verified together.
+    // Yield once, so that all partitions in the same Produce request can be verified with a single request to the
+    // coordinator.
     await Promise.resolve();
     for (;;) {
       const candidates = this.#candidates.get(transaction)!;

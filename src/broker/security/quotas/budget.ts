@@ -8,7 +8,7 @@ export interface QuotaUsage extends BudgetOwner {
   readonly rate: number;
   /** The average throttle time over the recent windows; 0 if no request was throttled. */
   readonly throttleMs: number;
-  /** Requests or connections throttled since the budget was created. */
+  /** The number of requests or connections that have been throttled since the budget was created. */
   readonly throttledCount: number;
 }
 

@@ -1,7 +1,7 @@
 /** Finds the quota that applies to a client, in the order of Kafka's `DefaultQuotaCallback`. */
 import { type ClientQuotas, QuotaEntityType } from '../../metadata/image/client-quotas.ts';
 
-/** The user and client ID quotas, named by their AlterClientQuotas keys. */
+/** The kinds of quota that can be set for a user or client ID. The names are the keys used in AlterClientQuotas. */
 export type ClientQuotaKind =
   | 'producer_byte_rate'
   | 'consumer_byte_rate'

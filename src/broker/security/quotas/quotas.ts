@@ -53,12 +53,12 @@ export class Quotas implements Budgets {
     this.#warnings = new RepeatedWarnings(options.clock);
   }
 
-  /** Applies the quotas in this metadata image from now on. */
+  /** Sets the function that provides the metadata image from which quotas are read. */
   follow(image: () => Pick<MetadataImage, 'clientQuotas'>): void {
     this.#image = image;
   }
 
-  /** Starts metering a request. Null if no user or client ID has a quota. */
+  /** Starts tracking a request's quota usage. Returns null if no user or client ID quotas are configured. */
   begin(client: QuotaClient, requestBytes: number): RequestQuota | null {
     return this.#currentRules().hasClientQuotas ? new RequestQuota(this, client, requestBytes) : null;
   }
@@ -97,7 +97,7 @@ export class Quotas implements Budgets {
     });
   }
 
-  /** Usage of the budgets that were active in the last hour and whose quota still applies. */
+  /** Returns the current usage of every budget that was active in the last hour and whose quota still applies. */
   usage(): QuotaUsage[] {
     const rules = this.#currentRules();
     const nowMs = this.clock.monotonic();

@@ -13,7 +13,7 @@ export interface QuotaClient {
 
 export interface Budgets {
   readonly clock: Clock;
-  /** Undefined if the client has no such quota. */
+  /** Returns the client's budget for this kind of quota, or undefined if no such quota applies to the client. */
   budgetOf(kind: ClientQuotaKind, client: QuotaClient): Budget | undefined;
   /** Records that a client was throttled by this budget. */
   throttled(budget: Budget, throttleMs: number): void;
@@ -33,7 +33,7 @@ export class RequestQuota {
   readonly #client: QuotaClient;
   /** Request bytes that have not been charged yet. */
   #requestBytes: number;
-  /** Undefined if no `request_percentage` quota applies. */
+  /** The `request_percentage` budget to which processing time is charged. Undefined if no such quota applies. */
   #time: Budget | undefined;
   /** When the request started running on the event loop; undefined while it waits. */
   #workingSinceMs: number | undefined;
@@ -62,7 +62,7 @@ export class RequestQuota {
     this.#throttle(budget, budget.throttleMs(nowMs));
   }
 
-  /** The largest response that `consumer_byte_rate` can allow. */
+  /** The largest fetch response, in bytes, that fits within the client's `consumer_byte_rate` quota. */
   get maxFetchBytes(): number {
     return Math.floor(this.#budgets.budgetOf('consumer_byte_rate', this.#client)?.burst ?? Number.POSITIVE_INFINITY);
   }
@@ -162,7 +162,9 @@ export class RequestQuota {
     if (this.#pause(ms)) this.#budgets.throttled(budget, ms);
   }
 
-  /** Pauses the client. Returns false if it is already throttled for at least `ms`. */
+  /**
+   * Pauses the client's connection for `ms`. Returns false if the client is already throttled for at least that long.
+   */
   #pause(ms: number): boolean {
     if (ms <= this.#throttleMs) return false;
     this.#throttleMs = Math.min(ms, MAX_THROTTLE_MS);

@@ -105,7 +105,7 @@ function scram(name: ScramMechanismName): Mechanism {
   };
 }
 
-/** The JWT library is loaded lazily, on the first token. */
+/** Creates the function that validates OAuth tokens. The JWT library is not loaded until the first token arrives. */
 function tokenCheck({ oauth }: SaslMechanismConfig, { clock, logger }: MechanismPorts): TokenCheck {
   let loaded: Promise<TokenCheck> | undefined;
   return async (token) => {

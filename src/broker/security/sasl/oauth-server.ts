@@ -1,4 +1,4 @@
-/** The server side of OAUTHBEARER (RFC 7628), with the messages of Kafka's `OAuthBearerSaslServer`. */
+/** The server side of SASL/OAUTHBEARER (RFC 7628). Error messages match those of Kafka's `OAuthBearerSaslServer`. */
 import {
   type SaslExchange,
   SaslFailure,

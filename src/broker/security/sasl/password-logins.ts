@@ -45,7 +45,10 @@ export class PasswordLogins implements HttpLogins {
    * password. An entry is dropped when its credential changes.
    */
   readonly #verified = new WeakMap<ScramVerifier, Buffer>();
-  /** In-flight checks by name and digest, so that a client's concurrent connections share one check. */
+  /**
+   * The password checks in progress, keyed by username and password digest, so that concurrent connections from one
+   * client share a single check.
+   */
   readonly #inFlight = new Map<string, Promise<Login | undefined>>();
   readonly #salting = new Mutex();
 

@@ -1,4 +1,4 @@
-/** The server side of PLAIN (RFC 4616), with the messages of Kafka's `PlainSaslServer`. */
+/** The server side of SASL/PLAIN (RFC 4616). Error messages match those of Kafka's `PlainSaslServer`. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { type Principal, USER } from '../../../common/security/principal.ts';
 import { type SaslExchange, SaslFailure, type SaslStep } from '../../../common/security/sasl-mechanism.ts';
@@ -19,7 +19,7 @@ export class PlainServer implements SaslExchange {
     if (parts.length !== 3) throw refused(`Invalid SASL/PLAIN response: expected 3 tokens, got ${parts.length}`);
     if (username === '') throw refused('Authentication failed: username not specified');
     if (password === '') throw refused('Authentication failed: password not specified');
-    // Compare even if the user does not exist, so that timing does not reveal which users exist.
+    // Compare the passwords even if the user does not exist, so that response times do not reveal which users exist.
     const expected = this.#users.get(username);
     if (!isEqual(password, expected ?? '') || expected === undefined) {
       throw refused('Authentication failed: Invalid username or password');
@@ -36,7 +36,7 @@ function refused(message: string): SaslFailure {
   return new SaslFailure(message, { toClient: message });
 }
 
-/** A constant-time comparison that reveals neither the strings nor their lengths. */
+/** Compares two strings in constant time, so that timing reveals neither their contents nor their lengths. */
 function isEqual(a: string, b: string): boolean {
   return timingSafeEqual(digest(a), digest(b));
 }

@@ -16,7 +16,7 @@ const SALT_BYTES = 16;
 export interface MetadataCredentialsOptions {
   /** Returns the latest committed metadata. */
   readonly image: () => MetadataImage;
-  /** `delegation.token.secret.key`; null disables tokens. */
+  /** The value of `delegation.token.secret.key`, or null if delegation tokens are disabled. */
   readonly tokenSecret: string | null;
   readonly random: Random;
 }

@@ -43,7 +43,7 @@ const CLIENT_FIRST = new RegExp(
 const CLIENT_FINAL = new RegExp(
   `^(?<withoutProof>c=${BASE64},r=(?<nonce>${NONCE})${EXTENSIONS}),p=(?<proof>${BASE64})$`,
 );
-/** Random bytes per nonce; more than RFC 5802 requires. */
+/** The number of random bytes in a server nonce. This is more than RFC 5802 requires. */
 const NONCE_BYTES = 18;
 
 /** The state that the server keeps between the client's first and final messages. */
@@ -51,7 +51,10 @@ interface Begun {
   readonly verifier: ScramVerifier;
   readonly identity: SaslIdentity;
   readonly nonce: string;
-  /** client-first-message-bare and server-first-message, joined for the signature. */
+  /**
+   * The client-first-message-bare and server-first-message from RFC 5802, concatenated for use in computing the
+   * signature.
+   */
   readonly messages: string;
 }
 

@@ -20,7 +20,7 @@ export interface EnabledMechanism {
 }
 
 export interface SaslSessionOptions {
-  /** Mechanisms by name, in the order in which clients see them. */
+  /** The enabled mechanisms by name, in the order in which they are listed to clients. */
   readonly mechanisms: ReadonlyMap<string, EnabledMechanism>;
   readonly clock: Pick<Clock, 'now' | 'monotonic'>;
   onAuthenticated(authenticated: Authenticated): void;
@@ -49,7 +49,7 @@ interface AuthenticateResult {
   readonly sessionLifetimeMs: number;
 }
 
-/** The minimum time between two authentications of a connection. */
+/** The minimum time that must pass before a connection may re-authenticate again. */
 const MIN_REAUTH_MS = 1000;
 const NOTHING = Buffer.alloc(0);
 
@@ -117,7 +117,7 @@ export class SaslSession {
     return true;
   }
 
-  /** Call after responding to ApiVersions. */
+  /** Advances the SASL state. Must be called after the response to an ApiVersions request has been sent. */
   apiVersionsSent(): void {
     if (this.#state === 'HANDSHAKE_OR_VERSIONS_REQUEST') this.#become('HANDSHAKE_REQUEST');
   }

@@ -5,7 +5,7 @@ export type SaslState =
   | 'HANDSHAKE_OR_VERSIONS_REQUEST'
   /** ApiVersions has been handled; a handshake is expected. */
   | 'HANDSHAKE_REQUEST'
-  /** A mechanism was chosen; its tokens are expected. */
+  /** The client has chosen a mechanism, and the broker is waiting for its SASL tokens. */
   | 'AUTHENTICATE'
   | 'COMPLETE'
   | 'FAILED'

@@ -1,4 +1,7 @@
-/** Authentication with `Authorization: Bearer` (RFC 6750), validated as on an OAUTHBEARER listener. */
+/**
+ * Authenticates HTTP requests that have an `Authorization: Bearer` header (RFC 6750). Tokens are validated in the same
+ * way as on an OAUTHBEARER listener.
+ */
 
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';

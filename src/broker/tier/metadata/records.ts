@@ -16,7 +16,7 @@ import { REMOTE_METADATA_TOPIC } from '../../../common/config/system-topics.ts';
 import type { SegmentDescription } from '../../../common/storage/manifest.ts';
 import { openFrame, writeFrame } from '../../metadata/image/record-frame.ts';
 
-/** A state's index in this array is its ID in records. */
+/** The segment states. A state's index in this array is the numeric ID that is stored in records. */
 const SEGMENT_STATES = ['copyStarted', 'copyFinished', 'deleteStarted', 'deleteFinished'] as const;
 const DELETION_STATES = ['marked', 'started', 'finished'] as const;
 

@@ -1,4 +1,4 @@
-/** The state built by replaying `__remote_log_metadata`, for any number of partitions. */
+/** The remote storage metadata of all tiered partitions, built by replaying `__remote_log_metadata`. */
 import { type PartitionId, partitionKey, type TopicIdPartition } from '../../../../protocol/topic-partition.ts';
 import type { RemoteRecord } from './records.ts';
 import { RemoteSegments } from './remote-segments.ts';

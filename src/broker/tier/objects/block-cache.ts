@@ -10,7 +10,10 @@ import type { Logger } from '../../../common/platform/logging/logger.ts';
 import { fill } from '../../../common/storage/store.ts';
 
 export const CACHE_FILE = 'remote-log-cache';
-/** The maximum bytes per system call. On a machine with few cores, a longer call starves the event loop of CPU. */
+/**
+ * The maximum number of bytes to read or write in one system call. On a machine with few cores, a larger call would
+ * starve the event loop of CPU time.
+ */
 const ACCESS_BYTES = 256 * 1024;
 
 export interface BlockCacheOptions {
@@ -106,7 +109,7 @@ export class BlockCache {
     }
   }
 
-  /** Removes the file. Never rejects. */
+  /** Closes and deletes the cache file. Never rejects. */
   async close(): Promise<void> {
     const opened = this.#file;
     this.#isClosed = true;
@@ -131,7 +134,7 @@ export class BlockCache {
   #open(): Promise<File> {
     if (this.#isClosed) return Promise.reject(new Error('the cache is closed'));
     const { fs } = this.#options;
-    // Remove any file left by a crash.
+    // Remove any cache file that was left behind by a crash.
     this.#file ??= fs
       .remove(this.#path)
       .then(() => fs.open(this.#path, { create: true }))

@@ -22,7 +22,10 @@ export class Downloads<T> {
     return this.#limit - this.#byKey.size;
   }
 
-  /** Passes the download result for `key` to `use`. Calls `download` only if none is in flight. */
+  /**
+   * Downloads the object for `key` and passes the result to `use`. If that key is already being downloaded, waits for
+   * that download instead of calling `download`.
+   */
   async join<R>(key: string, download: () => Promise<T>, use: (value: T) => R | Promise<R>): Promise<R> {
     const shared = getOrInsert(this.#byKey, key, () => ({
       result: this.#slots.run(undefined, download).finally(() => this.#byKey.delete(key)),

@@ -9,7 +9,7 @@ import { INDEX_TYPES, type IndexType, type SegmentIndexes } from '../../../commo
 const TAG = 83;
 const CRC_BYTES = 4;
 const FIELD_BYTES = CRC_BYTES * INDEX_TYPES.length;
-/** The field count, the tag and the field size, each a varint of one byte. */
+/** The tagged field header: the field count, the tag and the field size, each encoded as a one-byte varint. */
 const HEADER = Buffer.of(1, TAG, FIELD_BYTES);
 
 export function formatIndexChecksums(indexes: SegmentIndexes): Buffer {

@@ -56,7 +56,7 @@ export interface SegmentStorageOptions extends BlockCacheOptions {
   readonly buffers: BufferPool;
   /** The size of each block that is downloaded. Defaults to 4 MiB. */
   readonly blockBytes?: number;
-  /** Awaited before each block download, to limit bandwidth. */
+  /** Limits download bandwidth. The returned promise is awaited before each block is downloaded. */
   readonly pace?: (bytes: number) => Promise<void>;
 }
 
@@ -171,8 +171,8 @@ export class SegmentStorage {
   }
 
   /**
-   * Evicts a corrupt index from the cache, along with the manifest that was used to locate it. Returns the error to
-   * report.
+   * Evicts a corrupt index from the cache, along with the manifest that was used to locate it, and returns the error
+   * that the caller should throw.
    */
   rejectIndex(segment: RemoteSegment, type: IndexType, fault: string): CorruptObject {
     this.#indexes.delete(`${segment.id}.${type}`);
@@ -180,7 +180,7 @@ export class SegmentStorage {
     return new CorruptObject(this.#store, keyOf(segment, 'indexes'), `its ${type} index ${fault}`);
   }
 
-  /** Evicts the blocks of a range that has corrupt data, and returns the error to report. */
+  /** Evicts the cached blocks that overlap a corrupt byte range, and returns the error that the caller should throw. */
   rejectLog(segment: RemoteSegment, { position, length }: ByteRange, fault: string): CorruptObject {
     for (let block = Math.floor(position / this.#blockBytes); block * this.#blockBytes < position + length; block++) {
       this.#blocks.delete(blockKey(segment, block));
@@ -194,7 +194,7 @@ export class SegmentStorage {
     for (const suffix of [...SUFFIXES].reverse()) await this.#store.delete(keyOf(segment, suffix), signal);
   }
 
-  /** The segments of a partition that have at least one object, by start offset. */
+  /** Lists the partition's segments that have at least one object in remote storage, sorted by start offset. */
   async list(partition: TopicIdPartition, signal?: AbortSignal): Promise<SegmentName[]> {
     const found = new Map<string, SegmentName>();
     for await (const { key } of this.#store.list(folderOf(partition), signal)) {
@@ -236,7 +236,7 @@ export class SegmentStorage {
       if (found === undefined || this.#downloads.freeSlots <= RESERVED_DOWNLOADS) return;
       const [owner, ahead] = found;
       if (this.#blocks.has(blockKey(owner, ahead))) continue;
-      // Ignore failures: the reader retries when it reaches the block.
+      // Ignore read-ahead failures, because the download is retried when the reader reaches the block.
       this.#download(owner, ahead).catch(() => {});
       if (ahead === 0) this.index(owner, 'offset').catch(() => {});
     }

@@ -163,7 +163,8 @@ export class Copier {
       sizeBytes: segment.sizeInBytes,
       brokerId: nodeId,
       eventTimestampMs: clock.now(),
-      // Records in legacy formats have no epoch, but Kafka requires one.
+      // Records in legacy message formats have no leader epoch, but Kafka requires at least one in the segment
+      // metadata, so use epoch 0.
       leaderEpochs: leaderEpochs.length > 0 ? leaderEpochs : [{ leaderEpoch: 0, offset: startOffset }],
       txnIndexEmpty: (await segment.transactions()).count === 0,
       customMetadata: null,

@@ -7,7 +7,7 @@ import { countWhile } from '../../../common/collections/binary-search.ts';
 import type { EpochEntry } from '../../log/directories/checkpoint-file.ts';
 import type { RemoteSegment } from '../metadata/records.ts';
 
-/** A remote segment that matches the log up to `end`. */
+/** A remote segment whose records match those of the log up to offset `end`. */
 export interface Span {
   readonly segment: RemoteSegment;
   /** The offset after the last matching record. */
@@ -24,7 +24,10 @@ export class Lineage {
   readonly #whole: readonly Span[];
   /** The end offset of each of the log's epochs. */
   readonly #epochEnds = new Map<number, number>();
-  /** The log's epochs are unknown below this offset, so all segments are assumed to match there. */
+  /**
+   * The offset below which the log's leader epochs are unknown. All remote segments are assumed to match the log below
+   * this offset.
+   */
   readonly #knownFrom: number;
 
   /** @param segments sorted by start offset */
@@ -55,7 +58,7 @@ export class Lineage {
     return endOffset + 1;
   }
 
-  /** The index of the first span that ends above `offset`; the number of spans if there is none. */
+  /** Returns the index of the first span that ends after `offset`, or the number of spans if there is none. */
   indexOf(offset: number): number {
     return firstAbove(this.spans, offset);
   }

@@ -15,7 +15,7 @@ import { StoredSegment } from './stored-segment.ts';
 /** How long a read failure continues to be reported after the last failed attempt. */
 const FAILURE_KEPT_MS = 60_000;
 
-/** The last error, and the monotonic time at which the errors started. */
+/** An ongoing failure: the most recent error, and the monotonic time of the first one. */
 export interface Failure {
   readonly error: unknown;
   readonly sinceMs: number;
@@ -38,7 +38,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     this.readEnded = readEnded;
   }
 
-  /** The segments in all states, by start offset. */
+  /** All of the partition's remote segments, regardless of their state, sorted by start offset. */
   get all(): readonly RemoteSegment[] {
     return this.#ports.metadata.segmentsOf(this.id);
   }
@@ -63,7 +63,7 @@ export class RemoteLog implements RemotePart, ReadSource {
     return this.#isLoaded ? this.lineage.copiedUntil(from, this.partition.log.logEndOffset) : from;
   }
 
-  /** The current remote storage failure seen by readers or a new replica, if any. */
+  /** The ongoing failure, if any, of remote storage reads made for consumers or for initializing a new replica. */
   get failure(): Failure | undefined {
     const isOld = this.#ports.clock.monotonic() - (this.#failure?.lastMs ?? 0) > FAILURE_KEPT_MS;
     return isOld ? undefined : this.#failure;

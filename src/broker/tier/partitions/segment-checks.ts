@@ -12,11 +12,11 @@ export interface Boundary {
   readonly nextOffset: number;
 }
 
-/** The end of the valid batches in a buffer. */
+/** The result of validating a buffer: the point at which its valid batches end. */
 export interface Checked extends Boundary {
   /** How many bytes are needed to check the next batch. */
   readonly neededBytes: number;
-  /** Set if the next batch is corrupt. */
+  /** A description of the problem if the next batch is corrupt. */
   readonly fault?: string;
 }
 

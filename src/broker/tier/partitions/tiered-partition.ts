@@ -19,17 +19,17 @@ const DELETIONS_PER_ROUND = 16;
 export interface TierStatus {
   readonly remoteBytes: number;
   readonly remoteSegments: number;
-  /** Sealed segments that are not in remote storage yet. */
+  /** The total size and the number of the sealed segments that have not been copied to remote storage yet. */
   readonly copyLagBytes: number;
   readonly copyLagSegments: number;
-  /** Remote segments that are no longer needed. */
+  /** The total size and the number of the remote segments that are no longer needed but have not been deleted yet. */
   readonly deleteLagBytes: number;
   readonly deleteLagSegments: number;
 }
 
 export class TieredPartition {
   readonly remote: RemoteLog;
-  /** Set while rounds are failing. */
+  /** The ongoing failure of this partition's background work, or undefined if the last round succeeded. */
   failure: Failure | undefined;
   readonly #partition: Partition;
   readonly #ports: TierPorts;
@@ -50,7 +50,9 @@ export class TieredPartition {
     partition.log.tiered.remote = this.remote;
   }
 
-  /** Handles a possible change of the replica or its config. Must be cheap, because it is called for every append. */
+  /**
+   * Called when the replica or its config may have changed. This must be fast, because it is called for every append.
+   */
   changed(): void {
     const { log, isLeader } = this.#partition;
     const ofLeader = log.config.tiering?.isCopying === true ? 'copy' : 'lead';

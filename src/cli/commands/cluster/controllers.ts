@@ -1,4 +1,4 @@
-/** `samsa cluster controllers` and `samsa cluster features`. */
+/** Implements `samsa cluster controllers` and `samsa cluster features`. */
 import {
   addController,
   listControllers,

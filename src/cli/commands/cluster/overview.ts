@@ -1,4 +1,4 @@
-/** `samsa cluster`: brokers, the quorum and disk usage. */
+/** Implements the `samsa cluster` commands that show the brokers, the controller quorum and disk usage. */
 
 import { clusterHealth } from '../../../admin/health/cluster-health.ts';
 import { quorumOf } from '../../../admin/health/controllers.ts';

@@ -1,4 +1,4 @@
-/** `samsa cluster moves` and `samsa cluster throttle`. */
+/** Implements `samsa cluster moves` and `samsa cluster throttle`. */
 import { text as readAll } from 'node:stream/consumers';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count } from '../../../admin/health/finding.ts';

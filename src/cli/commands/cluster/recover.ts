@@ -63,7 +63,7 @@ interface Run extends Environment, Ports {
   readonly nodes: readonly NodeDirectories[];
 }
 
-/** Resolves to the exit code. */
+/** Runs `samsa cluster recover`, and resolves with the process exit code. */
 export async function recover(
   file: string | undefined,
   flags: RecoverFlags,

@@ -1,4 +1,4 @@
-/** `samsa cluster remove` and `samsa cluster replace`. */
+/** Implements `samsa cluster remove` and `samsa cluster replace`. */
 
 import type { RunEvent } from '../../../admin/balance.ts';
 import { sharesOf } from '../../../admin/balancer/shares.ts';

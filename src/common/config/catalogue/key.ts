@@ -1,14 +1,20 @@
 /** One configuration key as Kafka's `ConfigDef` describes it. */
 export interface ConfigKey {
   readonly type: ConfigType;
-  /** The default as a string; null if the key is optional; absent if Kafka requires a value. */
+  /**
+   * The default value as a string. It is null if the key is optional and has no default, and absent if Kafka requires a
+   * value.
+   */
   readonly default?: string | null;
   readonly importance: 'HIGH' | 'MEDIUM' | 'LOW';
   /** Kafka's description of allowed values; `value-rules.ts` parses it. */
   readonly valid?: string;
   /** Whether an empty list is rejected. */
   readonly nonEmpty?: true;
-  /** Not part of Kafka's public interface: accepted, but hidden from DescribeConfigs. */
+  /**
+   * Set for keys that are not part of Kafka's public interface. They are accepted, but DescribeConfigs does not list
+   * them.
+   */
   readonly internal?: true;
   /**
    * How the key can be updated at runtime (Kafka's `DynamicBrokerConfig`). Absent if changing it requires a restart.

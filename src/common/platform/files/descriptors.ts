@@ -13,7 +13,10 @@ import { descriptorOf } from '../network/node-internals.ts';
 const RESERVED_FOR_FILES = 256;
 const RETRY_MS = 20;
 
-/** The reason given for closing a connection that uses a reserved descriptor. */
+/**
+ * The reason that is reported when a connection is closed because it was assigned one of the descriptors reserved for
+ * files.
+ */
 export const DESCRIPTORS_EXHAUSTED =
   'the process is running out of file descriptors; raise ulimit -n, or LimitNOFILE in its systemd unit';
 
@@ -38,7 +41,7 @@ export function lastDescriptors(limit = descriptorLimit()): (socket: object) => 
 export class DescriptorWait {
   #closeIdle: (() => Promise<boolean>) | undefined;
 
-  /** See `FileSystem.onShortage`. */
+  /** Sets the callback that closes an idle file when descriptors run out. See `FileSystem.onShortage`. */
   onShortage(closeIdle: () => Promise<boolean>): void {
     this.#closeIdle = closeIdle;
   }

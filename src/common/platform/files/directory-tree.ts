@@ -11,7 +11,7 @@ export type NameChange<F> =
 type Directory<F> = Map<string, Entry<F>>;
 type Entry<F> = { readonly file: F } | { readonly children: Directory<F> };
 
-/** Windows accepts both separators. */
+/** On Windows, both `/` and `\` are path separators. */
 const SEPARATOR = sep === '/' ? '/' : /[/\\]/;
 
 export class DirectoryTree<F extends object> {

@@ -12,7 +12,7 @@ export interface DiskFacts {
     readonly path: string;
     readonly ownerId: number;
     readonly isDirectory: boolean;
-    /** Whether the current user may enter the directory. */
+    /** Whether the current user has execute (search) permission on the directory. */
     readonly isOpen: boolean;
   };
   readonly hasFreeInodes: boolean;

@@ -37,7 +37,7 @@ export class LockHeldError extends Error {
   }
 }
 
-/** Returns 0 or the error number. */
+/** A binding for the `fcntl` system call. It returns 0 on success, or the errno value on failure. */
 type Fcntl = (descriptor: number, command: number, flock: Buffer) => number;
 
 /** The layout of `struct flock` and its commands on 64-bit systems. */

@@ -22,22 +22,28 @@ export interface FileSystem {
   /** Opens a file, by default for reading and writing. */
   open(path: string, options?: OpenOptions): Promise<File>;
   readFile(path: string): Promise<Buffer>;
-  /** Opens a file that will not be written, truncated or replaced while it is open. Throws ENOENT. */
+  /**
+   * Opens a file whose content will not be modified, truncated or replaced while it is open. Throws ENOENT if the file
+   * does not exist.
+   */
   openSealed(path: string): Promise<SealedFile>;
-  /** Overwrites a file. After a crash it may hold the old, the new, or partial new content. `sync` flushes it. */
+  /**
+   * Overwrites a file. After a crash, the file may contain the old content, the new content, or only part of the new
+   * content. If `sync` is true, the file is also flushed to disk.
+   */
   writeFile(path: string, data: Buffer | string, options?: { readonly sync?: boolean }): Promise<void>;
   /**
-   * Replaces a file atomically and durably: writes a temporary file, flushes, renames, flushes the directory. A crash
-   * may leave the temporary file (`replacedBy`).
+   * Replaces a file atomically and durably. It writes and flushes a temporary file, renames it, and then flushes the
+   * directory. A crash may leave the temporary file behind (see `replacedBy`).
    */
   replaceFile(path: string, data: Buffer | string): Promise<void>;
   exists(path: string): Promise<boolean>;
   /** Throws ENOENT if the path does not exist. */
   stat(path: string): Promise<FileStat>;
   setModifiedMs(path: string, modifiedMs: number): Promise<void>;
-  /** The free space of the disk that contains `path`. Throws ENOENT. */
+  /** Returns the free space on the disk that contains `path`. Throws ENOENT if the path does not exist. */
   space(path: string): Promise<DiskSpace>;
-  /** The entries of a directory. Throws ENOENT. */
+  /** Lists the entries of a directory. Throws ENOENT if the directory does not exist. */
   list(path: string): Promise<DirectoryEntry[]>;
   /** Creates a directory and its parents if necessary. */
   makeDirectory(path: string): Promise<void>;
@@ -46,8 +52,8 @@ export interface FileSystem {
   remove(path: string): Promise<void>;
   syncDirectory(path: string): Promise<void>;
   /**
-   * Returns a flusher for everything written to the directory's disk after this call. `undefined` if the platform
-   * cannot flush a whole disk or would not report all errors.
+   * Returns an object that can flush everything written to the directory's disk after this call. Returns `undefined` if
+   * the platform cannot flush a whole disk, or would not report all errors when doing so.
    */
   diskFlusher(directory: string): Promise<DiskFlusher | undefined>;
   /** Locks a file against other processes and other brokers in this process. Rejects with a `LockHeldError`. */
@@ -58,13 +64,17 @@ export interface FileSystem {
    * platform cannot provide such an ID.
    */
   session(directory: string): string | undefined;
-  /** Whether `session` also changes when the same disk is mounted again, which discards its page cache. */
+  /**
+   * Whether the ID returned by `session` also changes when the same disk is unmounted and mounted again, which discards
+   * its page cache.
+   */
   detectsRemount(directory: string): boolean;
   /** How many files and sockets this process may open; `Infinity` if unknown. */
   readonly maxDescriptors: number;
   /**
-   * Makes operations wait for a descriptor instead of rejecting with EMFILE or ENFILE. Before each retry they call
-   * `closeIdle`, which closes an idle file or returns false. Replaces any previous callback.
+   * Makes operations wait for a free descriptor instead of rejecting with EMFILE or ENFILE. Before each retry, they
+   * call `closeIdle`, which should close an idle file, or return false if there is none. This replaces any callback
+   * that was set earlier.
    */
   onShortage(closeIdle: () => Promise<boolean>): void;
   /** Synchronous reads, for startup only. */
@@ -119,8 +129,8 @@ export interface SealedFile {
 }
 
 /**
- * The name of the file that the temporary file `name` was meant to replace; `undefined` for other files. Also
- * recognizes Kafka's temporary file names.
+ * Given the name of a temporary file, returns the name of the file that it was meant to replace. Returns `undefined` if
+ * `name` is not a temporary file. Kafka's temporary file names are recognized too.
  */
 export function replacedBy(name: string): string | undefined {
   return /^(.+?)(?:\.\d+-\d+)?\.tmp$/.exec(name)?.[1];
@@ -141,11 +151,12 @@ export interface File {
   /** Reads up to `length` bytes into `buffer` at `bufferOffset`. Returns how many were read. */
   read(buffer: Buffer, bufferOffset: number, length: number, position: number): Promise<number>;
   /**
-   * Reads from the page cache on the event loop, without waiting for the disk. Returns the number of bytes read: 0 if
-   * none are cached, non-blocking reads are unsupported, or this turn's read budget is used up.
+   * Reads from the page cache on the event loop, without waiting for the disk. Returns the number of bytes read. The
+   * result is 0 if the data is not cached, if non-blocking reads are not supported, or if the read limit for this event
+   * loop turn has been reached.
    */
   readNow(buffer: Buffer, position: number): number;
-  /** Whether `sendNow` can be used. False until the file's first read or send. */
+  /** Whether `sendNow` can be used. It is false until the file has been read or sent for the first time. */
   readonly isSendable: boolean;
   /**
    * Sends up to `bytes` bytes from `position` to a socket descriptor, zero-copy and without blocking. Returns the

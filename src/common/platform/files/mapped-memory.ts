@@ -31,7 +31,10 @@ export interface Maps {
   unmap(address: bigint, size: number): void;
 }
 
-/** Returns `undefined` on platforms other than Linux and macOS, or if koffi's binary is missing. */
+/**
+ * Loads the `mmap` and `munmap` bindings. Returns `undefined` on platforms other than Linux and macOS, or if koffi's
+ * binary is missing.
+ */
 export function loadMaps(): Maps | undefined {
   if (process.platform !== 'linux' && process.platform !== 'darwin') return undefined;
   try {

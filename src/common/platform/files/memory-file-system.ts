@@ -45,7 +45,7 @@ export interface Fault {
   readonly code: string;
   /** How many times the operation fails; unlimited by default. */
   readonly times?: number;
-  /** Called each time before the operation fails. */
+  /** Called just before each injected failure. */
   readonly onStruck?: () => void;
 }
 
@@ -79,7 +79,7 @@ export class MemoryFileSystem implements FileSystem {
   readonly #faults = new Map<Fault, number>();
   /** Locks held by the simulated process. A crash releases them. */
   #locks = new Set<string>();
-  /** Incremented by each crash, which invalidates files opened earlier. */
+  /** A generation counter that each crash increments, so that files opened before the crash become invalid. */
   #life = 0;
   readonly #open = new Set<File>();
   #powerFailures = 0;
@@ -113,7 +113,7 @@ export class MemoryFileSystem implements FileSystem {
     },
   };
 
-  // Test controls
+  // Methods that tests use to inject faults and inspect the state
 
   /** Makes an operation fail until the returned function is called. */
   inject(fault: Fault): () => void {

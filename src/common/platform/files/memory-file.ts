@@ -1,6 +1,6 @@
 /**
- * A `MemoryFileSystem` file, which tracks its content and how much was flushed. `crash` preserves the flushed content.
- * Each later change is kept, torn at a sector boundary, or lost.
+ * A file in a `MemoryFileSystem`. It tracks its content and which changes have been flushed. `crash` preserves the
+ * flushed content, while each unflushed change is kept, torn at a sector boundary, or lost.
  */
 import type { Random } from '../random.ts';
 
@@ -67,7 +67,10 @@ export class MemoryFile {
     return this.#flushedChanges + this.#changes.length;
   }
 
-  /** @param changeCount the change count when the flush started; later changes are not flushed */
+  /**
+   * Marks changes as flushed.
+   * @param changeCount the value of `changeCount` when the flush started; changes made after that remain unflushed
+   */
   flush(changeCount: number): void {
     for (const change of this.#changes.splice(0, changeCount - this.#flushedChanges)) {
       this.#flushedChanges++;

@@ -44,7 +44,7 @@ export class NodeFileSystem implements FileSystem {
   readonly #usesMaps: boolean;
   readonly #descriptors = new DescriptorWait();
 
-  /** @param usesMaps whether sealed files are mapped, on platforms that support it */
+  /** @param usesMaps whether to memory-map sealed files on platforms that support it */
   constructor({ usesMaps = true } = {}) {
     this.#usesMaps = usesMaps;
   }
@@ -180,7 +180,7 @@ export class NodeFileSystem implements FileSystem {
       // Node's recursive mkdir reports unexpected errors, such as a read-only file system, as ENOENT. Try a
       // non-recursive mkdir to find the real reason.
       const reason = await promises.mkdir(firstMissing(path)).catch((error: unknown) => error);
-      // EEXIST means a dangling symlink, for example to an unmounted disk.
+      // Here, EEXIST means that the path is a dangling symlink, for example one that points to an unmounted disk.
       throw reason === undefined || codeOf(reason) === 'EEXIST' ? failure : reason;
     }
   }
@@ -377,13 +377,16 @@ class NodeFile implements File {
   }
 }
 
-/** Adds the path, which Node omits from errors on open descriptors. */
+/**
+ * Rethrows an error with the file's path added. Node omits the path from errors raised by operations on a file
+ * descriptor.
+ */
 function rethrowWithPath(path: string, error: Error): never {
   if ('path' in error) throw error;
   throw Object.assign(error, { path, message: `${error.message} '${path}'` });
 }
 
-/** The part of `buffers` that remains after `written` bytes. */
+/** Returns what is left of `buffers` after skipping the bytes that have already been written. */
 function after(buffers: readonly Buffer[], written: number): readonly Buffer[] {
   let index = 0;
   let skipped = written;

@@ -4,8 +4,9 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
 /**
- * The path of a build artifact in the package; `undefined` if it is not installed. Works from the sources, from
- * `dist/`, and from a bundle if the package is installed beside it.
+ * Returns the path of a build artifact in the Samsa package, or `undefined` if the artifact is not installed. This
+ * works when Samsa runs from source or from `dist/`, and also from a bundle if the package is installed next to the
+ * bundle.
  */
 export function packageFile(path: string): string | undefined {
   try {

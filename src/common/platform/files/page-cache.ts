@@ -12,7 +12,10 @@ import { setImmediate } from '../real-time.ts';
 
 /** The maximum number of bytes to read per event loop turn, so that other work gets a chance to run. */
 const MAX_BYTES_PER_TURN = 2 * 1024 * 1024;
-/** From linux/magic.h: tmpfs and ramfs. They do not support RWF_NOWAIT, but never wait for a disk. */
+/**
+ * The magic numbers of tmpfs and ramfs, from linux/magic.h. These file systems do not support RWF_NOWAIT, but their
+ * reads never wait for a disk.
+ */
 const IN_MEMORY: ReadonlySet<number> = new Set([0x01021994, 0x858458f6]);
 const RWF_NOWAIT = 8;
 /** The errno for a read whose pages are not all cached. */
@@ -44,11 +47,14 @@ interface System {
 export class PageCache {
   readonly #devices = new Map<number, Device>();
   #system: System | undefined;
-  /** Null until first use. */
+  /** The zero-copy sender. It is loaded on first use, and is null until then. */
   #sender: FileSender | undefined | null = null;
   #bytesThisTurn = 0;
 
-  /** @returns the same object for all files on a file system */
+  /**
+   * Looks up the device that holds `path`.
+   * @returns the same object for all files on the same file system
+   */
   async deviceOf(path: string): Promise<Device> {
     const { dev } = await promises.stat(path);
     let device = this.#devices.get(dev);

@@ -4,7 +4,7 @@
  */
 import type { Logger } from './logger.ts';
 
-/** From least to most verbose. */
+/** The log levels, ordered from least to most verbose. */
 export const LOG_LEVELS = ['FATAL', 'ERROR', 'WARN', 'INFO', 'DEBUG', 'TRACE'] as const;
 export type LogLevelName = (typeof LOG_LEVELS)[number];
 
@@ -31,7 +31,7 @@ export class LoggerLevels {
     this.#thresholds.set(ROOT_LOGGER, { rank: RANK[rootLevel] });
   }
 
-  /** Returns the logger with that name and registers it. */
+  /** Returns a logger with the given name, and registers the name if it is new. */
   named(name: string): Logger {
     let threshold = this.#thresholds.get(name);
     if (threshold === undefined) {

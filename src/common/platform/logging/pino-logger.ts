@@ -14,7 +14,7 @@ export interface LogOutputOptions {
    */
   readonly pretty: boolean;
   readonly colors?: boolean;
-  /** Defaults to standard output. */
+  /** The stream that the log is written to. Defaults to standard output. */
   readonly destination?: DestinationStream;
 }
 
@@ -57,7 +57,7 @@ async function prettyStream(output: DestinationStream, colorize: boolean): Promi
     colorize,
     translateTime: 'SYS:HH:MM:ss.l',
     singleLine: true,
-    // `node` is set only when several nodes share one log.
+    // The `node` field is present only when several nodes write to the same log output.
     ignore: 'node,logger',
     messageFormat: '{if node}node {node}: {end}{msg}',
   });
@@ -67,7 +67,7 @@ async function prettyStream(output: DestinationStream, colorize: boolean): Promi
       try {
         output.write(prettify(JSON.parse(line, withoutControls)));
       } catch {
-        // The last line of a node that was killed may be incomplete.
+        // If a node was killed while writing, its last log line may be incomplete.
         output.write(printable(line));
       }
     },

@@ -25,7 +25,10 @@ export class RepeatedWarnings {
     this.#clock = clock;
   }
 
-  /** Calls `warn` with the number of suppressed warnings, unless this subject was logged within the last minute. */
+  /**
+   * Calls `warn`, unless a warning about this subject was logged within the last minute. The callback receives the
+   * number of warnings suppressed since the last one.
+   */
   warn(subject: string, warn: (leftOut: number) => void): void {
     const nowMs = this.#clock.monotonic();
     const last = this.#subjects.get(subject);

@@ -4,7 +4,7 @@
 import { addressBytes, isAddress, javaAddress } from './ip-address.ts';
 
 export interface AddressRange {
-  /** 4 or 16 bytes. Bits after the prefix are ignored. */
+  /** The address: 4 bytes for IPv4 or 16 for IPv6. The bits after the prefix are ignored. */
   readonly address: Buffer;
   readonly prefixBits: number;
 }

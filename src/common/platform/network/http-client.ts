@@ -20,7 +20,7 @@ export type HttpHeaders = OutgoingHttpHeaders;
 export interface HttpRequest {
   readonly method: string;
   readonly url: URL;
-  /** Must include `content-length` if there is a body. */
+  /** The request headers. They must include `content-length` if the request has a body. */
   readonly headers?: HttpHeaders | undefined;
   /** Produces the request body. Called again if the request is retried. */
   readonly body?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
@@ -30,7 +30,7 @@ export interface HttpRequest {
    */
   readonly timeoutMs: number;
   readonly maxBytes: number;
-  /** A buffer to receive the response body, if it fits. */
+  /** A buffer into which the response body is read, provided that the body fits in it. */
   readonly memory?: Buffer | undefined;
   readonly signal?: AbortSignal | undefined;
 }

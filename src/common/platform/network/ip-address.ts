@@ -43,7 +43,7 @@ export function isAddress(host: string): boolean {
   return isIP(host) !== 0;
 }
 
-/** Splits part of an IPv6 address into groups. An IPv4 suffix counts as two. */
+/** Splits part of an IPv6 address into its 16-bit groups. An embedded IPv4 address at the end counts as two groups. */
 function groups(text: string): string[] {
   if (text === '') return [];
   return text.split(':').flatMap((group) => {

@@ -14,11 +14,14 @@ export interface Socket extends Duplex {
 
 /** Supplies the buffers that a socket reads into. */
 export interface Receiver {
-  /** Returns the memory for the next read. The bytes are passed to `received` before the next call. */
+  /**
+   * Returns the buffer for the next read. The bytes read into it are passed to `received` before this method is called
+   * again.
+   */
   readBuffer(): Buffer;
   /**
-   * Called when `bytes` bytes have arrived at the start of `buffer`. If it is not the buffer from `readBuffer`, the
-   * receiver takes ownership of it.
+   * Called after data has been read into the start of `buffer`; `bytes` is its length. If `buffer` is not the one that
+   * `readBuffer` returned, the receiver takes ownership of it.
    */
   received(bytes: number, buffer: Buffer): void;
 }
@@ -46,14 +49,17 @@ export interface ConnectOptions {
   readonly port: number;
   /** TLS settings; omit them for plain TCP. */
   readonly tls?: ClientTls | undefined;
-  /** Receives incoming bytes. Without it, or if the network does not support it, they arrive as `data` events. */
+  /**
+   * The receiver for incoming bytes. If it is omitted, or if the network implementation does not support receivers, the
+   * bytes arrive as `data` events.
+   */
   readonly receiver?: Receiver | undefined;
 }
 
 export interface ListenOptions {
-  /** Default: all interfaces. */
+  /** The address to listen on. Defaults to all interfaces. */
   readonly host?: string | undefined;
-  /** 0 for any free port. */
+  /** The port to listen on, or 0 to pick a free port. */
   readonly port: number;
   /** Whether new connections stay paused until `readInto` or `resume` is called. */
   readonly pauseOnConnect: boolean;

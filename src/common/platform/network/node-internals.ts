@@ -12,8 +12,8 @@ import type { Socket } from './network.ts';
 type WithHandle<S> = S & { _handle?: { readonly fd?: number; readonly useUserBuffer?: unknown } | null };
 
 /**
- * A socket's file descriptor, for system calls; −1 for TLS sockets, whose bytes must be encrypted, or if Node does not
- * expose it.
+ * Returns a socket's file descriptor for use in system calls. Returns -1 if Node does not expose the descriptor, or if
+ * the socket uses TLS, since its data must then be encrypted.
  */
 export function descriptorOf(socket: WithHandle<object>): number {
   return 'encrypted' in socket ? -1 : (socket._handle?.fd ?? -1);

@@ -19,7 +19,7 @@ export const nodeNetwork: Network = {
 
   async isOwnHost(host) {
     const own = Object.values(networkInterfaces()).flatMap((each) => each?.map(({ address }) => address) ?? []);
-    // Linux treats all of 127.0.0.0/8 as local but lists only one address.
+    // Linux treats all of 127.0.0.0/8 as local, but lists only one of these addresses for the loopback interface.
     const isOwn = (address: string) => own.includes(address) || address.startsWith('127.') || address === '::1';
     // Require every address to be local, because a name may resolve to several machines, as a Kubernetes headless
     // service does.

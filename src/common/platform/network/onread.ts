@@ -8,7 +8,7 @@
 import type { Receiver, Socket } from './network.ts';
 import { reopen } from './node-internals.ts';
 
-/** Node's option for a socket that reads into the receiver's memory. */
+/** Node's `onread` socket option, which makes a socket read into the buffers that a `Receiver` supplies. */
 export interface OnreadOptions {
   readonly onread: { buffer(): Buffer; callback(bytes: number, buffer: Buffer): boolean };
 }

@@ -2,7 +2,10 @@
 import { loadMaps } from '../files/mapped-memory.ts';
 import { loadKoffi } from '../native.ts';
 
-/** `file` and `socket` are descriptors. `position` and `bytes` select a range of the file. */
+/**
+ * Sends file data to sockets. In all methods, `file` and `socket` are descriptors, and `position` and `bytes` specify a
+ * range of the file.
+ */
 export interface FileSender {
   /** The number of contiguous cached bytes starting at `position`. */
   cachedBytes(file: number, position: number, bytes: number): number;
@@ -42,7 +45,8 @@ export function loadFileSender(): FileSender | undefined {
         const size = position + bytes - start;
         const address = maps.map(file, start, size);
         if (address === undefined) return 0;
-        // One byte for each page, 0 if it is not cached. All are 0 if the system call fails.
+        // `mincore` writes one byte per page, which is 0 if the page is not cached. If the call fails, all bytes stay
+        // 0.
         const pages = Buffer.alloc(Math.ceil(size / pageBytes));
         mincore(address, size, pages);
         maps.unmap(address, size);

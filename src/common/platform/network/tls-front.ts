@@ -46,9 +46,12 @@ export interface ListenerTls {
 }
 
 export interface Handshake {
-  /** `certificate` is the client's trusted certificate in DER, if it sent one. */
+  /**
+   * Called when the handshake succeeds. `certificate` is the client's trusted certificate in DER format, if it sent
+   * one.
+   */
   done(socket: TLSSocket, certificate: Buffer | undefined): void;
-  /** The connection was closed. Called at most once, and never after `done`. */
+  /** Called if the handshake fails and the connection is closed. It is called at most once, and never after `done`. */
   failed(reason: string): void;
 }
 
@@ -76,7 +79,7 @@ export class TlsFront {
     this.#isRequired = tls.clientAuth === 'required';
   }
 
-  /** Applies to new handshakes only. Handshakes in progress and open connections are unaffected. */
+  /** Replaces the TLS configuration for new handshakes. Handshakes in progress and open connections are unaffected. */
   update(tls: ListenerTls): void {
     this.#server = this.#create(tls);
     this.#isRequired = tls.clientAuth === 'required';
@@ -103,7 +106,10 @@ export class TlsFront {
     for (const { socket } of this.#pending.values()) socket.destroy();
   }
 
-  /** Creates a server that does not listen, but is handed accepted connections. */
+  /**
+   * Creates a TLS server that does not listen on a port. Connections that have already been accepted are passed to it
+   * instead.
+   */
   #create(tls: ListenerTls): Server {
     const server = createServer(serverOptions(tls));
     server.on('secureConnection', (socket) => this.#secured(socket, tls));

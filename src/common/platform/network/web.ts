@@ -24,7 +24,7 @@ const SHOWN_CHARS = 200;
  * response, because the URL may have been supplied by a client.
  */
 const OAUTH_ERROR = /\b(?:invalid_(?:request|client|grant|scope)|unauthorized_client|unsupported_grant_type)\b/;
-/** Java's `http.maxRedirects`. */
+/** The maximum number of redirects to follow. It matches the default of Java's `http.maxRedirects`. */
 const MAX_REDIRECTS = 20;
 
 /**
@@ -35,7 +35,7 @@ export async function readUrl(url: string, request: WebRequest): Promise<string>
   try {
     return url.startsWith('file:') ? await readFile(fileURLToPath(url), 'utf8') : await download(new URL(url), request);
   } catch (error) {
-    // An aborted request has its reason in `cause`. If a host has several addresses, the error has a code but no
+    // For an aborted request, the reason is in `cause`. If the host has several addresses, the error has a code but no
     // message.
     const message = Object(Object(error).cause ?? error).message || codeOf(error);
     // Remove any credentials and the query string from the URL, because the message is logged and they may contain a

@@ -20,7 +20,7 @@ export interface Receiver {
   receive(segment: Segment): void;
 }
 
-/** The combined send and receive buffer size, beyond which the writer has to wait. */
+/** The combined size of the send and receive buffers. Once they are full, the writer has to wait. */
 const WINDOW_BYTES = 256 * 1024;
 
 /** One direction of a simulated connection. Keeps segments in order and applies backpressure to the writer. */
@@ -48,7 +48,10 @@ export class Pipe {
     return this.#segments.slice(0, this.#arrived).some((segment) => Buffer.isBuffer(segment));
   }
 
-  /** @param onDrain called when the writer may continue */
+  /**
+   * Sends a segment to the receiver.
+   * @param onDrain called when the buffers have room for the next write
+   */
   send(segment: Segment, onDrain?: () => void): void {
     this.#segments.push(segment);
     if (Buffer.isBuffer(segment)) this.#bytes += segment.length;

@@ -6,7 +6,7 @@ import type { Network } from '../network/network.ts';
 import type { Random } from '../random.ts';
 import type { SimulatedHost, SimulatedNetwork } from './simulated-network.ts';
 
-/** The interfaces through which a program reaches the outside world. */
+/** The interfaces that a simulated process uses for time, randomness, disk and network access. */
 export interface ProcessPorts {
   readonly clock: Clock;
   readonly random: Random;
@@ -21,7 +21,7 @@ export interface SimulatedMachineOptions {
   readonly network: SimulatedNetwork;
   /** The maximum latency of ordinary disk operations and of flushes. Default: 0.2 ms and 5 ms. */
   readonly diskMs?: readonly [ordinary: number, flush: number];
-  /** See `MemoryFileSystemOptions`. Default: true. */
+  /** Whether the disk tracks which data has been flushed (see `MemoryFileSystemOptions`). Default: true. */
   readonly tracksDurability?: boolean;
 }
 

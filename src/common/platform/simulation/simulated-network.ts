@@ -64,8 +64,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Cuts the link: nothing that `from` sends reaches `to` until `heal`. With `isOneWay` the other direction still
-   * works.
+   * Cuts the link between two hosts, so that nothing sent over it arrives until `heal` is called. If `isOneWay` is set,
+   * only traffic from `from` to `to` is blocked.
    */
   cut(from: string, to: string, { isOneWay = false } = {}): void {
     this.#cut.add(`${from}>${to}`);
@@ -77,7 +77,7 @@ export class SimulatedNetwork {
     for (const from of names) for (const to of this.#hosts.keys()) if (!names.includes(to)) this.cut(from, to);
   }
 
-  /** Makes each segment from one host to another take `delayMs` longer until `heal`. */
+  /** Adds `delayMs` of latency to every segment sent from one host to the other, until `heal` is called. */
   slowDown(from: string, to: string, delayMs: number): void {
     this.#slow.set(`${from}>${to}`, delayMs);
   }
@@ -146,7 +146,7 @@ export class SimulatedNetwork {
     this.#retries.set(timer, run);
   }
 
-  /** Calls `arrive` after the travel time of a segment. */
+  /** Calls `arrive` once the simulated latency between the two hosts has elapsed. */
   travel(from: SimulatedHost, to: SimulatedHost, arrive: () => void): void {
     const { clock, random, delayMs: [min, max] = [0, 0] } = this.#options;
     const addedMs = this.#slow.get(`${from.name}>${to.name}`) ?? 0;
@@ -308,7 +308,7 @@ export class SimulatedHost implements Network {
     socket.onGone(() => void this.#sockets.delete(socket));
   }
 
-  /** The next port without a listener or a connection. */
+  /** Returns the next port that is not in use by a listener or a connection. */
   #freePort(): number {
     const taken = new Set(Array.from(this.#sockets, ({ localPort }) => localPort));
     for (let tries = FIRST_FREE_PORT; tries <= LAST_PORT; tries++) {

@@ -11,8 +11,8 @@ export interface SimulatedSocketOptions {
   readonly local: Endpoint;
   readonly remote: Endpoint;
   /**
-   * Same as the option of Node's sockets: if false, this side of the connection closes automatically when the peer ends
-   * the stream.
+   * Works like the `allowHalfOpen` option of Node's sockets: if false, this side of the connection closes automatically
+   * when the peer ends the stream.
    */
   readonly allowHalfOpen: boolean;
 }
@@ -50,7 +50,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
     return this.#isReading || this.#isGone;
   }
 
-  /** Calls back once, when this end is closed. */
+  /** Registers a callback that runs once, when this end of the connection is closed. */
   onGone(callback: () => void): void {
     this.#onGone.push(callback);
   }

@@ -3,12 +3,12 @@ import type { Logger } from '../logging/logger.ts';
 import { InlineSandbox, type Sandbox, type Task, type TaskOptions } from './sandbox.ts';
 import { WorkerSandbox } from './worker-sandbox.ts';
 
-/** Built from `src/sandbox-worker.ts`. */
+/** The sandbox worker's entry point, which is built from `src/sandbox-worker.ts`. */
 const SANDBOX_FILE = 'dist/samsa-sandbox.js';
 
 /**
  * The default sandbox. It runs tasks in worker threads, or on the event loop if an application has bundled Samsa
- * without the worker file. It decides which when the first task is run.
+ * without the worker file. The choice is made when the first task runs.
  */
 export class DefaultSandbox implements Sandbox {
   readonly #logger: Logger;

@@ -15,11 +15,12 @@ export interface Wait {
 }
 
 export interface Job<Input, Output> {
-  /** Identifies the job in a worker thread. */
+  /** The name by which a worker thread looks up the job. */
   readonly name: string;
   /**
-   * Yields `undefined` about every millisecond, so that other work can run, or a `Wait` when it has to wait. Input and
-   * output are copied between threads as structured clones. The job must not change its input.
+   * Performs the job. The generator should yield `undefined` about once per millisecond so that other work can run, and
+   * yield a `Wait` when it has to wait. Input and output are copied between threads as structured clones. The job must
+   * not modify its input.
    */
   readonly run: (input: Input) => Generator<Wait | undefined, Output>;
   /**
@@ -39,7 +40,10 @@ export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
 }
 
 export interface RunOptions {
-  /** Queued jobs are scheduled round-robin by client. Jobs without a client share one queue. */
+  /**
+   * The client that the job runs for. Queued jobs are scheduled round-robin by client, and jobs without a client share
+   * one queue.
+   */
   readonly client?: string | undefined;
   /** Cancels a queued job, or discards the result of a running job. */
   readonly signal?: AbortSignal | undefined;
@@ -57,8 +61,8 @@ export interface RunOptions {
 
 export interface Executor {
   /**
-   * Runs a job. Rejects with the job's error, with an `ExecutorError` if it was not completed, or with the signal's
-   * reason.
+   * Runs a job. Rejects with the job's own error if it throws, with an `ExecutorError` if the executor is closed or the
+   * worker dies, or with the abort reason if the signal is aborted.
    */
   run<Input, Output>(job: Job<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
   /** Terminates all jobs and rejects new ones. */

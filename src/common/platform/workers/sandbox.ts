@@ -10,9 +10,12 @@ export type ErrorClass = abstract new (...args: never[]) => Error;
 
 /** A synchronous function that may be terminated at any point. It must be exported from its module. */
 export interface Task<Input, Output> {
-  /** `MODULE/NAME`, where `MODULE` is the key of its module in `src/sandbox-worker.ts`. */
+  /**
+   * The task name, in the form `MODULE/NAME`, where `MODULE` is the key under which its module is listed in
+   * `src/sandbox-worker.ts`.
+   */
   readonly name: `${string}/${string}`;
-  /** Input and output are structured clones, so a `Buffer` arrives as a `Uint8Array`. */
+  /** Performs the task. Input and output are passed as structured clones, so a `Buffer` arrives as a `Uint8Array`. */
   readonly run: (input: Input, cache: TaskCache) => Output;
   /**
    * The error classes that the task may throw. Such errors keep their class and enumerable properties when they reach
@@ -26,7 +29,7 @@ export interface TaskOptions {
   readonly owner: string;
   /** Overrides the sandbox's timeout. Time spent queued, starting a thread or loading modules does not count. */
   readonly timeoutMs?: number | undefined;
-  /** Cancels the task if it is still queued. Checked when the task is dequeued. */
+  /** Cancels the task if it has not started yet. The signal is checked only when the task is dequeued. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -7,8 +7,8 @@ const ENTRY_BYTES = 256;
 const MAX_KEY_LENGTH = 1024;
 
 /**
- * An LRU cache for compiled task artifacts. It is lost when its thread exits, so a task must be able to rebuild any
- * entry.
+ * An LRU cache for things that tasks have compiled, such as patterns and schemas. The cache is lost when its thread
+ * exits, so a task must be able to rebuild any entry.
  */
 export class TaskCache {
   readonly #entries: LRUCache<string, { readonly value: unknown }>;

@@ -100,7 +100,7 @@ export class WorkerExecutor implements Executor {
     });
   }
 
-  /** Resolves with a thread once the job is scheduled. */
+  /** Waits until it is this job's turn, and resolves with the thread to run it on. */
   #turn(client: string, signal: AbortSignal | undefined): Promise<WorkerThread> {
     return new Promise((resolve, reject) => {
       if (this.#running < this.#threads) {

@@ -14,10 +14,12 @@ export interface WorkerSandboxOptions {
   readonly file: string;
   readonly threads?: number;
   readonly timeoutMs?: number;
-  /** The limit on what a task may allocate, and on what a thread may retain between tasks. */
+  /**
+   * The memory limit. It applies both to what a single task may allocate and to what a thread may retain between tasks.
+   */
   readonly maxMemoryMb?: number;
   readonly maxQueuedPerOwner?: number;
-  /** Once this many tasks are queued, only owners with no pending tasks may add one. */
+  /** Once this many tasks are queued, new tasks are accepted only from owners that have no pending tasks. */
   readonly maxQueued?: number;
   readonly idleMs?: number;
 }

@@ -25,7 +25,7 @@ export class WorkerThread {
 
   constructor({ file, errors, maxHeapMb, onGone }: WorkerThreadOptions) {
     this.#errors = errors;
-    // Do not inherit the process's flags, which may be for a loader or debugger.
+    // Do not let the worker inherit the process's command-line flags, which may enable a loader or a debugger.
     this.#worker = new Worker(file, {
       name: 'samsa-worker',
       execArgv: [],

@@ -3,7 +3,10 @@
 import type { Slices } from '../../../common/async/scheduler.ts';
 import type { MetricFamily, Sample } from '../../../common/metrics/metric-family.ts';
 
-/** Yields to the event loop periodically, because 10,000 partitions produce 40,000 lines. */
+/**
+ * Renders the metrics as Prometheus text. It yields to the event loop periodically, because 10,000 partitions produce
+ * 40,000 lines.
+ */
 export async function exposition(families: readonly MetricFamily[], slices: Slices): Promise<Buffer> {
   const pieces: Buffer[] = [];
   let text = '';

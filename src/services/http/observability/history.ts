@@ -91,7 +91,10 @@ function sampleBetween(before: Reading, after: Reading, { produceTimes, fetchTim
   };
 }
 
-/** Returns 0 if the process is out of file descriptors, since Linux reports the RSS through a file. */
+/**
+ * Returns the resident set size (RSS). Returns 0 if the process has run out of file descriptors, because on Linux the
+ * RSS has to be read from a file.
+ */
 function residentBytes(): number {
   try {
     return process.memoryUsage.rss();

@@ -8,7 +8,7 @@ export interface OpenCounts {
   connections: number;
   streams: number;
   webSockets: number;
-  /** Total since startup. */
+  /** The total number of connections refused since startup. */
   refusedConnections: number;
 }
 
@@ -40,7 +40,10 @@ export class HttpMetrics {
     this.#admission = admission;
   }
 
-  /** @param route the route pattern, which keeps label cardinality low */
+  /**
+   * Records a completed request.
+   * @param route the route pattern, which is used instead of the actual URL to keep label cardinality low
+   */
   responded(method: string, route: string, status: number, ms: number): void {
     if (this.#responses === undefined) return;
     const name = `${method} ${route}`;

@@ -38,7 +38,11 @@ export const acl = closedObject(['principal', 'operation', 'resource', 'name'], 
   operation: { type: 'string', enum: ACL_OPERATIONS },
   resource: { type: 'string', enum: ACL_RESOURCES },
   pattern: { type: 'string', enum: ['literal', 'prefixed'], default: 'literal' },
-  name: { ...name, description: 'The name of the resource, or `*` for all. The cluster is `kafka-cluster`' },
+  name: {
+    ...name,
+    description:
+      'The name of the resource, or `*` for all resources. The name of the cluster resource is `kafka-cluster`',
+  },
   host: { ...name, default: '*', description: 'The address of the client' },
 });
 

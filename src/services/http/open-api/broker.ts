@@ -25,7 +25,8 @@ export const broker = objectOf({
     usableBytes: { ...knownBytes, description: 'Free disk space, null if unknown' },
     isNearlyFull: {
       type: 'boolean',
-      description: 'New messages are rejected, or soon will be, until disk space is freed',
+      description:
+        'Whether the disk is so full that new messages are being rejected, or soon will be, until space is freed',
     },
     usedBytes: { type: 'integer', description: 'The size of the partitions in this directory' },
     partitions: { type: 'integer' },
@@ -42,5 +43,5 @@ export const history = objectOf({
   produceMs: times,
   fetchMs: { ...times, description: `${times.description}. Excludes time spent waiting for new messages` },
   residentBytes: { ...numbers, description: 'The resident memory of the process, in bytes' },
-  cpu: { ...numbers, description: 'The number of cores that the process used' },
+  cpu: { ...numbers, description: 'The CPU usage of the process, in cores' },
 });

@@ -26,7 +26,7 @@ export const cluster = objectOf({
         'The number of partitions for which `POST /cluster/elections` would make this broker the leader again',
     },
     replicas: count,
-    behind: { ...count, description: 'The replicas that are not in sync' },
+    behind: { ...count, description: 'The number of replicas on this broker that are out of sync' },
     behindBytes: {
       type: ['integer', 'null'],
       description: 'How many bytes the out-of-sync replicas lag behind their leaders',
@@ -35,7 +35,8 @@ export const cluster = objectOf({
   }),
   findings: {
     type: 'array',
-    description: 'Health findings, as reported by `samsa cluster` and `samsa doctor`. Consequences follow their cause',
+    description:
+      'Health findings, as reported by `samsa cluster` and `samsa doctor`. A finding that is a consequence of another is listed after it',
     items: {
       type: 'object',
       properties: {
@@ -43,8 +44,15 @@ export const cluster = objectOf({
         text: { type: 'string' },
         advice: { type: 'string' },
         topics: { type: 'array', items: { type: 'string' } },
-        cause: { type: 'string', description: 'Shared by findings with one root cause', examples: ['brokers-down'] },
-        isConsequence: { type: 'boolean', description: 'Whether an earlier finding describes the cause' },
+        cause: {
+          type: 'string',
+          description: 'Identifies the root cause. Findings that have the same root cause have the same value',
+          examples: ['brokers-down'],
+        },
+        isConsequence: {
+          type: 'boolean',
+          description: 'Whether this finding is a consequence of an earlier finding in the list',
+        },
       },
       required: ['status', 'text'],
     },
@@ -61,7 +69,7 @@ export const clusterHistory = objectOf({
   }),
 });
 
-const owner = { type: 'string', description: 'Empty if the quota is shared by all' } as const;
+const owner = { type: 'string', description: 'Empty if the quota does not distinguish clients by this field' } as const;
 
 export const throttledClient = objectOf({
   user: owner,
@@ -85,12 +93,22 @@ const lag = {
 export const mirrorList = objectOf({
   mirrors: listOf({
     name: { type: 'string' },
-    source: { type: ['string', 'null'], description: 'The bootstrap servers; null unless the mirror is running' },
+    source: {
+      type: ['string', 'null'],
+      description: 'The bootstrap servers of the source cluster. Null unless the mirror is running',
+    },
     state: { type: 'string', enum: ['mirroring', 'paused', 'promoting', 'stopping'] },
     lag,
-    waitingFor: { type: ['string', 'null'], description: 'What a promotion is waiting for' },
+    waitingFor: {
+      type: ['string', 'null'],
+      description: 'The condition that must be met before promotion of the mirror can complete',
+    },
     problems: { type: 'array', items: { type: 'string' } },
-    notes: { type: 'array', items: { type: 'string' }, description: 'What is not copied, and why' },
+    notes: {
+      type: 'array',
+      items: { type: 'string' },
+      description: 'The items that the mirror does not copy, with the reason for each',
+    },
     topics: listOf({
       topic: { type: 'string' },
       partitions: { type: 'integer' },

@@ -49,5 +49,5 @@ export const changedConfigs = objectOf({
     from: text,
     to: { ...text, description: 'The new value. Null if the config is unset or sensitive' },
   }),
-  changed: { type: 'boolean', description: 'False for a preview' },
+  changed: { type: 'boolean', description: 'Whether the changes were applied. False for a preview' },
 });

@@ -15,12 +15,16 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
   return closedObject(['topic'], {
     topic: topicName,
     partition,
-    partitions: { ...partitionList, description: `${partitionList.description}. Repeat it on each page` },
+    partitions: {
+      ...partitionList,
+      description: `${partitionList.description}. Pass the same list when requesting each page`,
+    },
     order: {
       type: 'string',
       enum: ['oldest', 'newest'],
       default: 'oldest',
-      description: 'With `newest`, messages below `offset` are read backwards, by timestamp',
+      description:
+        'The read order. With `newest`, the messages before `offset` are returned newest first, ordered by timestamp',
     },
     offset: {
       ...startOffset,
@@ -35,7 +39,8 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
     until: {
       type: 'string',
       maxLength: 64,
-      description: 'In each partition, stops before the first message at or after this time',
+      description:
+        'Stops reading each partition at the first message whose timestamp is at or after this time. That message is not included',
     },
     search: {
       type: 'string',
@@ -80,7 +85,10 @@ export const page = {
       required: ['offset'],
     },
     more: { type: 'boolean', description: 'Whether more messages are available right now' },
-    searched: { type: 'integer', description: 'With `search`, the number of messages that were read' },
+    searched: {
+      type: 'integer',
+      description: 'The number of messages that were scanned. Returned only if `search` is set',
+    },
   },
   required: ['messages', 'next', 'more'],
 } as const;

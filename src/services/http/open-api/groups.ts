@@ -21,7 +21,7 @@ export const groupQuery = {
     group: {
       type: 'string',
       description:
-        'Overrides the name in the path. For names that cannot appear in a path: empty, `.`, `..` and very long ones',
+        'Overrides the group name in the path. Use it for names that cannot appear in a path: the empty name, `.`, `..` and very long names',
     },
   },
 } as const;
@@ -30,7 +30,11 @@ export const groupDetailsQuery = {
   type: 'object',
   properties: {
     ...groupQuery.properties,
-    timeLag: { type: 'boolean', description: 'Adds `timeLagMs`, which reads one message of each lagging partition' },
+    timeLag: {
+      type: 'boolean',
+      description:
+        'Adds `timeLagMs` to the response. Computing it requires reading one message from each lagging partition',
+    },
   },
 } as const;
 
@@ -70,8 +74,8 @@ const position = {
     timeLagMs: {
       ...knownCount,
       description:
-        'Only with `timeLag`: the age of the oldest unconsumed message. Null without READ permission on the topic, ' +
-        'or beyond 100 lagging partitions or 2 seconds',
+        'The age of the oldest unconsumed message. Returned only if `timeLag` is set. Null if the user lacks READ permission on the topic, ' +
+        'or once the lookup has exceeded its limit of 100 lagging partitions or 2 seconds',
     },
   },
   required: ['topic', 'partition', 'offset', 'latest', 'lag', 'member'],
@@ -81,10 +85,10 @@ export const groupDetails = objectOf({
   ...summary,
   epoch: { ...knownCount, description: 'Incremented when the group needs a new assignment. Null in classic groups' },
   assignor: { type: 'string', description: 'The name of the partition assignor. Empty if the group has none' },
-  coordinator: { type: 'integer', description: 'A broker ID' },
+  coordinator: { type: 'integer', description: 'The ID of the broker that coordinates the group' },
   members: listOf({
     member: { type: 'string', description: 'The member ID' },
-    instanceId: { type: ['string', 'null'], description: 'Only for static members' },
+    instanceId: { type: ['string', 'null'], description: 'The group instance ID. Only static members have one' },
     clientId: { type: 'string' },
     host: { type: 'string' },
     epoch: { ...knownCount, description: 'The group epoch that the member has reached' },
@@ -115,12 +119,15 @@ export const offsetReset = requestBody(['to'], [{ to: 'earliest', preview: true 
     description:
       'The new position: earliest, latest, an offset, -N for the last N messages, a date, or a duration such as 5m for five minutes ago',
   },
-  topic: { ...topicName, description: 'Only this topic. Default: the topics in which the group has offsets' },
-  partition: { ...partition, description: 'Only this partition of `topic`' },
+  topic: {
+    ...topicName,
+    description: 'Limits the change to this topic. Default: all topics for which the group has offsets',
+  },
+  partition: { ...partition, description: 'Limits the change to this partition of `topic`' },
   preview: { type: 'boolean', description: 'Dry run: change nothing' },
 });
 
 export const movedOffsets = objectOf({
   offsets: listOf({ ...place, from: knownOffset, to: offset }),
-  changed: { type: 'boolean', description: 'False for a preview' },
+  changed: { type: 'boolean', description: 'Whether the offsets were changed. False for a preview' },
 });

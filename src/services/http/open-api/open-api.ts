@@ -7,7 +7,7 @@ import { WITHOUT_COMPILERS } from '../schemas.ts';
 import { apiPage, type Document } from './api-page.ts';
 
 const LOGIN = ' Requests require the username and password of a broker user: `curl -u alice:secret …`.';
-const BASIC = { type: 'http', scheme: 'basic', description: 'A user of the broker' } as const;
+const BASIC = { type: 'http', scheme: 'basic', description: 'The username and password of a broker user' } as const;
 const BEARER = {
   type: 'http',
   scheme: 'bearer',

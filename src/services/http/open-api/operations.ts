@@ -15,7 +15,7 @@ const preview = {
   default: false,
   description: 'Dry run: validate and plan without changing anything',
 } as const;
-const changed = { type: 'boolean', description: 'False for a preview' } as const;
+const changed = { type: 'boolean', description: 'Whether the change was applied. False for a preview' } as const;
 
 const pattern = {
   ...topicName,
@@ -128,7 +128,7 @@ export const plan = {
       replicationFactor: numberChange,
       configs: listOf({ name: text, from: textOrNull, to: textOrNull }),
     }),
-    steps: { type: 'array', items: text, description: 'Steps other than reassignments' },
+    steps: { type: 'array', items: text, description: 'The steps of the plan that are not partition reassignments' },
     findings: cluster.properties.findings,
     changed,
   },
@@ -175,10 +175,11 @@ export const election = bodyOf(
       ...pattern,
       description: 'Limits the election to this topic, or to the topics that match a pattern such as `orders*`',
     },
-    partition: { ...partition, description: 'Only this partition of `topic`' },
+    partition: { ...partition, description: 'Limits the election to this partition of `topic`' },
     unclean: {
       type: 'boolean',
-      description: 'Elects any live replica for leaderless partitions of `topic`. This can lose acknowledged messages',
+      description:
+        'Performs an unclean election: any live replica may become the leader of a leaderless partition of `topic`. This can lose acknowledged messages',
     },
   },
   [],
@@ -208,7 +209,10 @@ export const vote = bodyOf({ isVoter: { type: 'boolean' }, address }, ['isVoter'
 export const voterChange = objectOf({
   from: { ...ids, description: 'The previous voters' },
   to: ids,
-  changed: { type: 'boolean', description: 'False for a preview, or if no change was needed' },
+  changed: {
+    type: 'boolean',
+    description: 'Whether the voters were changed. False for a preview, or if no change was needed',
+  },
 });
 
 export const featureList = objectOf({ features: listOf({ feature: text, min: count, max: count, level: count }) });
@@ -223,7 +227,7 @@ export const featureUpdate = bodyOf(
     levels: {
       type: 'object',
       additionalProperties: { type: 'integer', minimum: 0, maximum: 0x7fff },
-      description: 'Levels by feature. These override `release`',
+      description: 'The level to set for each feature. These levels override those of `release`',
     },
   },
   [],
@@ -235,7 +239,7 @@ const rateOrNull = { type: ['number', 'null'], description: 'Bytes per second' }
 const replicaList = { ...textOrNull, description: '`partition:broker,…`, or `*`' } as const;
 export const throttleList = objectOf({
   brokers: listOf({
-    broker: { ...countOrNull, description: 'Null for the cluster-wide default' },
+    broker: { ...countOrNull, description: 'The broker ID, or null for the cluster-wide default' },
     leader: rateOrNull,
     follower: rateOrNull,
   }),

@@ -58,7 +58,10 @@ export function receiveQuery(maxRecords: number, maxWaitMs: number) {
 
 export const lockedMessage = objectOf({
   receipt,
-  deliveryCount: { type: 'integer', description: '1 for the first delivery' },
+  deliveryCount: {
+    type: 'integer',
+    description: 'The number of times that the message has been delivered, starting at 1',
+  },
   lockMs,
   ...plainMessage.properties,
 });
@@ -76,7 +79,7 @@ export const releaseDelayMs = {
   type: 'integer',
   minimum: 0,
   maximum: 10 ** 15 - 1,
-  description: 'For a release: the delay before the next attempt',
+  description: 'The delay before the next delivery attempt. Applies only when the message is released',
 } as const;
 
 export const handlerError = {
@@ -101,7 +104,7 @@ export const receiptResults = objectOf({
       properties: {
         receipt,
         lockMs: { ...lockMs, description: `After an extension: ${lockMs.description}` },
-        error: { type: 'string', description: 'The Kafka error, on failure' },
+        error: { type: 'string', description: 'The name of the Kafka error, if the operation failed' },
         errorCode: { type: 'integer' },
         detail: { type: 'string' },
       },
@@ -114,7 +117,7 @@ export const queueSettings = requestBody([], [{ attempts: 3, deadLetterTopic: 'd
   startAt: {
     type: 'string',
     enum: ['earliest', 'latest'],
-    description: 'Where the queue starts in a partition that it has never read',
+    description: 'Where the queue starts reading a partition that it has not read before',
   },
   attempts: {
     type: 'integer',
@@ -149,8 +152,15 @@ export const queueDetails = objectOf({
   queue: { type: 'string' },
   state: { type: 'string', examples: ['Stable', 'Empty'] },
   ...counts,
-  delayed: { ...knownCount, description: 'Messages scheduled for later or for a retry. Not part of the other counts' },
-  attempts: { ...knownCount, description: 'Null if the user may not read the configs of the group' },
+  delayed: {
+    ...knownCount,
+    description:
+      'The number of messages scheduled for later delivery or for a retry. They are not included in the other counts',
+  },
+  attempts: {
+    ...knownCount,
+    description: 'The maximum number of delivery attempts. Null if the user may not read the configs of the group',
+  },
   lockMs: knownCount,
   deadLetterTopic: { type: ['string', 'null'] },
   deadLetters: { ...knownCount, description: 'The number of dead letters that have not been retried or discarded' },
@@ -162,7 +172,7 @@ export const queueDetails = objectOf({
   }),
   partitions: listOf({
     ...place,
-    offset: { ...offset, type: ['integer', 'null'], description: 'All messages below this offset are complete' },
+    offset: { ...offset, type: ['integer', 'null'], description: 'All messages below this offset have been completed' },
     ...counts,
   }),
   deliveredOften: {
@@ -206,5 +216,8 @@ export const deadLetterSelection = requestBody([], [{ ids: ['0:17'] }], {
 });
 
 export const resolvedCount = objectOf({
-  count: { type: 'integer', description: 'Excludes dead letters that were already retried or discarded' },
+  count: {
+    type: 'integer',
+    description: 'The number of dead letters affected, not counting those that had already been retried or discarded',
+  },
 });

@@ -48,7 +48,7 @@ export const partition = { type: 'integer', minimum: 0, maximum: MAX_INT32, desc
 export const partitionList = {
   type: 'string',
   pattern: '^[0-9]{1,10}(,[0-9]{1,10})*$',
-  description: 'Only these partitions, separated by commas',
+  description: 'A comma-separated list of the partitions to read',
 } as const;
 export const offset = { type: 'integer', minimum: 0, maximum: MAX_OFFSET } as const;
 const timestamp = { type: 'integer', description: 'Milliseconds since the epoch' } as const;
@@ -80,7 +80,7 @@ export const valueFormat = {
 export const decode = {
   type: 'boolean',
   default: false,
-  description: 'Whether to decode keys and values that have a registry schema to JSON',
+  description: 'Whether to convert schema-encoded keys and values to JSON, using the schema registry',
 } as const;
 
 /** Selects the registry schema used to encode JSON. */
@@ -99,13 +99,14 @@ export const schemaChoice = {
 
 const usedSchema = {
   type: 'object',
-  description: 'With `decode`, the schema used for decoding',
+  description: 'The schema that was used for decoding. Returned only if `decode` is set',
   properties: { ...schemaChoice.properties, type: { type: 'string', description: 'AVRO, JSON or PROTOBUF' } },
   required: ['id', 'type', 'subject', 'version'],
 } as const;
 
 export const bytes = {
-  description: 'Text, or {"base64": …} for bytes, or {"json": …} for the JSON text of a value, or null for none',
+  description:
+    'A string for text, {"base64": …} for binary data, {"json": …} for a value that is stored as JSON text, or null for no value',
   anyOf: [
     { type: 'string' },
     { type: 'null' },
@@ -134,7 +135,7 @@ const schedule = { type: 'integer', minimum: 0, maximum: 10 ** 15 - 1 } as const
 
 /** A record to produce, without its topic. */
 export const record = closedObject([], {
-  key: { ...bytes, description: 'Determines the partition, as in the Java client (murmur2)' },
+  key: { ...bytes, description: 'The record key. Its murmur2 hash determines the partition, as in the Java client' },
   value: bytes,
   headers,
   partition,
@@ -158,14 +159,17 @@ export const problemSchema = {
     error: { type: 'string', examples: ['UNKNOWN_TOPIC_OR_PARTITION'] },
     errorCode: { type: 'integer' },
   }),
-  description: 'An RFC 9457 problem with the Kafka error name and code',
+  description: 'An RFC 9457 problem details object that includes the Kafka error name and code',
 } as const;
 
 export const written = {
   type: 'object',
   properties: {
     partition,
-    offset: { ...offset, description: 'Absent if the record was not written, or is delayed' },
+    offset: {
+      ...offset,
+      description: 'The offset of the record. Absent if the record was not written or is scheduled for later delivery',
+    },
     scheduleId,
     timestamp,
     error: { type: 'string', description: 'The Kafka error, if the record was not written' },

@@ -82,17 +82,23 @@ const tiers = {
   ...objectOf({
     localBytes: { ...size, description: "The size on the leaders' disks, null if unknown" },
     remoteBytes: { ...size, description: 'The size in remote storage, null if unknown' },
-    failure: { type: ['string', 'null'], description: 'Why uploads or deletions are failing, null if they are not' },
+    failure: {
+      type: ['string', 'null'],
+      description: 'The reason why uploads or deletions are failing, or null if there is no failure',
+    },
     partitions: listOf({
       partition: { type: 'integer' },
       localStart: {
         ...knownOffset,
         description: "The first offset on the leader's disk, or null if the partition has no leader",
       },
-      remoteEnd: { ...knownOffset, description: 'The offset after the last message in remote storage, null for none' },
+      remoteEnd: {
+        ...knownOffset,
+        description: 'The offset after the last message in remote storage, or null if no messages are stored remotely',
+      },
     }),
   }),
-  description: 'Local and remote storage usage. Only for a tiered topic, if the user may see its configs',
+  description: 'Local and remote storage usage. Returned only if the topic is tiered and the user may read its configs',
 } as const;
 
 export const topicDetails = {
@@ -129,11 +135,14 @@ export const newTopic = {
 } as const;
 
 export const topicGrowth = requestBody(['partitions'], [{ partitions: 6 }], {
-  partitions: { ...newTopic.properties.partitions, description: 'The new partition count. It cannot be reduced' },
+  partitions: {
+    ...newTopic.properties.partitions,
+    description: 'The new partition count. It cannot be lower than the current count',
+  },
 });
 
 export const messageDeletion = closedObject([], {
-  partition: { ...partition, description: 'Only this partition' },
+  partition: { ...partition, description: 'Deletes messages from this partition only' },
   before: { ...offset, description: 'Deletes only the messages in `partition` that precede this offset' },
 });
 

@@ -26,8 +26,8 @@ export class Receipts {
   }
 
   /**
-   * Throws INVALID_RECORD_STATE if the lock is not held, or INVALID_REQUEST if the receipt is malformed or from another
-   * broker.
+   * Returns the lock that a receipt refers to. Throws INVALID_RECORD_STATE if the lock is no longer held, or
+   * INVALID_REQUEST if the receipt is malformed or was issued by another broker.
    */
   find(receipt: string, owner: string): Lock {
     const found = this.#locks.get(receipt);

@@ -8,7 +8,7 @@ import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import { messageBytes } from '../messages.ts';
 import type { Admitted } from '../server/admission.ts';
 
-/** A consumer with no requests or locks leaves its group after this time. Until then, it keeps its assignment. */
+/** A consumer leaves its group after having no requests or locks for this long. Until then, it keeps its assignment. */
 const IDLE_MS = 10_000;
 /**
  * The maximum number of consumers across all clients. For fairness, a client may create another consumer only if it
@@ -27,7 +27,7 @@ export interface Subscription {
 export interface Caller {
   readonly user: string;
   readonly address: string;
-  /** The client whose consumer limit a new consumer counts towards. */
+  /** The client that a newly created consumer is counted against, for the per-client consumer limit. */
   readonly holder: string;
   /** The request's share of `http.max.in.flight.bytes`. */
   readonly memory: Pick<Admitted, 'grow' | 'shrink'>;
@@ -92,7 +92,9 @@ export class SharedConsumers {
     }
   }
 
-  /** Releases all locks, and leaves the groups unless `isAbrupt`. */
+  /**
+   * Closes all consumers, which releases their locks. Unless `isAbrupt` is set, the consumers also leave their groups.
+   */
   async closeAll(isAbrupt = false): Promise<void> {
     for (const [key, kept] of this.#kept) {
       if (isAbrupt) kept.consumer.abandon();

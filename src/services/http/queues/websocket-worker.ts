@@ -47,7 +47,7 @@ const readFrame = frameReader<WorkerFrame>({
 });
 
 export interface WebSocketWorkerOptions extends Pick<HttpContext, 'executor' | 'scheduler'> {
-  /** The caller must pause the socket before passing it in. */
+  /** The worker's WebSocket. The caller must pause it before passing it in. */
   readonly socket: WebSocket;
   readonly client: LocalClient;
   readonly subscription: Subscription;

@@ -43,7 +43,7 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
   const ownerOf = (request: FastifyRequest<QueueRoute>): string =>
     JSON.stringify([principalName(context.loginOf(request).principal), request.params.queue]);
 
-  /** Applies `act` to each receipt's lock. Rejects only if it fails for every receipt. */
+  /** Calls `act` on the lock of each receipt in the request. Rejects only if `act` fails for every receipt. */
   async function forEach(
     request: FastifyRequest<QueueRoute & { Body: FromSchema<typeof extension> }>,
     act: (lock: Lock) => Promise<{ readonly lockMs?: number }>,

@@ -27,7 +27,10 @@ export interface RestCodes {
   readonly errors: Readonly<Partial<Record<ErrorName, number>>>;
 }
 
-/** Codes common to both versions. Other errors map to 50003 if retriable, and to 50002 otherwise. */
+/**
+ * The error codes that API v2 and v3 have in common. Any other error maps to 50003 if it is retriable, and to 50002
+ * otherwise.
+ */
 const COMMON: RestCodes['errors'] = {
   SASL_AUTHENTICATION_FAILED: 40_101,
   TOPIC_AUTHORIZATION_FAILED: 40_301,
@@ -59,7 +62,7 @@ export function respondToFailures(
     const error = toError(failure);
     const isBusy = error.status === 503 || error.status === 429;
     if (isBusy) reply.header('retry-after', RETRY_AFTER_S);
-    // Do not log load shedding or client disconnects.
+    // Do not log requests that failed because the broker is overloaded or the client disconnected.
     else if (error.status >= 500 && !request.socket.destroyed) {
       logger.warn({ err: error.cause ?? error, requestId: request.id, url: request.url }, 'a REST request failed');
     }

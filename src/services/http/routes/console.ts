@@ -66,7 +66,10 @@ export function consoleRoutes(app: FastifyInstance, { config: { httpConsole } }:
   );
 }
 
-/** @param mode the console mode, which is embedded in the HTML for the front end to read */
+/**
+ * Reads the console's HTML page.
+ * @param mode the console mode, which is embedded in the HTML for the front end to read
+ */
 async function readPage(mode: string): Promise<string> {
   const template = await readPackageFile(`${DIRECTORY}/index.html`);
   if (template === undefined) throw missing('the console is not installed; see /docs for the HTTP API');

@@ -1,4 +1,4 @@
-/** Consumer groups: their members, offsets and lag. */
+/** Routes for consumer groups, including their members, offsets and lag. */
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { summarizeGroups } from '../../../client/groups/group-summaries.ts';

@@ -109,7 +109,10 @@ function responseOf(outcomes: readonly ProduceOutcome[]): CachedResponse | Kafka
   return { status: failures.length === 0 ? 200 : 207, text: JSON.stringify({ offsets: outcomes.map(toJsonOutcome) }) };
 }
 
-/** On a retry, records with an unknown result are resent with the same producer, so that the log deduplicates them. */
+/**
+ * Produces the messages of a request that has an idempotency key. When the request is retried, records whose result is
+ * unknown are resent with the same producer, so that the log deduplicates them.
+ */
 async function writeOnce(
   client: LocalClient,
   topic: string,

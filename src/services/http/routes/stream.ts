@@ -43,7 +43,7 @@ interface StreamRoute {
   Headers: { 'last-event-id'?: string };
 }
 
-/** An `Accept` header of exactly this type identifies an EventSource. */
+/** A request whose `Accept` header is exactly this type is assumed to come from a browser's EventSource. */
 const EVENT_STREAM = 'text/event-stream';
 /** The partition limit per stream. Each event ID lists every partition and must fit in the Last-Event-ID header. */
 const MAX_PARTITIONS = 512;
@@ -190,7 +190,7 @@ class Events {
   }
 }
 
-/** Writes with backpressure. Rejects if the client has disconnected. */
+/** Writes to the response and waits for it to drain if its buffer is full. Rejects if the client has disconnected. */
 async function write(response: ServerResponse, text: string, gone: AbortSignal): Promise<void> {
   gone.throwIfAborted();
   if (!response.write(text)) await once(response, 'drain', { signal: gone });

@@ -150,7 +150,7 @@ async function describe(
   };
 }
 
-/** Null if the user is not authorized to describe the topic's configs. */
+/** Returns the topic's configs, or null if the user is not authorized to describe them. */
 function configsOf(client: LocalClient, name: string) {
   return describeConfigs(client.cluster, { type: ConfigResourceType.TOPIC, name }).catch((failure) => {
     if (failure instanceof KafkaError && failure.error === 'TOPIC_AUTHORIZATION_FAILED') return null;
@@ -158,11 +158,14 @@ function configsOf(client: LocalClient, name: string) {
   });
 }
 
-/** Topic totals. A field is null if any partition has no leader or the user is not authorized. */
+/**
+ * Size statistics for a topic, summed over its partitions. A field is null if any partition has no leader or the user
+ * is not authorized to read the value.
+ */
 interface TopicSize {
   /** The latest offset minus the earliest offset. A compacted topic can contain fewer messages than this. */
   readonly messages: number | null;
-  /** The sum of the latest offsets, which only grows. */
+  /** The sum of the partitions' latest offsets. This number never decreases. */
   readonly written: number | null;
   /** The size of the leaders' logs. */
   readonly bytes: number | null;

@@ -1,4 +1,4 @@
-/** Produces and consumes over WebSockets. */
+/** Routes for producing and consuming messages over WebSockets. */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import websocket from '@fastify/websocket';
@@ -138,7 +138,7 @@ function headWithoutUpgrade({ method, url, httpVersion, rawHeaders }: IncomingMe
     if (OF_UPGRADES.has(name.toLowerCase())) continue;
     lines.push(`${name}: ${name.toLowerCase() === 'connection' ? withoutUpgrade(value) : value}`);
   }
-  // Node decoded the headers as Latin-1.
+  // Encode as Latin-1 to restore the original bytes, because that is how Node decoded the headers.
   return Buffer.from(`${lines.join('\r\n')}\r\n\r\n`, 'latin1');
 }
 

@@ -89,7 +89,10 @@ function settingRoutes(routes: Routes): void {
   }
 }
 
-/** Rejects unknown fields, because a body with a misspelled `mode` would delete the mode. */
+/**
+ * Extracts the mode from a request body. Unknown fields are rejected, because a misspelled `mode` field would otherwise
+ * be treated as a request to delete the mode.
+ */
 function modeIn({ mode, ...others }: JsonObject): unknown {
   const [other] = Object.keys(others);
   if (other !== undefined) throw unsupported(`The setting ${other}`);

@@ -144,7 +144,7 @@ export class Call {
     return this.query(name)?.toLowerCase() === 'true';
   }
 
-  /** Paginates by the `offset` and `limit` query parameters. */
+  /** Returns the part of the list that the `offset` and `limit` query parameters select. */
   page<T>(all: readonly T[]): T[] {
     const offset = Math.max(Number(this.query('offset')) || 0, 0);
     const limit = Number(this.query('limit'));
@@ -193,7 +193,7 @@ export class Call {
     };
   }
 
-  /** See `SchemaStore.read`. */
+  /** Reads the registry's state as the request's user. See `SchemaStore.read`. */
   read(suffices?: (state: RegistryState) => boolean): Promise<RegistryState> {
     return this.registry.store.read(this.cluster, suffices);
   }

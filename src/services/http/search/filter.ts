@@ -11,7 +11,7 @@ const WORD_CHARACTER = /[\p{L}\p{N}]/u;
 type Test = (message: SearchedMessage) => boolean;
 
 /**
- * Returns a predicate that tests whether a message matches all terms. Use it only in the sandbox.
+ * Returns a predicate that tests whether a message matches all search terms. Call it only inside the sandbox.
  * @throws INVALID_REQUEST if the search is too large or has an invalid regular expression
  */
 export function filterOf(search: string): (content: Content) => boolean {

@@ -11,7 +11,7 @@ import type { Content } from './searched-message.ts';
 interface SearchInput {
   readonly search: string;
   readonly messages: readonly Content[];
-  /** The time budget; no further message is examined once it has elapsed. */
+  /** The task's time budget. Once it has elapsed, no more messages are examined. */
   readonly maxMs: number;
 }
 

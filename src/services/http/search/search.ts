@@ -26,7 +26,7 @@ const TASK_MS = 100;
 const TASK_TIMEOUT_MS = 10_000;
 /** The maximum number of key, value and header strings that the event loop copies for one task. */
 const TASK_STRINGS = 10_000;
-/** Limits for each read. */
+/** The maximum number of messages and bytes that a search reads at a time. */
 const PIECE = { maxMessages: 5000, maxBytes: 1024 * 1024 } as const;
 
 export interface Found {
@@ -95,7 +95,10 @@ export async function search(
   return { messages: found, searched: searched + reader.leftOut };
 }
 
-/** Returns the contents of the first messages in the list, stopping at the `TASK_STRINGS` limit for one task. */
+/**
+ * Returns the contents of as many messages from the start of the list as one sandbox task can take (see
+ * `TASK_STRINGS`).
+ */
 function firstContents(messages: readonly ConsumedMessage[]): Content[] {
   const contents: Content[] = [];
   for (let strings = 0; strings < TASK_STRINGS && contents.length < messages.length; ) {

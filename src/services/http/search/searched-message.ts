@@ -3,11 +3,17 @@
 import type { ConsumedMessage } from '../../../client/messages.ts';
 import { parseUntrustedJson } from '../../../common/collections/untrusted-json.ts';
 
-/** A message as strings, which are cheap to copy to a thread. Headers are pairs of name and value. */
+/**
+ * A message's key, value and headers as strings, which are cheap to copy to a worker thread. Header names and values
+ * alternate in the list.
+ */
 export type Content = readonly [key: string | null, value: string | null, ...headers: (string | null)[]];
 export type Scalar = string | number | boolean | null;
 
-/** Larger values would use too much memory when parsed, so they are searched as text only. */
+/**
+ * The maximum length of a value that is parsed as JSON. Parsing a larger value would use too much memory, so it is
+ * searched as plain text only.
+ */
 const MAX_JSON_LENGTH = 2 * 1024 * 1024;
 const ESCAPE = /\\u([0-9a-fA-F]{4})/g;
 
@@ -97,7 +103,9 @@ function* scalarsAt(json: unknown, path: string): Generator<Scalar, void> {
   }
 }
 
-/** The properties that match a prefix of the path, each with the remainder of the path. */
+/**
+ * Returns the values of the properties whose names match the start of the path, each paired with the rest of the path.
+ */
 function childrenOn(node: object, path: string): [nodes: unknown[], rest: string][] {
   const children: [unknown[], string][] = [];
   for (let end = 1; end <= path.length; end++) {

@@ -20,7 +20,7 @@ export interface Term {
 
 const QUOTED = String.raw`"(?:\\.|[^"\\])*"`;
 const TERM = new RegExp(
-  // A minus before a digit is a negative number, not an exclusion.
+  // A minus sign before a digit starts a negative number; it does not negate the term.
   String.raw`(?<minus>-(?=[^\s\d-]))?(?<written>` +
     // Accept `"level": "error"`, so that terms can be pasted from JSON.
     String.raw`(?:(?<name>[\p{L}_@$][\p{L}\p{N}_@$.-]*):|(?<quotedName>${QUOTED}):\s*)?` +
@@ -30,7 +30,8 @@ const TERM = new RegExp(
 const COMPARISON = /^([<>]=?)(-?\d+(?:\.\d+)?)$/;
 
 /**
- * Parses a search into terms, all of which must match. Never fails: anything without a special meaning is a plain word.
+ * Parses a search query into terms, all of which a message must match. Parsing never fails, because any text that is
+ * not special syntax is treated as a plain word.
  */
 export function parseTerms(search: string): Term[] {
   return Array.from(search.matchAll(TERM), ({ groups = {} }): Term => {

@@ -54,8 +54,9 @@ export class Admission {
   }
 
   /**
-   * Throws BROKER_NOT_AVAILABLE when a limit or the client's share of it is reached, so that the client retries.
-   * @param client see `poolClient`
+   * Admits a request. If a limit, or the client's share of it, has been reached, throws BROKER_NOT_AVAILABLE so that
+   * the client retries.
+   * @param client the key that identifies the client, as returned by `poolClient`
    */
   admit(client: string, bytes: number): Admitted {
     const fitsAsSmall = bytes <= SMALL_BODY_BYTES && this.#bytes.used + bytes <= this.#bytes.capacity;

@@ -35,7 +35,7 @@ export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
   readonly broker: Pick<NodeFacade, 'metrics' | 'problems'>;
   /** Whether this listener is in `schema.registry.listeners` and therefore serves only the registry. */
   readonly isOnlyRegistry: boolean;
-  /** Undefined on a controller-only node. */
+  /** The options for the broker routes. Undefined on a controller-only node. */
   readonly brokerOptions: BrokerRouteOptions | undefined;
 }
 
@@ -114,7 +114,7 @@ const refuseBytes: BaseAppOptions['refuse'] = (failure, socket) => {
   socket.end(`${head.join('\r\n')}\r\n\r\n${problemDetails}`);
 };
 
-/** HTTP status by Node error code. */
+/** Maps Node's error codes to HTTP status codes. */
 const STATUS_OF_FAILURE: Readonly<Record<string, number>> = {
   ERR_HTTP_REQUEST_TIMEOUT: 408,
   HPE_HEADER_OVERFLOW: 431,

@@ -28,7 +28,7 @@ import type { Https } from './https.ts';
 export interface AuthenticationOptions {
   readonly config: ServiceConfig;
   readonly broker: Pick<NodeFacade, 'httpLogins'>;
-  /** Null without `https://` listeners. */
+  /** Provides the principals of client certificates. Null if there are no `https://` listeners. */
   readonly https: Pick<Https, 'principalOf'> | null;
   readonly failures: FailedLogins;
   readonly clock: Clock;
@@ -36,7 +36,7 @@ export interface AuthenticationOptions {
 }
 
 const PROBED: ReadonlySet<string | undefined> = new Set(['/health', '/ready']);
-/** A scheme and its credentials (RFC 9110, `token68`). */
+/** Matches an `Authorization` header: a scheme followed by credentials in the `token68` syntax of RFC 9110. */
 const AUTHORIZATION = /^(\w+) +([-\w.~+/]+=*) *$/;
 /**
  * The maximum number of pending logins, meaning logins that are being verified or whose failure response is being
@@ -60,7 +60,7 @@ export function loginEnded(): KafkaError {
 const ANONYMOUS_LOGIN: Login = { principal: ANONYMOUS, holds: () => true };
 
 export class Authentication {
-  /** Null if authentication is not required. */
+  /** The supported authentication schemes, or null if authentication is not required. */
   readonly #schemes: readonly HttpLogins[] | null;
   readonly #acceptsCertificates: boolean;
   readonly #https: AuthenticationOptions['https'];
@@ -69,7 +69,10 @@ export class Authentication {
   /** How long to delay the response to a failed login (`connection.failed.authentication.delay.ms`). */
   readonly #failureDelayMs: number;
   readonly #known = new WeakMap<FastifyRequest, Login>();
-  /** Pending logins by network. A failed login stays pending for the whole delay, even if the client disconnects. */
+  /**
+   * The number of pending logins per client network. A failed login counts as pending until its failure delay has
+   * elapsed, even if the client disconnects.
+   */
   readonly #pendingLogins = new FairPool(MAX_PENDING_LOGINS);
   /** The credentials that were last accepted on a connection. */
   readonly #accepted = new WeakMap<FastifyRequest['socket'], string>();
@@ -171,7 +174,7 @@ export class Authentication {
     return new KafkaError('BROKER_NOT_AVAILABLE', 'too many pending logins; try again later');
   }
 
-  /** Rejects invalid credentials after a fixed delay, whether or not the user exists. */
+  /** Verifies the credentials. Invalid credentials are rejected after a fixed delay, whether or not the user exists. */
   async #verify(logins: HttpLogins, credentials: string, request: FastifyRequest, reply: FastifyReply): Promise<void> {
     const address = addressOf(request.socket);
     this.#pendingLogins.take(networkOf(address));

@@ -21,7 +21,7 @@ export interface BaseAppOptions {
   readonly slots: Pick<ConnectionSlots, 'occupy' | 'isOverdue'>;
   readonly metrics: HttpMetrics;
   readonly tracing: Tracing | undefined;
-  /** Null unless this is an `https://` listener. */
+  /** The TLS support for this listener, or null if it is not an `https://` listener. */
   readonly https: Https | null;
   /** Responds to invalid HTTP or a request that arrives too slowly, and closes the connection. */
   readonly refuse: (failure: Error & { readonly code?: string }, socket: FastifyRequest['socket']) => void;
@@ -175,7 +175,7 @@ function refuseOtherMethods(app: FastifyInstance): void {
     known.methods.push(...[method].flat());
     methodsOf.set(url, known);
   });
-  // Runs before the body is read, since its content type may be unsupported.
+  // This hook runs before the body is read, so that the client gets 405 even if the body's content type is unsupported.
   app.addHook('onRequest', async (request, reply) => {
     if (!request.is404) return;
     const asked = request.url.split('?', 1)[0]!;

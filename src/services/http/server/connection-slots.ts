@@ -15,7 +15,7 @@ import type { OpenCounts } from '../observability/http-metrics.ts';
 
 type Socket = FastifyRequest['socket'];
 
-/** Same timeouts as on the Kafka listeners. */
+/** These timeouts are the same as those of the Kafka listeners. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
 
@@ -23,7 +23,7 @@ const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
 const QUOTA_LISTENER = { name: 'HTTP', host: null, port: 0, securityProtocol: 'PLAINTEXT' } as const;
 
 export interface ConnectionSlotsOptions extends ConnectionQuotasOptions {
-  /** `http.max.connections`, for each listener. */
+  /** The maximum number of connections per listener (`http.max.connections`). */
   readonly maxConnections: number;
   readonly counts: OpenCounts;
   /** Logs a warning. The message must not contain client-supplied text. */
@@ -56,7 +56,10 @@ export class ConnectionSlots {
   readonly #options: ConnectionSlotsOptions;
   readonly #clock: Clock;
   readonly #quotas: ConnectionQuotas;
-  /** Keyed by `endpointsOf`. Includes WebSocket connections, which Node's server does not track. */
+  /**
+   * The open connections, keyed by the result of `endpointsOf`. They include WebSocket connections, which Node's server
+   * does not track.
+   */
   readonly #open = new Map<string, Slot>();
   /** Slots keyed by TCP socket and, after the handshake, also by TLS socket. */
   readonly #slots = new WeakMap<Socket, Slot>();

@@ -13,7 +13,7 @@ type Socket = FastifyRequest['socket'];
  */
 const MAX_CLIENTS = 2 * MAX_UNFINISHED;
 
-/** The local clients of each connection, one per user. */
+/** Manages the in-process Kafka clients that serve HTTP requests. Each connection has one client per user. */
 export class Connections {
   readonly #broker: Pick<BrokerFacade, 'localClient'> | undefined;
   /** Each connection's clients, keyed by principal. */

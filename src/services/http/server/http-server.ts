@@ -49,7 +49,7 @@ export interface HttpServerOptions {
 
 /** How long a graceful shutdown waits for clients to read their responses. */
 const STOP_GRACE_MS = 5_000;
-/** How long shutdown waits for the first byte on a new connection. */
+/** How long shutdown waits for a connection that has not sent any data yet, before closing it. */
 const UNUSED_GRACE_MS = 50;
 
 interface Parts {
@@ -83,7 +83,7 @@ export class HttpServer {
     return this.#parts.listeners;
   }
 
-  /** The `schema.registry.listeners`, with their bound ports. */
+  /** The listeners configured in `schema.registry.listeners`, with the ports that they are bound to. */
   get schemaRegistryListeners(): readonly HttpEndpoint[] {
     return this.#parts.schemaRegistryListeners;
   }
@@ -303,5 +303,5 @@ export class HttpServer {
   }
 }
 
-/** Discards a result or error that the caller of `outliving` already handles. */
+/** Ignores the result or error of work started with `outliving`, because the caller already handles it. */
 function ignore(): void {}

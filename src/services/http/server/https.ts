@@ -44,7 +44,7 @@ export class Https {
     this.#current = tls;
   }
 
-  /** Rejects with `ConfigError` if the TLS configuration is invalid. */
+  /** Loads the TLS settings of the HTTPS listeners. Rejects with `ConfigError` if they are invalid. */
   static async load(options: HttpsOptions): Promise<Https> {
     const ssl = httpsConfig(options.broker.settings(), options.config);
     const tls = await listenerTls(NAME, ssl);
@@ -83,9 +83,9 @@ export class Https {
   }
 
   /**
-   * Keeps the servers' certificate up to date until the returned function is called. A config change that specifies an
-   * invalid certificate is rejected. If a certificate file becomes invalid later, the previous certificate stays in
-   * use.
+   * Reloads the servers' certificate after each config change, until the returned function is called. A config change
+   * that specifies an invalid certificate is rejected. If a certificate file becomes invalid later, the previous
+   * certificate stays in use.
    */
   follow(servers: readonly FastifyInstance['server'][]): () => void {
     return this.#options.broker.onConfigs({

@@ -5,7 +5,7 @@
  */
 import { SystemClock } from '../../../common/platform/clock.ts';
 
-/** Only direct dependencies may be listed here. */
+/** The large packages to load ahead of the server. Only Samsa's direct dependencies may be listed here. */
 const PACKAGES = [
   () => import('ajv'),
   // Fastify depends on the next two packages.

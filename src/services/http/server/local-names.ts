@@ -6,7 +6,10 @@ import { isAddress } from '../../../common/platform/network/ip-address.ts';
  */
 const LOCAL_NAME = /^[^.]*$|(^|\.)(localhost|local|internal|test|alt)\.?$|^localhost\.localdomain$/i;
 
-/** Whether the host in a Host header is an IP address, or a name that public DNS cannot point at this machine. */
+/**
+ * Whether the host in a Host header is safe from DNS rebinding: it is either an IP address or a name that cannot be
+ * registered in public DNS.
+ */
 export function isLocalName(host: string): boolean {
   const name = host.replace(/^\[|\]$/g, '');
   return LOCAL_NAME.test(name) || isAddress(name);

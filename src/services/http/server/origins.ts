@@ -64,7 +64,8 @@ export class Origins {
 
   #isOther({ protocol, headers }: FastifyRequest): boolean {
     const { origin, host, 'sec-fetch-site': site } = headers;
-    // Browsers may omit Origin on a GET, but they do send Sec-Fetch-Site to `https://` and localhost.
+    // Browsers may omit the Origin header on a GET. In that case, use Sec-Fetch-Site, which they send to `https://`
+    // URLs and to localhost.
     if (origin === undefined) return site === 'cross-site' || site === 'same-site';
     // Also accept the `https://` form of this host's origin, because a proxy between the browser and the broker may
     // terminate TLS.

@@ -123,7 +123,10 @@ function sized(bytes: Buffer | null): Buffer[] {
   return bytes === null ? [length] : [length, bytes];
 }
 
-/** Throws INVALID_REQUEST for an unknown type and for frames that are too short or too long. */
+/**
+ * Reads the fields of a binary frame. Throws INVALID_REQUEST if the frame has an unknown type, or is too short or too
+ * long.
+ */
 class FrameReader {
   readonly type: number;
   readonly #data: Buffer;

@@ -43,7 +43,7 @@ export class WebSocketConsumer {
   readonly #positionUpdates = new Coalesced(() => this.send(this.#options.wire.position(this.#kept)));
   /** Wakes the delivery loop when it can deliver messages again or has something new to read. */
   #wake: () => void = () => {};
-  /** Interrupts a read when a message must be redelivered. */
+  /** Interrupts the read in progress when a message must be redelivered. */
   #interrupt: () => void = () => {};
 
   constructor(options: ConsumerOptions) {
@@ -99,7 +99,7 @@ export class WebSocketConsumer {
     }
   }
 
-  /** Sends the error and closes the socket. */
+  /** Sends an error frame to the client and closes the socket. */
   end(failure: unknown): void {
     endWith(this.#options.socket, this.#options.wire, failure);
     this.#interrupt();
@@ -138,7 +138,7 @@ export class WebSocketConsumer {
     await delivered;
   }
 
-  /** Returns null if the read was interrupted. */
+  /** Reads the next messages. Returns null if the read was interrupted. */
   async #read(reader: TopicReader, maxMessages: number, maxWaitMs: number): Promise<ConsumedMessage[] | null> {
     const { config, nextTurn } = this.#options.context;
     const interrupted = new AbortController();
@@ -157,7 +157,7 @@ export class WebSocketConsumer {
     }
   }
 
-  /** Waits until woken or until the timeout expires. */
+  /** Waits until `#wake` is called or the timeout expires. */
   #pause(ms = Number.POSITIVE_INFINITY): Promise<void> {
     return new Promise((resolve) => {
       const timer = Number.isFinite(ms) ? this.#options.context.clock.after(ms, () => this.#wake()) : undefined;
@@ -168,7 +168,7 @@ export class WebSocketConsumer {
     });
   }
 
-  /** Rejects if a message cannot be encoded. */
+  /** Encodes the deliveries as frames. Rejects if a message cannot be encoded. */
   #framesOf(deliveries: readonly Delivery[]): Promise<Frame[]> {
     const { wire, context } = this.#options;
     return mapInSlices(deliveries, (each) => wire.message(each, context.executor), context.scheduler);
@@ -225,13 +225,16 @@ export class WebSocketConsumer {
   }
 }
 
-/** Runs `work` on request, one run at a time. Requests made during a run are coalesced into a single follow-up run. */
+/**
+ * Runs `work` whenever `request` is called, but never concurrently. Calls made during a run are coalesced into a single
+ * follow-up run.
+ */
 class Coalesced {
   readonly #work: () => Promise<void>;
   #isWanted = false;
   #isRunning = false;
 
-  /** @param work must not reject */
+  /** @param work the function to run; its promise must never reject */
   constructor(work: () => Promise<void>) {
     this.#work = work;
   }

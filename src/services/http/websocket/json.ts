@@ -1,4 +1,4 @@
-/** The JSON subprotocol (the default): one object per frame. */
+/** The default WebSocket subprotocol, in which each frame is one JSON object. */
 
 import { KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import { isJsonValue, type ValueFormat } from '../json-values.ts';
@@ -39,7 +39,10 @@ const readConsumer = frameReader<JsonConsumerFrame>({
   ],
 });
 
-/** @param format how keys and values are rendered */
+/**
+ * Creates the JSON subprotocol.
+ * @param format how keys and values are rendered
+ */
 export function jsonWire(format: ValueFormat = 'text'): Wire {
   return {
     readRecord(data, isBinary) {

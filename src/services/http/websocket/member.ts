@@ -116,7 +116,7 @@ interface GroupMembershipOptions {
   readonly cluster: Cluster;
   readonly groupId: string;
   readonly topic: string;
-  /** A classic group removes the member after this time without a heartbeat. */
+  /** The session timeout. A classic group removes the member if it sends no heartbeat for this long. */
   readonly sessionTimeoutMs: number;
   /** Abort this signal to leave the group. */
   readonly signal: AbortSignal;
@@ -136,7 +136,7 @@ export class GroupMembership {
   readonly #options: GroupMembershipOptions;
   readonly #member: GroupMember;
   readonly #commits = new Mutex();
-  /** Ends the wait for the next rebalance. */
+  /** Wakes the membership loop while it is waiting for the next rebalance. */
   #wake = (): void => {};
 
   constructor(options: GroupMembershipOptions) {

@@ -20,7 +20,10 @@ export interface ProducerOptions {
   readonly scheduler: Scheduler;
   /** The maximum total size of the frames awaiting a response. */
   readonly maxBytes: number;
-  /** Reserves memory for pending frames. A record is rejected if its memory cannot be reserved. */
+  /**
+   * The memory reservation for frames that are awaiting a response. A record is rejected if no memory can be reserved
+   * for it.
+   */
   readonly share: Admitted;
 }
 

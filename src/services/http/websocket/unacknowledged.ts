@@ -43,7 +43,7 @@ export class Unacknowledged {
     }
   }
 
-  /** Returns false if the message is not in flight. */
+  /** Marks a message as acknowledged. Returns false if the message is not in flight. */
   acknowledge(id: string): boolean {
     const entry = this.#entries.get(id);
     if (entry === undefined || entry.dueMs !== null) return false;

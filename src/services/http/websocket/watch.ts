@@ -1,4 +1,4 @@
-/** Lifecycle and limits for all WebSockets, regardless of subprotocol. */
+/** Manages the lifecycle of all WebSocket connections and enforces their limits, regardless of subprotocol. */
 import type { IncomingMessage } from 'node:http';
 import type { WebSocket } from 'ws';
 import type { Login } from '../../../common/security/sasl-mechanism.ts';
@@ -9,7 +9,7 @@ import type { Admitted } from '../server/admission.ts';
 const GOING_AWAY = 1001;
 const POLICY_VIOLATION = 1008;
 const TRY_AGAIN_LATER = 1013;
-/** How many heartbeats a client may miss. */
+/** The number of consecutive heartbeats that a client may miss before it is disconnected. */
 const MAX_MISSED_HEARTBEATS = 2;
 /** The maximum size of one socket read in Node. */
 const READ_BYTES = 65_536;

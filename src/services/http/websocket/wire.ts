@@ -8,7 +8,8 @@ import { type Problem, problemOf } from '../problem.ts';
 export type Frame = string | Buffer;
 
 /**
- * The maximum number of unused permits that a client may have granted. Each permit allows the delivery of one message.
+ * The maximum number of outstanding permits per client. Each permit that the client grants allows the broker to deliver
+ * one message.
  */
 export const MAX_PERMITS = 1_000_000;
 
@@ -33,21 +34,27 @@ export interface Delivery {
   readonly redelivery: number;
 }
 
-/** A subprotocol. `readConsumer` throws INVALID_REQUEST for an invalid frame. */
+/** Encodes and decodes the frames of a subprotocol. `readConsumer` throws INVALID_REQUEST for an invalid frame. */
 export interface Wire {
   readRecord(data: Buffer, isBinary: boolean): ProducerFrame;
   readConsumer(data: Buffer, isBinary: boolean): ConsumerFrame;
   written(id: ProducerFrame['id'], outcome: ProduceOutcome): Frame;
   refused(id: ProducerFrame['id'], problem: Problem): Frame;
-  /** @param executor converts large messages off the event loop */
+  /**
+   * Encodes a delivered message as a frame.
+   * @param executor used to convert large messages off the event loop
+   */
   message(delivery: Delivery, executor: Executor): Frame | Promise<Frame>;
   position(offsets: ReadonlyMap<number, number>): Frame;
   /**
-   * The partitions assigned to the client, with their next offsets.
-   * @param member identifies the group member in transactions
+   * Encodes a frame that lists the partitions assigned to the client, with their next offsets.
+   * @param member the token that identifies the group member in transactions
    */
   assigned(offsets: ReadonlyMap<number, number>, member?: string): Frame;
-  /** The partitions revoked from the client, with the offsets at which other members will resume. */
+  /**
+   * Encodes a frame that lists the partitions revoked from the client, with the offsets at which other members will
+   * resume.
+   */
   revoked(offsets: ReadonlyMap<number, number>): Frame;
   problem(problem: Problem): Frame;
 }

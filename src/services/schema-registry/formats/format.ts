@@ -4,12 +4,12 @@
  */
 import { invalidSchema, invalidValue, type RegistryError } from '../errors.ts';
 
-/** Why data that was written with one schema cannot be read with another. */
+/** Describes one reason why data written with one schema cannot be read with another. */
 export interface Incompatibility {
-  /** The error type name used by Confluent's registry. */
+  /** The name that Confluent's registry uses for this kind of incompatibility, such as `TYPE_MISMATCH`. */
   readonly type: string;
   readonly path: string;
-  /** `{reader}` and `{writer}` are placeholders for the two schemas. */
+  /** A human-readable explanation, in which `{reader}` and `{writer}` are placeholders for the two schemas. */
   readonly why: string;
 }
 
@@ -20,7 +20,7 @@ export function problem(type: string, path: string, why: string): Incompatibilit
 export interface ParsedSchema {
   /** The schema text as it is stored in the registry. */
   readonly text: string;
-  /** A comparison key that is equal for schemas that differ only in formatting. */
+  /** A key for comparing schemas. Two schemas that differ only in formatting have the same key. */
   readonly identity: string;
   /**
    * Returns the normalized schema text, which is stored if `normalize` is set, and a comparison key that ignores both
@@ -56,7 +56,10 @@ export interface ParsedSchema {
    * @param isNormalized whether to return the normalized form
    */
   resolved?(isNormalized: boolean): string;
-  /** Avro only: invalid names and defaults, which are rejected only in new schemas. */
+  /**
+   * Avro only: lists the invalid names and invalid default values in the schema. They are errors in a new schema, but
+   * are tolerated in a stored one.
+   */
   flaws?(): string[];
   /** Protobuf only: the `FileDescriptorProto` in base64. */
   serialized?(): string;
@@ -111,7 +114,10 @@ export class ValueTooLargeError extends Error {
 }
 
 interface Verdict {
-  /** Undefined while the pair is being compared. */
+  /**
+   * The incompatibilities between a reader type and a writer type, or undefined while their comparison is still in
+   * progress.
+   */
   problems: readonly Incompatibility[] | undefined;
   isAssumed: boolean;
 }
@@ -131,7 +137,10 @@ export class Comparison<Type> {
     this.#compare = compare;
   }
 
-  /** The first few problems for a pair, with `path` prepended to their paths. */
+  /**
+   * Compares a reader type with a writer type and returns the first few incompatibilities, with `path` prepended to
+   * their paths.
+   */
   of(reader: Type, writer: Type, path = ''): Incompatibility[] {
     checkDepth(this.#depth);
     const ofReader = this.#verdicts.get(reader) ?? new Map<Type, Verdict>();

@@ -56,7 +56,7 @@ export function parseJson(text: string, isValue = false): JsonTree {
     try {
       if (token.startsWith('"')) return JSON.parse(token);
     } catch {
-      // The string has an unknown escape or a control character.
+      // Parsing fails if the string literal contains an unknown escape sequence or a control character.
     }
     throw fail();
   };

@@ -4,13 +4,16 @@ import { invalidValue } from '../errors.ts';
 
 export type FloatKind = 'float' | 'double';
 
-/** `unscaled × 10^exponent`, where `unscaled` has no trailing zeros. */
+/** A decimal number with the value `unscaled × 10^exponent`, where `unscaled` has no trailing zeros. */
 interface Decimal {
   readonly unscaled: bigint;
   readonly exponent: number;
 }
 
-/** The digit limits bound the cost of the arithmetic. They allow any double written without an exponent. */
+/**
+ * Matches a decimal number. The number of digits is limited to keep the arithmetic cheap, but the limits are high
+ * enough for any double written without an exponent.
+ */
 const NUMBER = /^([+-]?\d{1,400})(?:\.(\d{1,1100}))?(?:[eE]([+-]?\d{1,3}))?$/;
 const NON_FINITE = new Set(['NaN', 'Infinity', '-Infinity']);
 const MAX_FLOAT = 3.4028234663852886e38;
@@ -36,8 +39,8 @@ export function exactInteger(text: string, scale = 0): bigint | undefined {
 }
 
 /**
- * Parses a float or double. Undefined if the type cannot hold all the given digits: a float accepts 0.1 and
- * 0.10000000149011612, but not 16777217, 1e300 or 1e-300.
+ * Parses a float or double. Returns undefined if the type cannot represent the number to the precision given. For
+ * example, a float accepts 0.1 and 0.10000000149011612, but not 16777217, 1e300 or 1e-300.
  */
 export function exactFloat(text: string, kind: FloatKind): number | undefined {
   if (NON_FINITE.has(text)) return Number(text);
@@ -46,7 +49,8 @@ export function exactFloat(text: string, kind: FloatKind): number | undefined {
   const given = parseDecimal(text);
   if (given === undefined || !Number.isFinite(value)) return undefined;
   if (value === 0) return given.unscaled === 0n ? value : undefined;
-  // Also accept the double's shortest form, which near a power of two may differ from its rounded value.
+  // Also accept the shortest text that JavaScript prints for this double. Near a power of two, that text may differ
+  // from the double rounded to the same number of digits.
   const shortest = parseDecimal(String(value))!;
   if (shortest.unscaled === given.unscaled && shortest.exponent === given.exponent) return value;
   const stored = parseDecimal(value.toPrecision(MAX_DIGITS))!;
@@ -87,10 +91,10 @@ export function floatText(value: number, kind: FloatKind): string {
   return String(value);
 }
 
-/** Describes valid text, for use in a "must be …" error message. */
+/** Completes the "must be …" error message for a string that is not well-formed Unicode. */
 export const WELL_FORMED = 'text without unpaired surrogates, which UTF-8 cannot represent';
 
-/** Throws for invalid UTF-8, which `toString` would replace with U+FFFD. */
+/** Decodes UTF-8. Throws if the bytes are invalid, whereas `Buffer.toString` would silently substitute U+FFFD. */
 export function exactText(bytes: Buffer): string {
   if (!isUtf8(bytes)) throw invalidValue('it contains text that is not UTF-8');
   return bytes.toString();

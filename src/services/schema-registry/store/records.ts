@@ -5,7 +5,10 @@ import { digestParts, type Metadata, type RuleSet, readMetadata, readRuleSet } f
 import { isObject, type JsonObject } from '../json-objects.ts';
 
 export interface Reference {
-  /** The name used in the schema: an Avro type, a JSON Schema URL, or a Protobuf import path. */
+  /**
+   * The name by which the schema refers to the referenced schema: an Avro type name, a JSON Schema URL, or a Protobuf
+   * import path.
+   */
   readonly name: string;
   readonly subject: string;
   readonly version: number;
@@ -68,8 +71,8 @@ export function contextRecord(context: string): StoreRecord {
 }
 
 /**
- * A record of each context's highest ID, so that IDs are not reused after compaction removes a deleted schema. Other
- * registries skip this key.
+ * Builds a record that stores the highest schema ID of each context, so that IDs are not reused after compaction
+ * removes a deleted schema. Other registry implementations ignore this record.
  */
 export function highestIdsRecord(highestIds: ReadonlyMap<string, number>): StoreRecord {
   return {
@@ -92,7 +95,7 @@ export function shownContent({ schemaType, references, metadata, ruleSet, schema
   };
 }
 
-/** An MD5 digest formatted as a UUID, computed as in Confluent's registry. */
+/** Computes a schema's GUID as Confluent's registry does: an MD5 digest of its content, formatted as a UUID. */
 export function guidOf({ schema, references, metadata, ruleSet }: SchemaContent): string {
   const digest = createHash('md5').update(schema);
   for (const { name, subject, version } of references) {
@@ -111,7 +114,9 @@ export function formatGuid(bytes: Buffer): string {
   return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** Serializes equal values to the same text, regardless of property order. */
+/**
+ * Serializes a value as JSON with sorted keys, so that equal values produce the same text regardless of property order.
+ */
 export function sortedJson(value: unknown): string {
   return JSON.stringify(value, (_key, each: unknown) =>
     isObject(each) ? Object.fromEntries(Object.entries(each).sort(([a], [b]) => (a < b ? -1 : 1))) : each,

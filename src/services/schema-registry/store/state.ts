@@ -19,7 +19,10 @@ import {
 } from './records.ts';
 
 export class RegistryState {
-  /** Keyed by subject. A context's key is `:.context:`, or the empty string for the default context. */
+  /**
+   * The configs of subjects and contexts, keyed by subject name. A context is keyed as `:.context:`, and the default
+   * context as the empty string.
+   */
   readonly configs = new Map<string, JsonObject>();
   readonly modes = new Map<string, string>();
   /** The names of all contexts except the default context. */
@@ -159,7 +162,10 @@ export class RegistryState {
     }
   }
 
-  /** @param scope a subject, or the name of a context as in `configs` */
+  /**
+   * Returns the subjects that belong to a scope.
+   * @param scope a subject name, or a context name in the form used for the keys of `configs`
+   */
   subjectsIn(scope: string): string[] {
     return this.subjects().filter(scopeMatcher(scope));
   }
@@ -192,7 +198,10 @@ export class RegistryState {
   }
 }
 
-/** An unqualified reference resolves in the context of the referring schema. */
+/**
+ * Returns the qualified subject that a reference points to. An unqualified subject is resolved in the context of the
+ * referring schema.
+ */
 export function referredSubject(reference: Reference, referrer: string): string {
   return qualified(reference.subject, contextOf(referrer));
 }

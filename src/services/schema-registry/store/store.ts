@@ -16,7 +16,10 @@ import type { StoreRecord } from './records.ts';
 import { RegistryState } from './state.ts';
 import { awaitTopicPropagation, checkCompacted, topicIdOf } from './topic.ts';
 
-/** The store operation timeout: longer than a leader election, but shorter than Confluent's client timeouts. */
+/**
+ * The timeout for store operations. It is longer than a leader election takes, but shorter than the request timeouts of
+ * Confluent's clients.
+ */
 const TIMEOUT_MS = 20_000;
 
 /** The outcome of a request: records to append, and the result to return once they are committed. */
@@ -30,7 +33,7 @@ interface Copy {
   readonly state: RegistryState;
   /** The next offset to read. Always on a batch boundary. */
   offset: number;
-  /** Whether the topic has been verified to be compacted. */
+  /** Whether the check that the topic is compacted has already passed. */
   isChecked: boolean;
 }
 
@@ -38,7 +41,9 @@ export class SchemaStore {
   readonly #place: TopicPartition;
   readonly #scheduler: Scheduler;
   #copy: Copy | undefined;
-  /** The load in progress, if any. Never rejects. */
+  /**
+   * Resolves when the current load of the topic finishes, even if the load fails. Undefined if no load is in progress.
+   */
   #loading: Promise<unknown> | undefined;
   readonly #changes = new Mutex();
 

@@ -1,4 +1,4 @@
-/** The registry's topic: one compacted partition. */
+/** Helpers for the topic in which the registry stores schemas. The topic is compacted and has a single partition. */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA } from '../../../../protocol/schema/03-metadata.ts';
@@ -33,7 +33,8 @@ export async function topicIdOf(cluster: Cluster, name: string): Promise<string 
 }
 
 /**
- * Waits until all live brokers know about the new topic. A broker that does not would report that there are no schemas.
+ * Waits until all live brokers know about the newly created topic. Until a broker knows about it, that broker reports
+ * that there are no schemas.
  */
 export async function awaitTopicPropagation(cluster: Cluster, name: string): Promise<void> {
   const body = { topics: [{ name }], allowAutoTopicCreation: false };

@@ -166,7 +166,7 @@ describe('JoinGroup', () => {
     expect((await kept).error).toBe('NONE');
   });
 
-  it('leaves no state behind when the group record cannot be written', async () => {
+  it("leaves no group state behind if the group's record cannot be written to the log", async () => {
     const fixture = await GroupFixture.elected();
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');
     expect((await fixture.join({ requiresKnownMemberId: false })).error).toBe('COORDINATOR_NOT_AVAILABLE');

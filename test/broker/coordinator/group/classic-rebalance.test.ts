@@ -107,7 +107,7 @@ describe('a heartbeat', () => {
     expect(await fixture.heartbeat('unknown', generationId)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it("succeeds while the coordinator is still loading the group's partition", async () => {
+  it("succeeds while the coordinator is still loading the group's `__consumer_offsets` partition", async () => {
     const fixture = new GroupFixture();
     fixture.writer.log(0).logEndOffset = 1;
     const loaded = fixture.coordinator.elect(0, 0);
@@ -117,7 +117,7 @@ describe('a heartbeat', () => {
 });
 
 describe('LeaveGroup', () => {
-  it('empties the group and persists the empty state', async () => {
+  it('from the last member leaves the group empty, and the empty state is persisted', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);
     expect(await fixture.leave({ memberId: leader })).toEqual(['NONE']);
@@ -150,7 +150,7 @@ describe('LeaveGroup', () => {
     expect((await rejoining).generationId).toBe(2);
   });
 
-  it('removes a pending member ID', async () => {
+  it('discards a member ID that was issued but has not been used to join yet', async () => {
     const fixture = await GroupFixture.elected();
     const { memberId } = await fixture.join();
     expect(await fixture.leave({ memberId })).toEqual(['NONE']);
@@ -219,7 +219,7 @@ describe('a classic group', () => {
     expect(await fixture.delete()).toBe('GROUP_ID_NOT_FOUND');
   });
 
-  it('is restored if its deletion cannot be written', async () => {
+  it('continues to exist if its deletion cannot be written to the log', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await fixture.stable(1);
     await fixture.leave({ memberId: leader });
@@ -228,7 +228,7 @@ describe('a classic group', () => {
     expect(await fixture.state()).toBe('Empty');
   });
 
-  it('rebalances if it exceeds group.max.size after loading', async () => {
+  it('rebalances after being loaded from the log if it has more members than group.max.size', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(3);
     const smaller = new GroupFixture({ maxSize: 2 }, fixture.writer);

@@ -1,4 +1,7 @@
-/** Tests consumer groups under lost writes, and under membership changes during a background assignment. */
+/**
+ * Tests consumer groups when log writes are lost, and when the membership changes while an assignment is being computed
+ * in the background.
+ */
 import { describe, expect, it } from 'vitest';
 import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
@@ -16,7 +19,7 @@ async function large(request: object) {
   return fixture;
 }
 
-/** Each member's partition count, after enough heartbeats to complete all revocations. */
+/** Sends enough heartbeats to complete all revocations, then returns the number of partitions that each member owns. */
 async function countPartitions(fixture: ConsumerFixture, members: Readonly<Record<string, object>>) {
   for (let round = 0; round < 3; round++) {
     for (const [memberId, request] of Object.entries(members)) await fixture.enter(memberId, request);

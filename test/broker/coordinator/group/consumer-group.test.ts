@@ -5,7 +5,7 @@ import { assignmentOf, ConsumerFixture } from '../support/consumer-fixture.ts';
 import { settled } from '../support/counters.ts';
 import { GROUP } from '../support/group-fixture.ts';
 
-/** Two members with three partitions each. */
+/** Creates a group with two members that own three partitions each. */
 async function pair() {
   const fixture = await ConsumerFixture.start();
   await fixture.enter('a');
@@ -112,7 +112,7 @@ describe('a consumer group', () => {
     expect(await join({})).toBe('NONE');
   });
 
-  it('keeps the partitions of a static member that leaves temporarily', async () => {
+  it('reserves the partitions of a static member that leaves temporarily', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a', { instanceId: 'one' });
     await fixture.enter('b');
@@ -143,7 +143,7 @@ describe('a consumer group', () => {
     expect(assignmentOf(await fixture.beat('a', 3))).toBe('payments 0');
   });
 
-  it('resolves a regular expression to the topics that the member may describe, including new topics', async () => {
+  it('resolves a regular expression subscription to the matching topics that the member is authorized to describe, including topics created later', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1, 'log-secret': 1, other: 1 });
     const mayDescribe = (topic: string) => topic !== 'log-secret';
     const first = { rebalanceTimeoutMs: 60_000, subscribedTopicRegex: 'log-.*', topicPartitions: [] };
@@ -276,7 +276,7 @@ describe('a consumer group', () => {
 });
 
 describe('consumer group offsets', () => {
-  it('can be committed with any epoch at or after the one in which the partition was assigned', async () => {
+  it('can be committed with any member epoch, starting from the one in which the member was assigned the partition', async () => {
     const fixture = await pair();
     const commit = (memberId: string, generationId: number, key: string) =>
       fixture.commit({ [key]: 7 }, { memberId, generationId, topicId: 'b3JkZXJzLi4uLi4uLi4uLg' });
@@ -293,7 +293,7 @@ describe('consumer group offsets', () => {
 
   it('can be fetched by members with a valid epoch, and by any client that sends no epoch', async () => {
     const fixture = await pair();
-    // No topic ID, as in requests before version 10.
+    // Use the zero topic ID, because requests before version 10 do not include topic IDs.
     const partitions = [{ topic: 'orders', topicId: 'AAAAAAAAAAAAAAAAAAAAAA', partition: 0 }];
     const fetch = (memberId: string | null, memberEpoch: number) =>
       fixture.coordinator.fetchOffsets(GROUP, partitions, false, { memberId, memberEpoch }).then(
@@ -317,7 +317,7 @@ describe('consumer group offsets', () => {
 });
 
 describe('an empty group', () => {
-  it('changes its type to match the next member that joins', async () => {
+  it('switches to the group protocol of the next member that joins', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.commit({ 'orders-0': 7 });
     await fixture.enter('a');

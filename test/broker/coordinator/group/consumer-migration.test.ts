@@ -1,4 +1,4 @@
-/** Online migration between the classic and consumer protocols (KIP-848). */
+/** Tests online migration between the classic and consumer group protocols (KIP-848). */
 import { describe, expect, it } from 'vitest';
 import { codec } from '../../../../protocol/codec.ts';
 import { consumerProtocolAssignment } from '../../../../protocol/schema/records/consumer-protocol.ts';
@@ -70,7 +70,7 @@ describe('a classic group', () => {
     await fixture.clock.advance(0);
     await settled();
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'PreparingRebalance' }]);
-    // The member still owns its partitions, and commits before it revokes them.
+    // The member still owns its partitions, so it can commit their offsets before giving them up.
     expect(await fixture.heartbeat(memberId, generationId)).toBe('REBALANCE_IN_PROGRESS');
     expect(await fixture.commit({ 'orders-0': 1 }, { memberId, generationId })).toEqual({ 'orders-0': 'NONE' });
     expect(await fixture.join({ memberId })).toMatchObject({ error: 'NONE', leader: memberId });
@@ -96,7 +96,7 @@ describe('a classic group', () => {
     expect((await joining).error).toBe('REBALANCE_IN_PROGRESS');
   });
 
-  it('is still downgraded if the coordinator moves before the downgrade is written', async () => {
+  it('is still downgraded if the coordinator fails over before the downgrade is written to the log', async () => {
     const { fixture } = await upgraded();
     await fixture.enter('new');
     await fixture.beat('new', -1);
@@ -120,7 +120,7 @@ describe('a classic group', () => {
     expect(decoded(assignment)).toEqual([0, 1, 2, 3, 4, 5]);
   });
 
-  it('rejects consumer protocol members if the migration policy forbids upgrades', async () => {
+  it('rejects consumer protocol members if the migration policy does not allow upgrades', async () => {
     const { fixture } = await upgraded({ consumerMigrationPolicy: 'downgrade' });
     expect(await fixture.refusal(fixture.enter('new'))).toBe('GROUP_ID_NOT_FOUND');
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);

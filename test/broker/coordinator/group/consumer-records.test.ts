@@ -5,7 +5,7 @@ import { groupRecordSerde } from '../../../../src/broker/coordinator/group/group
 import { NEW_CLUSTER_VERSION } from '../../../../src/broker/metadata/releases.ts';
 import { ConsumerFixture } from '../support/consumer-fixture.ts';
 
-/** The records of a batch, and their bytes. */
+/** Returns the records of a batch in both decoded and raw form. */
 function contents(batch: BatchView) {
   return Array.from(records(batch), ({ key, value }) => ({
     key,

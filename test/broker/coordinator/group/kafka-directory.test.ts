@@ -20,8 +20,8 @@ async function onKafkasDirectory(): Promise<GroupFixture> {
   return fixture;
 }
 
-describe('groups in an Apache Kafka log directory', () => {
-  it('are loaded with their types and offsets', async () => {
+describe('group records written by Apache Kafka', () => {
+  it('are loaded with the correct group types and offsets', async () => {
     const fixture = await onKafkasDirectory();
     expect(await fixture.list()).toEqual([
       { groupId: 'modern-group', groupType: 'consumer', groupState: 'Empty', protocolType: 'consumer' },
@@ -42,7 +42,7 @@ describe('groups in an Apache Kafka log directory', () => {
     }
   });
 
-  it('keep their offsets and accept new commits under the consumer protocol', async () => {
+  it('restore a consumer protocol group, which keeps its offsets and accepts new commits', async () => {
     const fixture = await onKafkasDirectory();
     await expect(fixture.describe('modern-group')).rejects.toMatchObject({
       error: 'GROUP_ID_NOT_FOUND',
@@ -52,7 +52,7 @@ describe('groups in an Apache Kafka log directory', () => {
     expect(await fixture.list({ types: ['Consumer'] })).toHaveLength(1);
   });
 
-  it('can be deleted when empty, leaving no live records of any type', async () => {
+  it('are all removed when their empty group is deleted, whatever their record type', async () => {
     const fixture = await onKafkasDirectory();
     expect(await fixture.delete('modern-group')).toBe('NONE');
     expect(await fixture.delete('classic-group')).toBe('NONE');
@@ -66,7 +66,7 @@ describe('groups in an Apache Kafka log directory', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('are loaded with their classic members, and stay stable until the sessions expire', async () => {
+  it('restore the members of a classic group, which stays stable until their sessions expire', async () => {
     const writer = new FakePartitionWriter();
     const beforeLeaving = [...batches(segment(4))].slice(0, -1).map((batch) => batch.bytes());
     writer.fill(4, Buffer.concat(beforeLeaving));

@@ -112,7 +112,7 @@ describe('an offset commit', () => {
     });
   });
 
-  it('rejects oversized metadata', async () => {
+  it('is rejected if its metadata is too large', async () => {
     const fixture = await GroupFixture.elected();
     expect(await fixture.commit({ 'orders-0': 3 }, { metadata: 'x'.repeat(4097) })).toEqual({
       'orders-0': 'OFFSET_METADATA_TOO_LARGE',
@@ -128,7 +128,7 @@ describe('an offset commit', () => {
     expect(await fixture.fetch('orders-0', 'b3RoZXJvdGhlcm90aGVybw')).toMatchObject({ offset: -1, error: 'NONE' });
   });
 
-  it('that fails in the log returns the corresponding coordinator error, and its offsets are discarded', async () => {
+  it('that cannot be written to the log fails with the corresponding coordinator error, and its offsets are discarded', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 });
     const told = async (failure: KafkaError) => {
@@ -216,7 +216,7 @@ describe('an offset deletion', () => {
 });
 
 describe('deleted topics', () => {
-  it('lose their committed offsets without affecting a recreated topic of the same name', async () => {
+  it('have their committed offsets removed, without affecting a recreated topic of the same name', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 1 }, { topicId: ORDERS_ID, groupId: 'by-id' });
     await fixture.commit({ 'orders-0': 1 }, { groupId: 'by-name' });
@@ -259,7 +259,7 @@ describe('offset expiration', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('honours the retention time in the commit, and stores it in the same format as Kafka', async () => {
+  it('honours a retention time given in the OffsetCommit request, and stores it in the same format as Kafka', async () => {
     const fixture = await GroupFixture.elected(retention);
     await fixture.commit({ 'orders-0': 1 }, { retentionMs: DAY_MS });
     const [record] = [...records(new BatchView(fixture.writer.log(0).batches[0]!))];

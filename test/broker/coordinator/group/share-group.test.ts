@@ -54,7 +54,7 @@ function hold({ persister }: ConsumerFixture): () => Promise<void> {
   };
 }
 
-it('partitions are assigned only once their share state is initialized, and the member gets a short heartbeat interval until then', async () => {
+it('partitions are not assigned until their share state is initialized, and the member is told to heartbeat more often in the meantime', async () => {
   const { fixture, beat, calls } = await start();
   const release = hold(fixture);
   expect(assignmentOf(await beat())).toBe('');

@@ -40,7 +40,7 @@ describe('static members', () => {
     expect(await fixture.heartbeat(leader, 1)).toBe('UNKNOWN_MEMBER_ID');
   });
 
-  it('are not told that they are the leader when they rejoin, if the client does not support skipping the assignment', async () => {
+  it('are not told that they are the leader when they rejoin, unless their request version supports skipping the assignment step', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await stableWithInstance(fixture);
     const back = await fixture.join({ instanceId: 'i1', maySkipAssignment: false });
@@ -72,7 +72,7 @@ describe('static members', () => {
     expect((await fixture.sync(first!.memberId, 2, {}, { instanceId: 'i1' })).error).toBe('FENCED_INSTANCE_ID');
   });
 
-  it('fence a pending JoinGroup from the same instance', async () => {
+  it('fence an earlier JoinGroup request that is still pending for the same instance ID', async () => {
     const fixture = await GroupFixture.elected({ initialRebalanceDelayMs: 1000 });
     const first = fixture.join({ instanceId: 'i1' });
     await settled();

@@ -37,7 +37,7 @@ test('patterns match the same topics as in Apache Kafka, and invalid ones get th
   expect(Object.fromEntries(responses)).toEqual(expected);
 });
 
-test('a pattern that only Apache Kafka accepts matches nothing and does not affect other patterns', async () => {
+test('a pattern that is valid in Apache Kafka but unsupported in Samsa matches no topics and does not affect other patterns', async () => {
   const resolved = await resolvePatterns(matchRe2, ['(a{500}){3}', 'a.*'], new Set(['a', 'ab', 'b']));
   expect([...resolved.values()]).toEqual([[], ['a', 'ab']]);
 });

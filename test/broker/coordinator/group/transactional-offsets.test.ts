@@ -37,7 +37,7 @@ describe('transactional offsets', () => {
     expect(await fixture.fetch('orders-0', undefined, true)).toMatchObject({ error: 'UNSTABLE_OFFSET_COMMIT' });
   });
 
-  it('cause fetches that require stable offsets to fail until the transaction ends', async () => {
+  it('make offset fetches with requireStable fail until the transaction ends', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     const unstable = { offset: -1, leaderEpoch: -1, metadata: '', error: 'UNSTABLE_OFFSET_COMMIT' };
@@ -56,7 +56,7 @@ describe('transactional offsets', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({ 'orders-0': 3 });
   });
 
-  it('remain pending after a restart, and are resolved by their marker', async () => {
+  it('remain pending after a restart until the transaction marker commits or aborts them', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     const restarted = new GroupFixture({}, fixture.writer);
@@ -97,7 +97,7 @@ describe('transactional offsets', () => {
   });
 });
 
-describe('a transactional commit', () => {
+describe('a transactional offset commit', () => {
   it('requires the offsets partition to have been added to the transaction, and returns verification errors to the client', async () => {
     const fixture = await GroupFixture.elected();
     const refused = async (error: ConstructorParameters<typeof KafkaError>[0]) => {
@@ -131,7 +131,7 @@ describe('a transactional commit', () => {
     expect(await commit({ memberId: leader, generationId })).toBe('NONE');
   });
 
-  it('with group metadata fences a static member that was replaced', async () => {
+  it('with group metadata is fenced if it comes from a static member that has been replaced', async () => {
     const fixture = await GroupFixture.elected();
     const joining = fixture.join({ instanceId: 'a' });
     await settled();
@@ -201,7 +201,7 @@ describe('a transaction marker', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 2 });
   });
 
-  it('leaves the offsets pending if the log rejects it', async () => {
+  it('leaves the offsets pending if it cannot be appended to the log', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     fixture.writer.nextFailure = new KafkaError('TRANSACTION_COORDINATOR_FENCED', 'an old coordinator');
@@ -220,7 +220,7 @@ describe('a transaction marker', () => {
   });
 });
 
-describe('a group with pending offsets', () => {
+describe('a group with pending transactional offsets', () => {
   it('does not expire before the transaction ends', async () => {
     const fixture = await GroupFixture.elected({ offsetsRetentionMs: 7 * DAY_MS });
     await fixture.commit({ 'orders-0': 1 });

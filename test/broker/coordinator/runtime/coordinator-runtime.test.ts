@@ -8,7 +8,7 @@ import { add, counters, later, outcome, settled } from '../support/counters.ts';
 const refused = new KafkaError('NOT_LEADER_OR_FOLLOWER', 'lost');
 
 describe('coordinator runtime', () => {
-  it('responds when the records are committed, not when they are written', async () => {
+  it('responds only once the records are committed, not as soon as they are appended', async () => {
     const { runtime, writer, read } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -142,7 +142,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(written)).toBe(1);
   });
 
-  it('fails a batch whose record cannot be replayed', async () => {
+  it('fails a batch if one of its records cannot be applied to the state', async () => {
     const { runtime, shards } = counters({ appendLingerMs: 10 });
     await runtime.elect(0, 0);
     const innocent = later(runtime.write('add', 0, add('a')));
@@ -167,7 +167,7 @@ describe('coordinator runtime', () => {
     expect([await outcome(added), await outcome(looked), await outcome(lookedAgain)]).toEqual([1, 'seen', 'seen']);
   });
 
-  it('stops waiting for the high watermark after the write timeout, but keeps the records', async () => {
+  it('times out a write that the high watermark does not reach in time, but keeps its records', async () => {
     const { runtime, writer, clock, shards } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -193,7 +193,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe(2);
   });
 
-  it('fails with NOT_COORDINATOR when it is not the leader, and with COORDINATOR_LOAD_IN_PROGRESS while loading', async () => {
+  it('fails operations with NOT_COORDINATOR if it does not lead the partition, and with COORDINATOR_LOAD_IN_PROGRESS while it loads the partition', async () => {
     const { runtime, writer, read } = counters();
     expect(await outcome(runtime.write('add', 0, add('a')))).toBe('NOT_COORDINATOR');
     writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
@@ -214,7 +214,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
-  it('can resign from a partition that is still loading', async () => {
+  it('can resign as coordinator of a partition that is still loading', async () => {
     const { runtime, writer } = counters();
     writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
     const loaded = later(runtime.elect(0, 1));
@@ -255,7 +255,7 @@ describe('coordinator runtime', () => {
     expect(await Promise.all([0, 1, 2, 3, 4, 5, 6].map((i) => read(`counter${i}`)))).toEqual(before);
   });
 
-  it('after loading a log, exposes the committed records at once and the remaining ones when they are committed', async () => {
+  it('exposes committed records as soon as the log is loaded, and the remaining records once they are committed', async () => {
     const { runtime, writer, read } = counters();
     const batch = (value: number, baseOffset: number) =>
       buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from(String(value)) }], { baseOffset });
@@ -292,7 +292,7 @@ describe('coordinator runtime', () => {
     expect(await outcome(runtime.write('add', 1, add('a')))).toBe('NOT_COORDINATOR');
   });
 
-  it('continues without reloading when it is re-elected in a later epoch', async () => {
+  it('does not reload the partition when the broker is re-elected as its leader in a later epoch', async () => {
     const { runtime, writer, shards } = counters();
     await runtime.elect(0, 1);
     await runtime.elect(0, 4);

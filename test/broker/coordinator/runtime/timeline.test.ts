@@ -17,7 +17,7 @@ describe('timeline', () => {
     expect([...map.keys(20)].sort()).toEqual(['a', 'b']);
   });
 
-  it('reverts to a snapshot and continues from there', () => {
+  it('can be reverted to a snapshot and modified again afterwards', () => {
     const registry = new SnapshotRegistry();
     const map = new TimelineMap<string, number>(registry);
     const value = new TimelineValue(registry, 'zero');

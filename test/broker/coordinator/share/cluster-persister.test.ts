@@ -61,7 +61,7 @@ function start(coordinator: number | null = 2) {
       persister.write(of, { stateEpoch: 1, leaderEpoch, startOffset: offset, deliveryCompleteCount: 1, stateBatches }),
     );
   };
-  /** Advances the clock and returns the requests sent in that time. */
+  /** Advances the clock by `ms` and returns the requests that were sent meanwhile. */
   const during = async (ms = 0): Promise<Sent[]> => {
     await settled();
     await clock.advance(ms);
@@ -115,7 +115,7 @@ it('a late write for a deleted topic does not create the share state topic', asy
   expect([await during(10), await result]).toEqual([[], 'UNKNOWN_TOPIC_OR_PARTITION']);
 });
 
-it('a call fails over from an unresponsive coordinator, and a late response is ignored', async () => {
+it('a call switches to the new coordinator if the old one does not respond, and a late response from the old one is ignored', async () => {
   const { write, during, moveTo } = start();
   const result = write(1);
   const [toSilent] = await during();

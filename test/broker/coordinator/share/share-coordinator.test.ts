@@ -32,7 +32,10 @@ class PrunedLog extends FakePartitionWriter {
     this.startOffset = offset;
   }
 
-  /** The record types in the log: `S` for a snapshot, `u` for an update and `x` for a tombstone. */
+  /**
+   * The sequence of record types in the log, one letter per record: `S` for a snapshot, `u` for an update and `x` for a
+   * tombstone.
+   */
   get kinds(): string {
     const all = this.log(0).batches.flatMap((bytes) => [...batches(bytes)].flatMap((batch) => [...records(batch)]));
     const kept = all.filter(({ offset }) => offset >= this.startOffset);
@@ -139,7 +142,7 @@ it('a fenced leader stays fenced after a coordinator failover', async () => {
   expect(await errorOf((await start(writer)).acknowledge(1))).toBe('FENCED_LEADER_EPOCH');
 });
 
-it('the state of a deleted topic is removed even if no coordinator saw the deletion', async () => {
+it('the share state of a deleted topic is removed even if no coordinator was notified of the deletion', async () => {
   const { writer, world, coordinator } = await start();
   await coordinator.initialize(busy, 1, 0);
   await coordinator.initialize(idle, 1, 0);

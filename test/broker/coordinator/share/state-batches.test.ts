@@ -27,7 +27,7 @@ function offsetByOffset(batches: readonly StateBatch[], startOffset: number): St
   return result;
 }
 
-it('where batches overlap, the highest delivery count wins, then the highest state; adjacent batches with equal values are merged', () => {
+it('where state batches overlap, the one with the highest delivery count wins, then the one with the highest state; adjacent batches with equal values are merged', () => {
   fc.assert(
     fc.property(fc.array(batch, { maxLength: 10 }), fc.integer({ min: -1, max: 20 }), (batches, startOffset) => {
       expect(combineBatches(batches, startOffset)).toEqual(offsetByOffset(batches, startOffset));

@@ -31,7 +31,7 @@ export function topicId(name: string): string {
   return Buffer.from(name.padEnd(16, '.')).toString('base64url');
 }
 
-/** Partitions as text: "orders 0 1 2, payments 0". */
+/** A list of partitions in text form, such as "orders 0 1 2, payments 0". */
 export type Partitions = string;
 
 /** A fixture for consumer groups and their topics. Members are identified by member ID. */
@@ -47,7 +47,7 @@ export class ConsumerFixture extends GroupFixture {
     return fixture;
   }
 
-  /** Replaces the set of topics, given as partition counts by name. */
+  /** Replaces all topics in the metadata. `topics` maps each topic name to its partition count. */
   async setTopics(topics: Readonly<Record<string, number>>, ids: Readonly<Record<string, string>> = {}): Promise<void> {
     const before = this.image.topicsByName;
     const after = new Map<string, TopicImage>();
@@ -102,7 +102,7 @@ export class ConsumerFixture extends GroupFixture {
     return this.beat(memberId, 0, first, undefined, clientId);
   }
 
-  /** Sends a heartbeat that reports these partitions as owned. */
+  /** Sends a heartbeat in which the member reports that it owns `partitions`. */
   report(memberId: string, memberEpoch: number, partitions: Partitions): Promise<HeartbeatResult> {
     return this.beat(memberId, memberEpoch, { topicPartitions: parsePartitions(partitions) });
   }

@@ -17,7 +17,10 @@ const DEFAULT_GROUP_NUMBERS: Readonly<Record<GroupNumber, number>> = {
   'streams.task.offset.interval.ms': 60_000,
 };
 
-/** Kafka's defaults, except that neither the initial rebalance nor later assignments are delayed. */
+/**
+ * Kafka's default group coordinator config, except that neither the initial rebalance nor later assignments are
+ * delayed.
+ */
 export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
   minSessionTimeoutMs: 6_000,
   maxSessionTimeoutMs: 1_800_000,
@@ -40,7 +43,7 @@ export const DEFAULT_GROUP_COORDINATOR_CONFIG: GroupCoordinatorConfig = {
   groupNumber: (_groupId, name) => DEFAULT_GROUP_NUMBERS[name],
 };
 
-/** Kafka's defaults. */
+/** Kafka's default transaction coordinator config. */
 export const DEFAULT_TRANSACTION_COORDINATOR_CONFIG: TransactionCoordinatorConfig = {
   maxTimeoutMs: 900_000,
   idExpirationMs: 7 * 24 * 60 * 60 * 1000,

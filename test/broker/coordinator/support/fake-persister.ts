@@ -2,7 +2,10 @@ import type { Persister, SharePartitionKey, StateSummary } from '../../../../src
 
 /** Records the calls that a group coordinator makes to the share coordinators. */
 export class FakePersister implements Persister {
-  /** The calls so far, formatted as "initialize TOPIC-0 in 2 at -1" or "delete TOPIC-0". */
+  /**
+   * The calls made so far, each formatted as "initialize TOPIC-PARTITION in STATE_EPOCH at START_OFFSET" or "delete
+   * TOPIC-PARTITION".
+   */
   readonly calls: string[] = [];
   /** Called for every request. Tests replace it to delay a call or make it fail. */
   response: (key: SharePartitionKey) => Promise<void> = async () => {};

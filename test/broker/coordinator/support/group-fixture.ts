@@ -35,7 +35,7 @@ export interface JoinOptions {
   readonly memberId?: string;
   readonly instanceId?: string | null;
   readonly protocolType?: string;
-  /** Metadata by protocol name, in order of preference. */
+  /** The member's metadata for each protocol that it supports, keyed by protocol name, in order of preference. */
   readonly protocols?: Readonly<Record<string, Buffer>>;
   readonly sessionTimeoutMs?: number;
   readonly rebalanceTimeoutMs?: number;
@@ -192,7 +192,7 @@ export class GroupFixture {
     return this.coordinator.endTransaction({ partition: 0, ...end });
   }
 
-  /** Committed offsets of a group by topic and partition. */
+  /** Returns a group's committed offsets, keyed by topic and partition. */
   async committed(groupId = GROUP, requireStable = false): Promise<Record<string, number>> {
     const offsets = await this.coordinator.fetchOffsets(groupId, null, requireStable);
     return Object.fromEntries(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]));

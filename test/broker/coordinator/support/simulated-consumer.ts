@@ -16,7 +16,7 @@ export interface Troubles {
   revocationMs: number;
 }
 
-/** State shared by all members in a run. */
+/** The state that all simulated members share during one simulation run. */
 export interface World {
   readonly fixture: ConsumerFixture;
   readonly protocol: Protocol;
@@ -35,7 +35,7 @@ export class SimulatedConsumer {
   /** The partitions or tasks that the member owns. */
   readonly owned = new Set<string>();
   isAlive = true;
-  /** An injected bug: the member reports partitions as revoked but keeps reading them. */
+  /** Injects a bug: if true, the member reports that it has given up revoked partitions, but keeps reading them. */
   keepsPartitions = false;
   readonly #fixture: ConsumerFixture;
   readonly #protocol: Protocol;

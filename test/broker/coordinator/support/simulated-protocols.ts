@@ -13,14 +13,14 @@ export interface Sender {
 export interface HandlerResponse {
   readonly memberEpoch: number;
   readonly heartbeatIntervalMs: number;
-  /** Null if the assignment is unchanged. */
+  /** The partitions or tasks assigned to the member, or null if the assignment has not changed. */
   readonly assigned: readonly string[] | null;
 }
 
 /** The partition count of each topic. `store` is the changelog topic of the streams tasks that read `orders`. */
 export type Topics = Record<'orders' | 'payments' | 'store', number>;
 
-/** A group protocol, whose members own items (partitions or tasks). */
+/** An adapter for one group protocol. An "item" is whatever the protocol assigns to members: a partition or a task. */
 export interface Protocol {
   readonly config: Partial<GroupCoordinatorConfig>;
   /**
@@ -34,11 +34,11 @@ export interface Protocol {
     owned: Iterable<string> | null,
   ): Promise<HandlerResponse>;
   describe(fixture: ConsumerFixture): Promise<{ readonly groupState: string; readonly members: readonly unknown[] }>;
-  /** The resources that the member holds exclusively while it owns the item. */
+  /** Returns the resources that no other member may hold while this member owns the item. */
   claimsOf(sender: Sender, item: string): string[];
-  /** All items that the members of a stable group should own between them. */
+  /** Returns all partitions or tasks that must have an owner once the group is stable. */
   allItems(topics: Topics, members: readonly Sender[]): string[];
-  /** Changes a group config. */
+  /** Changes one of the group's configs. `choice` selects the change. */
   reconfigure(choice: number): void;
 }
 
@@ -81,7 +81,7 @@ const TOPOLOGY = topologyOf(
   { sourceTopics: ['payments'] },
 );
 
-/** The streams protocol. Its items are tasks in the format of `reportOf`. */
+/** The adapter for the streams protocol. Its items are task names such as "a0_1" (see `reportOf`). */
 export function streamsProtocol(): Protocol {
   const configs = { 'streams.num.standby.replicas': 1, 'streams.initial.rebalance.delay.ms': 0 };
   return {

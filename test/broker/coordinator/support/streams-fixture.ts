@@ -61,7 +61,10 @@ type TaskList = readonly {
   readonly partitions?: readonly number[] | undefined;
 }[];
 
-/** A response's tasks in the format of `reportOf`; null if it has none. */
+/**
+ * Returns the tasks in a heartbeat response as names such as "a0_1" (see `reportOf`), or null if the response has no
+ * task lists.
+ */
 export function tasksOf(response: {
   readonly activeTasks?: TaskList | null | undefined;
   readonly standbyTasks?: TaskList | null | undefined;
@@ -113,7 +116,10 @@ export class StreamsMembers {
     return this.beat(memberId, 0, { ...first, ...request });
   }
 
-  /** @param tasks space-separated task names, such as "a0_0 s0_1" */
+  /**
+   * Sends a heartbeat in which the member reports the tasks that it owns.
+   * @param tasks space-separated task names, such as "a0_0 s0_1"
+   */
   report(memberId: string, memberEpoch: number, tasks: string) {
     return this.beat(memberId, memberEpoch, reportOf(tasks.split(' ')));
   }

@@ -37,7 +37,10 @@ interface HeldMarker {
   fail(failure: Error): void;
 }
 
-/** Fake partitions that write markers immediately, or when the test releases them. All are led by broker 1. */
+/**
+ * A fake marker channel that writes transaction markers either immediately or when the test releases them. Broker 1
+ * leads every partition.
+ */
 export class FakeMarkers implements MarkerChannel {
   holds = false;
   readonly written: TransactionMarker[] = [];
@@ -69,7 +72,7 @@ export interface FixtureOptions {
   readonly config?: Partial<TransactionCoordinatorConfig>;
   readonly writer?: FakePartitionWriter;
   readonly numPartitions?: number;
-  /** The finalized transaction.version. */
+  /** The cluster's finalized level of the `transaction.version` feature. */
   readonly transactionVersion?: number;
   readonly firstProducerId?: number;
 }
@@ -112,7 +115,7 @@ export class TransactionFixture {
     return fixture;
   }
 
-  /** A new coordinator on the same log, as after a failover. */
+  /** Simulates a failover: shuts down this coordinator and starts a new one on the same log. */
   async failover(): Promise<TransactionFixture> {
     this.coordinator.shutdown();
     const next = new TransactionFixture({ writer: this.writer, transactionVersion: this.transactionVersion });

@@ -97,7 +97,7 @@ describe('EndTxn from older clients', () => {
 });
 
 describe('a transactional ID', () => {
-  it('is unknown before InitProducerId', async () => {
+  it('is unknown to the coordinator until InitProducerId is called for it', async () => {
     const fixture = await TransactionFixture.elected();
     const unknownProducer = { producerId: 1, producerEpoch: 0 };
     expect(await errorOf(fixture.add(unknownProducer))).toBe('INVALID_PRODUCER_ID_MAPPING');

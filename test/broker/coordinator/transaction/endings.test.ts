@@ -6,7 +6,7 @@ import { ID, ORDERS, TransactionFixture } from '../support/transaction-fixture.t
 
 const OFFSETS = { topic: '__consumer_offsets', partition: 3 };
 
-/** A producer with an open transaction. */
+/** Creates a producer and opens a transaction that includes `partitions`. */
 async function open(fixture: TransactionFixture, partitions = ORDERS) {
   const producer = await fixture.init();
   await fixture.add(producer, partitions);
@@ -101,7 +101,7 @@ describe('completing a transaction', () => {
 });
 
 describe('the next transaction', () => {
-  it('starts as soon as the markers are written', async () => {
+  it("starts as soon as the previous transaction's markers have been written", async () => {
     const fixture = await TransactionFixture.elected();
     fixture.markers.holds = true;
     const next = await fixture.end(await open(fixture), true);

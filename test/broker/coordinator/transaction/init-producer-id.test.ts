@@ -18,7 +18,7 @@ describe('InitProducerId', () => {
     expect(await fixture.init(second)).toEqual({ producerId: 1000, producerEpoch: 2 });
   });
 
-  it('fences a producer when another one has taken over', async () => {
+  it('fences a producer once another producer has taken over its transactional ID', async () => {
     const fixture = await TransactionFixture.elected();
     const zombie = await fixture.init();
     await fixture.init();
@@ -48,7 +48,7 @@ describe('InitProducerId', () => {
     expect(await errorOf(fixture.end(zombie, true))).toBe('PRODUCER_FENCED');
   });
 
-  it('returns a new producer ID when the epochs are exhausted', async () => {
+  it('returns a new producer ID when the producer epoch reaches its maximum', async () => {
     const fixture = await TransactionFixture.elected();
     const last = await fixture.withLastEpoch();
     const next = await fixture.init(last);

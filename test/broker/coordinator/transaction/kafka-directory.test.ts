@@ -56,7 +56,7 @@ describe('a transaction log written by Apache Kafka', () => {
     });
   });
 
-  it('is encoded with value version 0 before transaction.version 1', () => {
+  it('uses record value version 0 if transaction.version is below 1', () => {
     const transaction = serde.decode(stored[1]!.key, stored[1]!.value)!;
     const { value } = transactionRecordSerde(() => 0).encode(transaction);
     expect(value!.readInt16BE(0)).toBe(0);

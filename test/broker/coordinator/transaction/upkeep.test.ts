@@ -16,7 +16,7 @@ it('a transaction that exceeds its timeout is aborted and its producer is fenced
   expect(fixture.lines).toEqual([expect.stringContaining('aborted timed-out transactions')]);
   expect(await errorOf(fixture.add(producer))).toBe('PRODUCER_FENCED');
   expect(await errorOf(fixture.end(producer, true))).toBe('INVALID_TXN_STATE');
-  // The producer receives its new epoch, as if it had aborted the transaction itself.
+  // The producer's abort succeeds and returns its new epoch, as if the producer had aborted the transaction itself.
   expect(await fixture.end(producer, false)).toEqual({ ...producer, producerEpoch: 1 });
 });
 
@@ -47,7 +47,7 @@ it('an unused transactional ID expires, but not while its transaction is open', 
   expect(await fixture.init()).toEqual({ producerId: 1001, producerEpoch: 0 });
 });
 
-it('transactions are listed by state, producer and duration', async () => {
+it('transactions can be filtered by state, producer ID and duration when they are listed', async () => {
   const fixture = await TransactionFixture.elected();
   const init = (transactionalId: string) =>
     fixture.coordinator.initProducerId({

@@ -195,7 +195,7 @@ describe('compaction', () => {
     });
   });
 
-  it('removes a trailing empty batch if the high watermark is past it', async () => {
+  it('removes a trailing empty batch once the high watermark has moved past it', async () => {
     const { log, clock } = await bench();
     await write(log, keyed([['a', '1']]));
     await write(log, keyed([['a', null]]));
@@ -256,7 +256,7 @@ describe('compaction', () => {
     expect((await dump(log))[0]).toBe('4-4 by 7 [4:b=1]');
   });
 
-  it('does not treat earlier aborted transactions as open when it starts in the middle of a segment', async () => {
+  it('does not mistake earlier aborted transactions for open ones when a pass starts in the middle of a segment', async () => {
     const { log, clock } = await bench();
     const isTransactional = true;
     await write(log, keyed([['a', 'old']]));
@@ -282,7 +282,7 @@ describe('compaction', () => {
     expect((await dump(log))[0]).toBe('1-1 by 7 []');
   });
 
-  it('stops at the last stable offset, at the active segment, and at min.compaction.lag.ms', async () => {
+  it('does not go past the last stable offset, the start of the active segment, or records newer than min.compaction.lag.ms', async () => {
     const { log, clock } = await bench();
     await write(log, keyed([['a', '1']]));
     await roll(log);

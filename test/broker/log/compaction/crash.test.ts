@@ -13,7 +13,10 @@ const CONFIG = {
   fileDeleteDelayMs: 10,
 };
 
-/** A deterministic, flushed log of many small segments with keys, tombstones and transactions. */
+/**
+ * Creates a deterministic, fully flushed log of many small segments that contain keyed records, tombstones and
+ * transactions.
+ */
 async function flushedLog(tracksDurability: boolean, crashSeed: number) {
   const fs = new MemoryFileSystem({ tracksDurability, random: seededRandom(crashSeed), now: () => NOW });
   const bench = await openLog(CONFIG, { fs });
@@ -21,7 +24,7 @@ async function flushedLog(tracksDurability: boolean, crashSeed: number) {
   const history = new History(bench.log, () => random.float());
   for (let write = 0; write < 45; write++) await history.write();
   await history.settle();
-  // Raise the limit, so that adjacent small segments are merged.
+  // Raise the segment size limit, so that compaction merges adjacent small segments.
   bench.log.updateConfig({ ...bench.log.config, segmentBytes: 4000 });
   await bench.log.flush();
   await bench.log.compactable.begin();

@@ -24,7 +24,7 @@ export async function compact(
   });
 }
 
-/** Every batch of the log, as stored. */
+/** Returns every batch in the log exactly as it is stored on disk. */
 export async function storedBatches(log: Log): Promise<BatchView[]> {
   const found: BatchView[] = [];
   let at = log.logStartOffset;
@@ -38,7 +38,10 @@ export async function storedBatches(log: Log): Promise<BatchView[]> {
   }
 }
 
-/** One line per batch: offsets, kind, and its records as `offset:key=value`. */
+/**
+ * Formats the log as one line per batch, showing the batch's offset range, its kind, and its records as
+ * `offset:key=value`.
+ */
 export async function dump(log: Log): Promise<string[]> {
   return (await storedBatches(log)).map((batch) => {
     const { baseOffset, lastOffset, producerId, isControl, deleteHorizonMs } = batch;

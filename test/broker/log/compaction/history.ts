@@ -26,7 +26,7 @@ const CODECS: readonly CompressionType[] = ['none', 'none', 'gzip', 'snappy', 'l
 const KEYS = 12;
 const PRODUCERS = 3;
 
-/** Writes batches of keys, tombstones and transactions, and models which of them must survive compaction. */
+/** Writes keyed records, tombstones and transactions to a log, and tracks which records must survive compaction. */
 export class History {
   #log: Log;
   readonly #random: Random;

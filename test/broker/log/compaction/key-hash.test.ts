@@ -24,7 +24,7 @@ const hex = (words: Uint32Array) => Buffer.from(words.buffer, 0, 16).toString('h
 const counting = (bytes: number) => Buffer.from(Array.from({ length: bytes }, (_, at) => at & 0xff));
 
 describe('KeyHash', () => {
-  it('matches the HalfSipHash test vectors with either half of its secret as the hash key', () => {
+  it('matches the HalfSipHash test vectors, whichever half of its secret is used as the hash key', () => {
     const same = new KeyHash(Int32Array.of(...KEY, ...KEY));
     VECTORS.forEach((vector, bytes) => {
       expect(hex(same.of(counting(bytes)))).toBe(vector + vector);
@@ -36,7 +36,7 @@ describe('KeyHash', () => {
     expect(hex(one.of(key)).slice(16)).toBe(hex(other.of(key)).slice(0, 16));
   });
 
-  it('hashes a long key to a prefix of its SHA-256', () => {
+  it('uses a prefix of the SHA-256 digest as the hash of a long key', () => {
     const key = counting(129);
     expect(hex(new KeyHash().of(key))).toBe(createHash('sha256').update(key).digest('hex').slice(0, 32));
   });

@@ -32,7 +32,10 @@ interface Bench {
   readonly flushMessages: number;
 }
 
-/** Appends while the log is repeatedly compacted, until the machine crashes at a random operation. */
+/**
+ * Appends records while the log is repeatedly compacted, until the simulated machine crashes at a random disk
+ * operation.
+ */
 async function loadUntilCrash({ fs, clock, random, flushMessages }: Bench, run: Run): Promise<void> {
   const logs = await LogManager.open({
     dirs: ['/data'],

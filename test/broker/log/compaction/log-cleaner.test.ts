@@ -55,7 +55,7 @@ async function write(log: Log, ...pairs: readonly (readonly [string, string | nu
   }
 }
 
-/** Yields to the event loop repeatedly until the `holds` callback returns true. */
+/** Yields to the event loop until the given condition is true. */
 async function until(holds: () => Promise<boolean>): Promise<void> {
   for (let turn = 0; turn < 10_000; turn++) {
     if (await holds()) return;
@@ -214,7 +214,7 @@ describe('LogCleaner', () => {
     await again.close();
   });
 
-  it('resets the checkpoint when the log is truncated or deleted', async () => {
+  it('resets the cleaner checkpoint when the log is truncated or deleted', async () => {
     const { open, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -231,7 +231,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('skips a corrupt log, and continues with the others', async () => {
+  it('skips a corrupt log and continues to compact the other logs', async () => {
     const { open, fs, checkpoint } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -264,7 +264,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it("retries a log that was marked as uncleanable when the log's config changes", async () => {
+  it("tries again to compact a log that was marked as uncleanable once the log's config changes", async () => {
     const { open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);

@@ -9,7 +9,7 @@ import { History } from './history.ts';
 
 const RETENTION_MS = 5000;
 
-/** The records that a read_committed consumer delivers. */
+/** Returns the records that a read_committed consumer would deliver to the application. */
 async function readCommitted(log: Log): Promise<[number, string][]> {
   const found: [number, string][] = [];
   let at = log.logStartOffset;

@@ -26,7 +26,7 @@ const CONFIG = {
   fileDeleteDelayMs: 10,
 };
 
-/** A log with many segments, deterministic for a given seed. */
+/** Creates a log with many segments. The same seed always produces the same log. */
 async function filled(seed: number) {
   const bench = await openLog(CONFIG);
   const random = seededRandom(seed);
@@ -91,7 +91,7 @@ describe('compaction in a worker thread', () => {
       { code: 'COMPACTION_ABORTED' },
     ],
   ])(
-    'leaves either the old or the new segments intact when %s at any step',
+    'leaves either the old or the new segments intact if %s, whichever step the compaction has reached',
     { tags: 'both' },
     async (_, interrupt, error) => {
       const whole = await filled(3);

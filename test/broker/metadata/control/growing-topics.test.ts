@@ -30,7 +30,7 @@ class GrowingCluster extends TestCluster {
     return this.state.configs(ConfigResourceType.TOPIC, topic).get('min.insync.replicas');
   }
 
-  /** Brings every replica into the ISR. */
+  /** Adds every replica of the topic to its partition's ISR, as if they had all caught up. */
   catchUp(topic: string): void {
     for (const { partition, replicas } of this.state.topicsByName.get(topic)!.partitions.values()) {
       expect(this.alterIsr(topic, partition, replicas)).toBe('NONE');
@@ -39,7 +39,7 @@ class GrowingCluster extends TestCluster {
 }
 
 describe('an internal topic', () => {
-  it('grows to three replicas as brokers join', () => {
+  it('gains replicas as brokers join, up to a replication factor of three', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1], [1], [1]);
@@ -83,7 +83,7 @@ describe('an internal topic', () => {
     expect(Math.max(...[1, 2, 3, 4, 5].map(led))).toBeLessThanOrEqual(4);
   });
 
-  it('replaces a new replica whose broker was lost before the replica caught up', () => {
+  it('gets a replacement replica if the broker of a newly added replica is lost before the replica catches up', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1]);
@@ -95,7 +95,7 @@ describe('an internal topic', () => {
     expect(test.partition(OFFSETS).addingReplicas).toEqual([2, 4]);
   });
 
-  it('grows immediately if it is created with fewer replicas than there are brokers', () => {
+  it('gains replicas immediately if it is created with fewer replicas than there are brokers', () => {
     const test = new GrowingCluster();
     test.start(1, 2, 3);
     test.createTopic(OFFSETS, [2]);
@@ -135,7 +135,7 @@ describe('an internal topic', () => {
 });
 
 describe('min.insync.replicas of an internal topic', () => {
-  it('never exceeds the achievable ISR size, and reaches its final value at three replicas', () => {
+  it('never exceeds the achievable ISR size, and reaches its final value once the topic has three replicas', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createState([1], [1]);

@@ -1,4 +1,6 @@
-/** Partition state changes. Scenarios and expected records are from Kafka's `PartitionChangeBuilderTest`. */
+/**
+ * Tests changes to partition state. The scenarios and expected records come from Kafka's `PartitionChangeBuilderTest`.
+ */
 import { describe, expect, it } from 'vitest';
 import { type PartitionSituation, partitionChange } from '../../../../src/broker/metadata/control/partition-change.ts';
 import { reassignment, revertedReassignment } from '../../../../src/broker/metadata/control/reassignment.ts';
@@ -58,7 +60,7 @@ describe('the leader', () => {
     expect(change(foo, { targetIsr: [3], elrEnabled: false })).toEqual({ leader: -1, isr: [3] });
   });
 
-  it('changes when its replica is removed, even if no other replica can become leader', () => {
+  it('is removed when its replica is removed from the partition, even if no other replica can take over', () => {
     const partition = registration({
       ...{ replicas: [2, 3, 0, 1], isr: [0, 1], removingReplicas: [0, 1], addingReplicas: [2, 3], leader: 0 },
     });
@@ -148,7 +150,7 @@ describe('eligible leader replicas', () => {
     expect(change(partition, { targetIsr: [1, 4], minIsr: 3 })).toEqual({ isr: [1, 4] });
   });
 
-  it('exclude a replica after an unclean shutdown', () => {
+  it('do not include a replica whose broker had an unclean shutdown', () => {
     const partition = registration({ ...four, isr: [1], elr: [2, 3] });
     expect(change(partition, { uncleanShutdownReplicas: [3], minIsr: 3 })).toEqual({ eligibleLeaderReplicas: [2] });
   });
@@ -177,12 +179,12 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('that cannot be elected cause the last known leader to be recorded, even if that leader stays in the ISR', () => {
+  it('lead to the last known leader being recorded if none of them can be elected, even if that leader stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
-  it('block the election of the last known leader, which also requires unclean recovery unless it is the only replica', () => {
+  it('must all be gone before the last known leader can be elected, which also requires unclean recovery unless it is the only replica', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
     const elected = { leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] };
     expect(change(partition, { ...everyone, minIsr: 3 })).toBeUndefined();

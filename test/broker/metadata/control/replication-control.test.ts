@@ -91,7 +91,7 @@ describe('eligible leader replicas', () => {
     ['foo', '3', [2]],
     ['', '1', [2]],
   ])(
-    'of a leaderless partition survive a change of min.insync.replicas (resource "%s", value %s)',
+    'of a leaderless partition are kept when min.insync.replicas changes (resource "%s", value %s)',
     (name, minIsr, elr) => {
       const test = withMinIsr(2, 0, 1, 2);
       test.fence(0, 1, 2);
@@ -123,7 +123,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ leader: 0, isr: [0], lastKnownElr: [], leaderRecoveryState: 0 });
   });
 
-  it('are not needed to elect the sole replica of a partition', () => {
+  it('are not required when the only replica of a partition is elected as leader', () => {
     const test = withMinIsr(1, 0);
     test.fence(0);
     const cleared = new RecordWriter(test.state).write('ClearElrRecord', { topicName: 'foo' });
@@ -132,7 +132,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ leader: 0, isr: [0] });
   });
 
-  it('include fenced brokers, even after they are unfenced', () => {
+  it('include fenced brokers, which remain eligible after they are unfenced', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(2, 3);
     expect(test.partition('foo')).toMatchObject({ elr: [3], lastKnownElr: [] });
@@ -163,7 +163,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ elr, lastKnownElr: [] });
   });
 
-  it('exclude a replica whose broker returns without its log directory', () => {
+  it('do not include a replica whose broker restarts without its log directory', () => {
     const test = withMinIsr(3, 0, 1, 2, 3);
     test.fence(1, 2);
     test.register(3, { incarnationId: NEXT, previousBrokerEpoch: 103, directories: [uuid('E', 3)] });
@@ -248,7 +248,7 @@ describe('an unclean election', () => {
     expect(leaders()).toEqual(isAllowed ? [2, -1, 2] : [-1, -1, -1]);
   });
 
-  it('runs immediately when a broker returns, if enabled', () => {
+  it('runs as soon as a broker comes back online, if unclean elections are enabled', () => {
     const test = cluster([0, 1, 2, 3, 4], { ...WITHOUT_ELR, config: { uncleanLeaderElectionEnable: true } });
     test.createTopic('foo', [1, 2, 4], [1, 3, 4]);
     test.fence(0, 1, 2, 3, 4);
@@ -357,7 +357,7 @@ describe('a reassignment', () => {
   });
 });
 
-describe('a failed directory', () => {
+describe('a failed log directory', () => {
   it('has its replicas removed from the ISR', () => {
     const test = new TestCluster();
     test.register(1, { directories: [uuid('A', 1), uuid('B', 1)] });
@@ -375,7 +375,7 @@ describe('a failed directory', () => {
 });
 
 describe('a controlled shutdown', () => {
-  it('is recorded in the metadata before the broker gives up its partition leaderships', () => {
+  it('is recorded in the metadata before the broker gives up leadership of its partitions', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1, 2]);
     const { records, response } = test.heartbeat(0, { wantShutDown: true });

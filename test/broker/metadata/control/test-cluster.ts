@@ -30,7 +30,10 @@ import { config as defaults } from '../test-node.ts';
 export const PREFERRED = 0;
 export const UNCLEAN = 1;
 
-/** A UUID for tests: `uuid('A', 1)` is an incarnation or directory ID of broker 1. */
+/**
+ * Builds a deterministic UUID for tests. For example, `uuid('A', 1)` can serve as an incarnation ID or directory ID for
+ * broker 1.
+ */
 export function uuid(name: string, brokerId: number): string {
   return `${name}${String(brokerId).padStart(20, '0')}A`;
 }
@@ -160,7 +163,9 @@ export class TestCluster {
     return response!.partitions.map(({ error }) => error?.error ?? null);
   }
 
-  /** Sets a topic or broker config. The name '' selects the cluster-wide broker default. */
+  /**
+   * Sets a config on the topic or broker given by `name`. An empty name selects the cluster-wide default for brokers.
+   */
   alterConfig(name: string, key: string, value: string): void {
     const resourceType = name === '' || /^\d+$/.test(name) ? ConfigResourceType.BROKER : ConfigResourceType.TOPIC;
     const configs = [{ name: key, configOperation: AlterConfigOp.SET, value }];

@@ -25,7 +25,7 @@ class Crashed extends TestCluster {
 
   /**
    * Sends a heartbeat that reports where the broker's log ends, and returns the resulting partition leader. Omit `end`
-   * to simulate an Apache Kafka broker.
+   * to simulate an Apache Kafka broker, which does not report this.
    */
   report(brokerId: number, end?: End, { brokerEpoch = 100 + brokerId, epochsBehind = 0 } = {}): number {
     const topicId = this.state.topicsByName.get('foo')!.id;
@@ -62,7 +62,7 @@ describe('unclean recovery', () => {
     expect(test.partition('foo')).toMatchObject({ isr: [leader], lastKnownElr: [], leaderRecoveryState: 1 });
   });
 
-  it.each([{ brokerEpoch: 7 }, { epochsBehind: 1 }])('ignores a stale report with %o', (stale) => {
+  it.each([{ brokerEpoch: 7 }, { epochsBehind: 1 }])('ignores a stale log end report (%o)', (stale) => {
     const test = new Crashed();
     test.report(1, [1, 30], stale);
     test.report(2, [1, 20]);
@@ -70,7 +70,7 @@ describe('unclean recovery', () => {
     expect(test.report(1, [1, 0])).toBe(2);
   });
 
-  it('waits while the most complete replica is fenced', () => {
+  it('waits while the replica with the most complete log is fenced', () => {
     const test = new Crashed();
     test.fence(1);
     expect([test.report(1, [1, 30]), test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, -1, -1]);

@@ -18,7 +18,7 @@ export interface Entry {
 
 interface LogContent {
   readonly startOffset: number;
-  /** The start offset of an empty log. */
+  /** The offset at which the log starts if it has no entries. */
   readonly baseOffset: number;
   /** Entries are only ever appended to this array; a truncation replaces it with a new one. */
   readonly entries: Entry[];
@@ -47,7 +47,7 @@ export class SimulatedDisk {
   quorumState: QuorumState | undefined;
   pendingQuorumState: QuorumState | undefined;
   snapshots: readonly Snapshot[] = [];
-  /** The incarnation number. Operations started by an earlier incarnation have no effect. */
+  /** Counts how often the node has crashed. Operations that were started before the latest crash have no effect. */
   life = 0;
   /** Latency that is added to every disk operation. */
   extraLatencyMs = 0;

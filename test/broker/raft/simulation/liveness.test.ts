@@ -17,7 +17,7 @@ const DAY_MS = 86_400_000;
  */
 const MOST_EPOCHS = 3;
 
-/** A vote round trip takes about as long as the election timeout. */
+/** A network on which the round trip of a vote request takes about as long as the election timeout. */
 const slow: NetworkShape = { delayMs: [30, 60] };
 /**
  * Each of the five voters can reach only two others, which is just enough for a majority. Whichever voter is the
@@ -27,7 +27,7 @@ const ring: NetworkShape = {
   delayMs: [1, 4],
   reaches: (from, to) => [1, 4].includes((from - to + 5) % 5),
 };
-/** Voter 3 reaches only one of the other two voters, which is not always the leader. */
+/** A network on which voter 3 can reach only one of the other two voters, so it cannot always reach the leader. */
 const line: NetworkShape = { delayMs: [1, 4], reaches: (from, to) => from + to !== 4 };
 
 function world(seed: number, voters: number, network: NetworkShape): World {
@@ -57,11 +57,11 @@ describe(`a record is committed at least every ${WITHIN_MS} ms for each of ${SEE
     expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('and the leader is stable when no voter is connected to all others', async () => {
+  it('when no voter is connected to all the others, and the leader stays the same', async () => {
     expect(await mostEpochs(5, ring)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('and the leader is stable when one voter cannot reach it', async () => {
+  it('when one voter cannot reach the leader, and the leader stays the same', async () => {
     expect(await mostEpochs(3, line)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 });
@@ -71,7 +71,7 @@ describe('when disk writes take longer than the election timeout', () => {
     { slow: [1, 2, 3], writeMs: 120 },
     { slow: [1, 2, 3], writeMs: 250 },
     { slow: [2, 3], writeMs: 250 },
-  ])('a leader is elected with $writeMs ms writes on voters $slow', async ({ slow, writeMs }) => {
+  ])('a leader is still elected if each write takes $writeMs ms on voters $slow', async ({ slow, writeMs }) => {
     for (const seed of SEEDS) {
       const quorum = world(seed, 3, { delayMs: [1, 4] });
       for (const { key, disk } of quorum.nodes) if (slow.includes(key.id)) disk.extraLatencyMs = writeMs;
@@ -79,7 +79,7 @@ describe('when disk writes take longer than the election timeout', () => {
     }
   });
 
-  it('the failover after the disks recover takes the usual time', async () => {
+  it('a failover takes no longer than usual once the disks have recovered', async () => {
     const quorum = world(1, 3, { delayMs: [1, 4] });
     for (const { disk } of quorum.nodes) disk.extraLatencyMs = 250;
     await quorum.progresses(10_000, 10_000);

@@ -14,7 +14,7 @@ export class Violation extends Error {
 
 export class Safety {
   readonly #leaders = new Map<number, number>();
-  /** Keyed by the batch's base offset. */
+  /** The batches that have been committed, keyed by base offset. */
   readonly #committed = new Map<number, Committed>();
   #committedEnd = 0;
   /** Maps each offset to the digest of all committed batches below that offset. */
@@ -28,7 +28,9 @@ export class Safety {
     return this.#leaders.size;
   }
 
-  /** Election safety: at most one leader per epoch. Returns whether this leader is newly observed. */
+  /**
+   * Checks election safety: each epoch has at most one leader. Returns true the first time that this leader is seen.
+   */
   leads(nodeId: number, epoch: number): boolean {
     const known = this.#leaders.get(epoch);
     if (known === nodeId) return false;
@@ -48,7 +50,7 @@ export class Safety {
     }
   }
 
-  /** A committed batch never changes and is identical on every node. */
+  /** Checks that a committed batch never changes and is identical on every node. */
   committed(nodeId: number, { baseOffset, lastOffset, epoch, frames, controls }: LoggedBatch): void {
     const content = frames.length > 0 ? frames.join() : JSON.stringify(controls);
     const known = this.#committed.get(baseOffset);
@@ -115,7 +117,7 @@ export class Safety {
   }
 }
 
-/** FNV-1a over the previous digest and the new content. */
+/** Computes the FNV-1a hash of the previous digest followed by the new content. */
 function digest(before: string, content: string): string {
   let hash = 0x811c9dc5;
   for (const text of [before, content]) {

@@ -20,7 +20,7 @@ export class Scheduler implements Clock {
   #order = 0;
   readonly #heap: Event[] = [];
   events = 0;
-  /** Shifts the wall clock, but not the monotonic clock. */
+  /** An offset that is added to the wall clock but not to the monotonic clock. */
   clockSkewMs = 0;
 
   constructor(random: Random) {
@@ -71,7 +71,7 @@ export class Scheduler implements Clock {
       this.#nowMs = next.atMs;
       this.events++;
       next.run();
-      // Events in the same millisecond run together.
+      // Run all events that are due in the same millisecond before checking the state.
       if (this.#heap[0]?.atMs === next.atMs) continue;
       await settle();
       afterEach();

@@ -12,7 +12,7 @@ import type { DiskLies } from './disk.ts';
 import { troubledWorld as world } from './troubled-world.ts';
 
 const SEEDS = seeds(25, 1025);
-/** The share of the test timeout allowed for each seed. Most seeds finish in a few milliseconds. */
+/** The test timeout is this value times the number of seeds. Most seeds finish in a few milliseconds. */
 const SEED_MS = 100;
 /** An injected bug must be detected within this many seeds. */
 const MUTATION_SEEDS = 5000;
@@ -74,7 +74,7 @@ describe.skipIf(process.env.SEED !== undefined)('detects a faulty implementation
     await find(TWO_LEADERS, { quorumState: true });
   });
 
-  it('acknowledges before the log is flushed', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
+  it('acknowledges records before they are flushed to disk', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     await find(/without the committed batch/, { flushes: true });
   });
 

@@ -29,7 +29,7 @@ export interface WorldOptions {
   readonly troubleMs: number;
   /** Disk faults to inject, for simulations that are expected to fail. */
   readonly lies?: DiskLies;
-  /** The permanent network conditions. By default messages take 1 to 4 ms. */
+  /** Network conditions that apply for the whole run. By default, a message takes 1 to 4 ms. */
   readonly network?: NetworkShape;
 }
 
@@ -69,7 +69,7 @@ class SimulatedNode {
   readonly disk: SimulatedDisk;
   raft: KRaftNode | undefined;
   log: SimulatedLog | undefined;
-  /** The disk's incarnation number when the node was last started. */
+  /** The value of the disk's crash counter, `life`, when the node was last started. */
   startedLife = -1;
   /** The digest and end offset of the batches delivered to the node. */
   digest = '';
@@ -291,7 +291,7 @@ export class World {
     const dice = scheduler.random.float();
     const running = this.nodes.filter(({ raft }) => raft !== undefined);
     if (dice < 0.35) {
-      // Prefer leaders, in order to trigger elections.
+      // Prefer a leader as the target of the fault, because that triggers an election.
       const leaders = running.filter(({ raft }) => raft?.state === 'leader');
       const node = scheduler.pick(leaders.length > 0 && scheduler.chance(0.5) ? leaders : running);
       if (node === undefined) return;

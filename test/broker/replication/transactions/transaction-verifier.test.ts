@@ -46,7 +46,7 @@ describe('transaction verification', () => {
     expect(await verifier.verify(REQUEST)).toEqual([error, error]);
   });
 
-  it('fails while the transaction has no coordinator', async () => {
+  it('fails while no coordinator is available for the transactional ID', async () => {
     const { verifier } = verifierWith(
       async () => ['NONE', 'NONE'],
       () => undefined,
@@ -65,7 +65,7 @@ describe('transaction verification', () => {
     expect(count).toBe(3);
   });
 
-  it('stops retrying after the timeout, and does not retry for clients that add partitions explicitly', async () => {
+  it('stops retrying after the timeout, and is never retried for clients that add partitions to the transaction themselves', async () => {
     let count = 0;
     const { clock, verifier } = verifierWith(async () => {
       count++;

@@ -56,7 +56,7 @@ async function bench(count = 1, isVerificationEnabled = () => true) {
   return { partitions, asked, results, write };
 }
 
-/** Lets promises and writes settle. */
+/** Waits for pending promises and log writes to finish. */
 const settled = () => new SimulatedClock().advance(0).then(() => new SimulatedClock().advance(0));
 
 describe('transactional batches', () => {

@@ -9,7 +9,7 @@ import { MetadataCredentials } from '../../../../src/broker/security/sasl/scram-
 import { SystemClock } from '../../../../src/common/platform/clock.ts';
 import { seededRandom } from '../../../../src/common/platform/random.ts';
 
-/** The only user is carol, with the password `right`. */
+/** Creates a password checker whose only user is carol, with the password `right`. */
 function withCarol(): PasswordLogins {
   const mechanism = scramMechanism('SCRAM-SHA-256');
   const [salt, iterations] = [Buffer.from('salt'), 4096];
@@ -47,7 +47,7 @@ test('rejecting a wrong password takes the same amount of work for known and unk
     return pbkdf2.mock.calls.splice(0).map(([, , rounds, , hash]) => `${rounds} rounds of ${hash}`);
   };
   for (const name of ['carol', 'nobody']) {
-    // Concurrent identical guesses share one computation.
+    // Concurrent attempts with the same password share one hash computation.
     expect(await workOf(name, ['a', 'b', 'b']), name).toEqual(['4096 rounds of sha256', '4096 rounds of sha256']);
   }
   expect(await logins.verify(btoa('carol:right'))).toBeDefined();

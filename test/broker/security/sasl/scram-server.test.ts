@@ -83,7 +83,7 @@ describe('SCRAM server', () => {
     },
   );
 
-  test('authenticates the owner of an unexpired token, and keeps token IDs and usernames separate', () => {
+  test('authenticates the owner of an unexpired delegation token, and never confuses token IDs with usernames', () => {
     const client = (name: string, tokenAuth: boolean) =>
       new ScramClient('SCRAM-SHA-256', name, 'password', 'n', tokenAuth);
     expect(login(server(), client('token', true))).toEqual({
@@ -137,7 +137,7 @@ describe('SCRAM server', () => {
     expect(() => say(exchange, message.replace('NONCE', nonce))).toThrow(reason);
   });
 
-  test('rejects or challenges random messages, and never authenticates them', () => {
+  test('never authenticates a client that sends random messages', () => {
     const piece = fc.constantFrom(
       'n,',
       ',',
@@ -172,7 +172,7 @@ describe('SCRAM server', () => {
   });
 
   test('processes a message in linear time', () => {
-    // A quadratic algorithm would take hours.
+    // With a message this long, a quadratic algorithm would take hours.
     const long = 5_000_000;
     for (const evil of ['=2C', 'a', 'a=b,', 'n=', ',r=']) {
       expect(() => say(server(), `n,,n=${evil.repeat(long / evil.length)}`)).toThrow(SaslFailure);

@@ -162,17 +162,17 @@ describe('a SASL session', () => {
 describe('the SASL state table', () => {
   const states = Object.keys(saslTransitions) as SaslState[];
 
-  test('FAILED is terminal, and COMPLETE is reachable only from AUTHENTICATE', () => {
+  test('makes FAILED a terminal state, and allows COMPLETE to be reached only from AUTHENTICATE', () => {
     expect(saslTransitions.FAILED).toEqual([]);
     expect(new Set(Object.values(saslVerdicts.FAILED))).toEqual(new Set(['close']));
     expect(states.filter((state) => saslTransitions[state].includes('COMPLETE'))).toEqual(['AUTHENTICATE']);
   });
 
-  test('application requests are not served before authentication', () => {
+  test('does not allow application requests before authentication', () => {
     for (const state of states) if (state !== 'COMPLETE') expect(saslVerdicts[state].other).not.toBe('serve');
   });
 
-  test('no sequence of messages authenticates without a valid token, or after a failure', () => {
+  test('allows no sequence of messages to authenticate a client without a valid token, or after a failure', () => {
     const action = fc.oneof(
       fc.record({ incoming: fc.constantFrom<Incoming>('ApiVersions', 'SaslAuthenticate', 'other') }),
       fc.record({ mechanism: fc.constantFrom('A', 'B', 'C'), version: fc.nat(1) }),

@@ -6,9 +6,9 @@ import type { Assignment, Assignor, MemberSpec } from './assignor.ts';
 
 interface Topic {
   readonly partitionCount: number;
-  /** The first unassigned partition. */
+  /** The lowest-numbered partition that has not been assigned yet. */
   next: number;
-  /** The number of subscribers that have no range yet. */
+  /** The number of subscribers that have not yet been assigned a range of partitions. */
   subscribersLeft: number;
 }
 

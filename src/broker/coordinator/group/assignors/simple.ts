@@ -21,7 +21,7 @@ interface Member {
   readonly partitions: Set<Partition>;
 }
 
-/** A set of partitions that are balanced together, and their subscribers. */
+/** A set of partitions that are balanced as a unit, together with the members that subscribe to them. */
 interface Pool {
   readonly partitions: readonly Partition[];
   readonly members: readonly Member[];
@@ -78,7 +78,7 @@ function* createPool(group: ShareGroupSpec, topicIds: readonly string[]): Genera
 
 function* balance({ partitions, members }: Pool): Generator<undefined, void> {
   if (partitions.length === 0) return;
-  /** The number of members that each partition should have. */
+  /** The number of members that should share each partition. */
   const sharing = Math.ceil(members.length / partitions.length);
   const total = sharing * partitions.length;
   const quotas = members.map((member, index) => ({

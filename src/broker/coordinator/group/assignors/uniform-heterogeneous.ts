@@ -10,7 +10,7 @@ const MAX_ROUNDS = 16;
 
 interface Topic {
   readonly id: string;
-  /** A key that sorts topic IDs in Kafka's order. */
+  /** A string whose sort order matches the order in which Kafka sorts topic IDs. */
   readonly sortKey: string;
   /** For each partition, the index of the member that owns it. */
   readonly owners: Int32Array;
@@ -176,7 +176,7 @@ class SubscriberLoads {
     return this.#members[this.#nextLeast++]!;
   }
 
-  /** Calls `take` on successive members until it returns a partition. */
+  /** Calls `take` for one member after another, starting with the most loaded, until it returns a partition. */
   takeFromMostLoaded(take: (member: number) => number | undefined): number | undefined {
     for (;;) {
       if (this.#nextMost < this.#mostStart) this.#extendMostLoaded();

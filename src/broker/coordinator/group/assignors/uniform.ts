@@ -36,8 +36,8 @@ function* assignHomogeneous(group: GroupSpec): Generator<undefined, GroupAssignm
       for (const partition of partitions.slice(quota)) free.push([id, partition]);
       quota -= kept.length;
     }
-    // If this member is still below its quota, it gives up its extra partition, provided that enough members remain to
-    // take all the extra partitions.
+    // If this member is still below its quota, it gives up its claim to one of the remainder partitions, provided that
+    // enough other members are left to take them all.
     if (takesExtra && quota > 0 && membersLeft > extras) {
       takesExtra = false;
       quota--;

@@ -24,8 +24,8 @@ export interface ClassicGroupsOptions {
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
   /**
-   * Returns the group's persisted metadata: null if the group has only offsets, undefined if there is no such classic
-   * group.
+   * Returns the group's persisted metadata. Returns null if the group has only committed offsets, and undefined if
+   * there is no such classic group.
    */
   saved(groupId: string): GroupMetadataValue | null | undefined;
 }
@@ -68,8 +68,8 @@ export class ClassicGroups {
   }
 
   /**
-   * Keeps a group in memory that until now had only committed offsets. Call this when a member joins, so that the
-   * group's memory counts against that client's budget.
+   * Adds a group to the in-memory groups if it previously had only committed offsets. Call this when a member joins, so
+   * that the group's memory is charged to that client's memory budget.
    */
   keep(group: ClassicGroup): void {
     if (this.#live.has(group.groupId)) return;
@@ -77,14 +77,17 @@ export class ClassicGroups {
     group.charge = this.ledger.charge(GROUP_BYTES);
   }
 
-  /** Returns a group for reading, without caching it in memory. */
+  /** Returns a group for read-only access, without caching it in memory. */
   peek(groupId: string, saved: GroupMetadataValue | null): ClassicGroup {
     const live = this.#live.get(groupId);
     if (live !== undefined) return live;
     return saved === null ? newClassicGroup(groupId, this.clock.now()) : groupFromRecord(groupId, saved);
   }
 
-  /** @throws ILLEGAL_GENERATION */
+  /**
+   * Checks that a member's generation ID is valid for the group.
+   * @throws ILLEGAL_GENERATION if it is not
+   */
   checkGeneration({ groupId, generationId: current }: ClassicGroup, memberId: string, generationId: number): void {
     if (generationId === current || generationId === this.formerEpochs.get(groupId)?.get(memberId)) return;
     throw new KafkaError('ILLEGAL_GENERATION', `group ${groupId} is in generation ${current}, not ${generationId}`);

@@ -1,4 +1,4 @@
-/** Converts a completed generation of a classic group to its record and back. */
+/** Converts between a completed generation of a classic group and the record that persists it. */
 import type { GroupMetadataRecord, GroupMetadataValue } from '../group-records.ts';
 import { ClassicGroup } from './group.ts';
 import { ClassicMember, EMPTY_ASSIGNMENT } from './member.ts';

@@ -42,7 +42,7 @@ export class ClassicGroup {
   newMemberAdded = false;
   readonly #members = new Map<string, ClassicMember>();
   readonly #staticMembers = new Map<string, string>();
-  /** Member IDs issued to clients that have not yet joined with them. */
+  /** Member IDs that have been issued to clients but not yet used in a JoinGroup request. */
   readonly pendingJoin = new Set<string>();
   /** Members that have not sent SyncGroup in this generation. */
   readonly pendingSync = new Set<string>();
@@ -159,7 +159,10 @@ export class ClassicGroup {
     this.pendingSync.delete(memberId);
   }
 
-  /** Replaces a static member that rejoined with a new member ID. A leader remains the leader. */
+  /**
+   * Replaces a static member that has rejoined with a new member ID. If the old member was the group leader, its
+   * replacement becomes the leader.
+   */
   replaceStatic(oldMemberId: string, replacement: ClassicMember): void {
     const wasLeader = this.leaderId === oldMemberId;
     this.remove(oldMemberId);
@@ -230,8 +233,7 @@ export class ClassicGroup {
   }
 
   /**
-   * Returns the memory charged for the group and its members to the budget. Call this when the group is removed from
-   * memory.
+   * Releases the memory budget charges of the group and its members. Call this when the group is removed from memory.
    */
   releaseCharges(): void {
     this.charge?.release();

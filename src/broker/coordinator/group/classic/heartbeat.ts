@@ -3,7 +3,10 @@ import type { HeartbeatRequest } from '../requests.ts';
 import { type ClassicGroups, type GroupDecision, NOTHING } from './classic-groups.ts';
 import { restartSession } from './rebalance.ts';
 
-/** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS */
+/**
+ * Handles a Heartbeat request from a member of a classic group.
+ * @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION, REBALANCE_IN_PROGRESS
+ */
 export function heartbeat(groups: ClassicGroups, request: HeartbeatRequest): GroupDecision {
   const { groupId, memberId, groupInstanceId, generationId } = request;
   const group = groups.get(groupId);

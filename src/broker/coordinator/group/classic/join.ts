@@ -26,8 +26,8 @@ const NO_MEMBER_ID = '';
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * The allowance for a rejoining member in the memory budget check: this many bytes for its protocols, and the same
- * again for the other request fields.
+ * When a member rejoins, the memory budget check exempts this many bytes of its protocols, and the same number of bytes
+ * of the other request fields.
  */
 const REJOIN_BYTES = 2000;
 
@@ -153,8 +153,8 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
       if (member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     case 'STABLE':
-      // The leader's rejoin always triggers a rebalance, because it may want a new assignment even if its metadata is
-      // unchanged.
+      // When the leader rejoins, always trigger a rebalance, because the leader may want to compute a new assignment
+      // even if its metadata is unchanged.
       if (!group.isLeader(memberId) && member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     default:
@@ -199,7 +199,7 @@ function joinAsKnownInstance(
   restartSession(groups, group, member);
 
   if (group.isIn('COMPLETING_REBALANCE')) {
-    // The leader may already be assigning partitions to the old member ID.
+    // Start a new rebalance, because the leader may already be assigning partitions to the old member ID.
     return prepareRebalance(groups, group, `instance ${old.groupInstanceId} rejoined as ${newMemberId}`);
   }
   if (!group.isIn('STABLE')) return completeJoinIfAllJoined(groups, group);
@@ -247,7 +247,7 @@ function keepGeneration(
         memberId: member.memberId,
         generation: join.maySkipAssignment
           ? { ...generation, skipAssignment: group.isLeader(member.memberId) }
-          : // Do not report the member as leader, or it would compute a new assignment.
+          : // Do not tell the member that it is the leader, because it would then compute a new assignment.
             { ...generation, leader: leaderBefore ?? '', members: [] },
       });
     },

@@ -4,7 +4,7 @@ import { type ClassicGroups, type GroupDecision, NOTHING, sessionTimer } from '.
 import type { ClassicGroup } from './group.ts';
 import { completeJoinIfAllJoined, prepareRebalance, removeMember } from './rebalance.ts';
 
-/** Returns an error code (or NONE) for each leaving member. */
+/** Handles a LeaveGroup request. Returns an error code (or NONE) for each leaving member. */
 export function leaveGroup(
   groups: ClassicGroups,
   groupId: string,

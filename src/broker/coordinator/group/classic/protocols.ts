@@ -10,7 +10,8 @@ export const CONSUMER_PROTOCOL_TYPE = 'consumer';
 export function commonProtocols(members: readonly ClassicMember[]): ReadonlySet<string> {
   let common = new Set(members[0]?.protocols.map(({ name }) => name));
   for (const { protocols } of members) {
-    // Fast path for the usual case of one shared protocol, because this runs on every join.
+    // This check runs on every join, so use a fast path for the usual case in which the members share a single
+    // protocol.
     if (common.size === 1 && protocols.length === 1 && common.has(protocols[0]!.name)) continue;
     common = new Set(protocols.flatMap(({ name }) => (common.has(name) ? name : [])));
   }

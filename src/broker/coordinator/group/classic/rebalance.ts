@@ -91,7 +91,8 @@ export function prepareRebalance(groups: ClassicGroups, group: ClassicGroup, rea
 }
 
 export function completeJoinIfAllJoined(groups: ClassicGroups, group: ClassicGroup): GroupDecision {
-  // The initial rebalance waits for its full delay, even if all known members have joined.
+  // The group's initial rebalance waits until the whole initial delay has elapsed, even if all known members have
+  // already joined.
   const isDue = group.isIn('PREPARING_REBALANCE') && group.previousState !== 'EMPTY' && group.hasAllJoined;
   return isDue ? completeJoin(groups, group) : NOTHING;
 }
@@ -173,7 +174,7 @@ function announceGeneration(groups: ClassicGroups, group: ClassicGroup): void {
   groups.timers.schedule(syncTimer(groupId), group.rebalanceTimeoutMs, () => expireSync(groups, groupId, generationId));
 }
 
-/** The JoinGroup response for a member. The leader also gets all members' metadata. */
+/** Builds the JoinGroup response for a member. The leader's response also includes the metadata of all members. */
 export function generationFor(group: ClassicGroup, memberId: string): Generation {
   const { protocolName } = group;
   const members = group.isLeader(memberId) ? group.members() : [];

@@ -71,7 +71,7 @@ function awaitAssignment(
     records: [groupRecord(group, assignments)],
     response: undefined,
     onCompleted: (error) => {
-      // Another rebalance may have started in the meantime.
+      // Do nothing if another rebalance started while the assignment was being written.
       if (!group.isIn('COMPLETING_REBALANCE') || group.generationId !== generationId) return;
       if (error === null) assign(groups, group, assignments);
       else fail(groups, group, error);
@@ -92,7 +92,7 @@ function assign(groups: ClassicGroups, group: ClassicGroup, assignments: Readonl
   for (const member of group.members()) {
     member.assignment = assignments.get(member.memberId) ?? EMPTY_ASSIGNMENT;
     const wasWaiting = member.respondToSync(assignedResult(group, member));
-    // If the session expired while the member was waiting, its timer is gone and must be restarted.
+    // Restart the session timer, because it may already have fired while the member was waiting for this response.
     if (wasWaiting) restartSession(groups, group, member);
   }
 }

@@ -22,7 +22,10 @@ import { consumerSessions, startStepTimer, stepTimer } from './sessions.ts';
 
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
-/** @throws INCONSISTENT_GROUP_PROTOCOL, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID */
+/**
+ * Handles a JoinGroup request from a classic protocol member of a consumer group.
+ * @throws INCONSISTENT_GROUP_PROTOCOL, GROUP_MAX_SIZE_REACHED, UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID
+ */
 export function joinConsumerGroup(state: GroupState, group: ConsumerGroup, join: Join): GroupWrite<void> {
   const { groupId, groupInstanceId, protocols, reply } = join;
   if (state.config.consumerMigrationPolicy === 'disabled' || !accepts(group, join)) {
@@ -100,7 +103,10 @@ function describe(state: GroupState, old: Subscription, join: Join) {
   }
 }
 
-/** @throws the errors of `classicMember`, INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS */
+/**
+ * Handles a SyncGroup request from a classic protocol member of a consumer group.
+ * @throws the errors of `classicMember`, INCONSISTENT_GROUP_PROTOCOL, REBALANCE_IN_PROGRESS
+ */
 export function syncConsumerGroup(
   state: GroupState,
   group: ConsumerGroup,
@@ -129,7 +135,10 @@ export function syncConsumerGroup(
   };
 }
 
-/** @throws the errors of `classicMember`, REBALANCE_IN_PROGRESS */
+/**
+ * Handles a Heartbeat request from a classic protocol member of a consumer group.
+ * @throws the errors of `classicMember`, REBALANCE_IN_PROGRESS
+ */
 export function heartbeatToConsumerGroup(
   state: GroupState,
   group: ConsumerGroup,

@@ -15,7 +15,7 @@ import type { Assignment } from '../assignors/assignor.ts';
 import type { ReportedPartitions } from '../modern/current-assignment.ts';
 
 /**
- * The latest schema version that Samsa knows. Newer versions only append fields, so they can be decoded with this
+ * The latest schema version that Samsa supports. Newer versions only append fields, so they can be decoded with this
  * version's schema.
  */
 const LATEST_VERSION = 3;
@@ -32,7 +32,10 @@ export function decodeAssignment(assignment: Buffer): Decoded<typeof consumerPro
   return decodeVersioned(consumerProtocolAssignment, assignment);
 }
 
-/** @param metadata the member's subscription, which determines the version to encode */
+/**
+ * @param metadata the member's encoded subscription. The assignment is encoded with a schema version based on the
+ * subscription's version.
+ */
 export function encodeAssignment({ topicsById }: MetadataImage, assignment: Assignment, metadata: Buffer): Buffer {
   const assignedPartitions = [...assignment].flatMap(([topicId, partitions]) => {
     const topic = topicsById.get(topicId)?.name;

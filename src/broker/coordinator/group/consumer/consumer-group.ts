@@ -43,7 +43,7 @@ export class ConsumerGroup extends ModernGroup<ConsumerMember> implements Group 
   readonly type = 'consumer';
   readonly protocolType = 'consumer';
   readonly records = consumerRecords;
-  /** The matching topics for each resolved regular expression. */
+  /** Maps each resolved regular expression to the topics that match it. */
   readonly patterns: TimelineMap<string, ResolvedPattern>;
   /** Whether the log has a ConsumerGroupPartitionMetadata record, which Kafka wrote before version 4.1. */
   hasOldTopicsRecord = false;

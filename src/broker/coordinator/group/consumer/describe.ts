@@ -31,7 +31,7 @@ function describeMember(
   { memberId, subscription, current }: ConsumerMember,
   target: ReadonlyMap<string, readonly number[]>,
 ) {
-  // A member owns its partitions until it has revoked them.
+  // Include the partitions that are being revoked, because a member owns them until the revocation is complete.
   const owned = new Map<string, number[]>();
   for (const partitions of [current.assigned, current.revoking]) {
     for (const [topicId, epochs] of partitions) owned.set(topicId, [...(owned.get(topicId) ?? []), ...epochs.keys()]);

@@ -22,8 +22,9 @@ import { consumerSessions } from './sessions.ts';
 import { refreshPatterns, updatedSubscription } from './subscriptions.ts';
 
 /**
- * @throws the errors of `checkHeartbeat` and `senderOf`, GROUP_ID_NOT_FOUND, GROUP_MAX_SIZE_REACHED,
- * and `patternError` if the request's pattern is new to the group
+ * Handles a ConsumerGroupHeartbeat request.
+ * @throws the errors of `checkHeartbeat` and `senderOf`, GROUP_ID_NOT_FOUND or GROUP_MAX_SIZE_REACHED. Also throws
+ * `patternError`, if it is set, when the request adds a new regular expression to the group.
  */
 export function consumerHeartbeat(
   state: GroupState,

@@ -26,12 +26,12 @@ import {
 import { metadataHashOf } from './subscriptions.ts';
 
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
-/** The delay before retrying a downgrade that could not be written. */
+/** How long to wait before retrying a downgrade whose records could not be written to the log. */
 const RETRY_MS = 500;
 
 /**
- * Converts a classic group to a consumer group, and returns it with the conversion records. Members waiting in a
- * rebalance are made to rejoin. The caller must start the session timers.
+ * Converts a classic group to a consumer group. Returns the new group and the records that persist the conversion.
+ * Members that are waiting for a rebalance to complete are told to rejoin. The caller must start the session timers.
  * @throws GROUP_ID_NOT_FOUND if the group cannot be upgraded
  */
 export function upgraded(

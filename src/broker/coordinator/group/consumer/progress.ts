@@ -34,7 +34,10 @@ export interface Turn {
   readonly reported: ReportedPartitions | null;
 }
 
-/** Appends a record for each change. Returns the group epoch and the member's current assignment. */
+/**
+ * Applies a heartbeat to the group, appending a record for each resulting change. Returns the group epoch and the
+ * member's current assignment.
+ */
 export function progress(
   state: GroupState,
   group: ConsumerGroup,
@@ -72,7 +75,8 @@ function updatedEpoch(
   const isChecked = group.checkedTopicsVersion === state.topicsVersion;
   if (!isNeeded && isChecked) return epoch;
 
-  // New members usually add no topics, so skip rehashing all subscribed topics, which is slow in large groups.
+  // A new member usually subscribes only to topics that the group already uses. In that case, skip rehashing all
+  // subscribed topics, which is slow in large groups.
   const { topics } = group.overview();
   const isSame = isChecked && was === NEW_SUBSCRIPTION && is.subscribedTopicNames.every((name) => topics.has(name));
   const metadataHash = isSame ? oldHash : metadataHashOf(state, group.patterns, nextMembers(next).values());
@@ -83,7 +87,7 @@ function updatedEpoch(
   return epoch + 1;
 }
 
-/** Reconciles the member one step towards its target assignment. */
+/** Advances the member's current assignment by one reconciliation step towards its target assignment. */
 function updatedAssignment(
   state: GroupState,
   { group, member: { memberId, subscription, current: before } }: Next,

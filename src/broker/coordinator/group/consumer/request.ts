@@ -1,4 +1,6 @@
-/** ConsumerGroupHeartbeat types, and the request validation that needs no group state. */
+/**
+ * Defines the ConsumerGroupHeartbeat request and result types, and the validation that does not depend on group state.
+ */
 
 import {
   JOIN_GROUP_MEMBER_EPOCH,

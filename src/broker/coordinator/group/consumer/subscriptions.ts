@@ -13,7 +13,9 @@ import { resolvePatterns } from './topic-patterns.ts';
  * re-evaluation scans all topics.
  */
 const MIN_REFRESH_INTERVAL_MS = 10_000;
-/** The version of a pattern that needs to be resolved. It is lower than any metadata offset. */
+/**
+ * The version assigned to a regular expression that still needs to be resolved. It is lower than any metadata offset.
+ */
 const NO_VERSION = -1;
 
 /**
@@ -53,8 +55,9 @@ export function metadataHashOf(state: GroupState, patterns: Patterns, members: I
 }
 
 /**
- * Appends a tombstone for the old regular expression if no other member uses it. Returns whether the member's topics
- * change immediately, which is false if the new expression is not yet resolved.
+ * Handles a change to a member's regular expression, and appends a tombstone for the old expression if no other member
+ * uses it. Returns whether the member's subscribed topics change immediately. They do not if the new expression has not
+ * been resolved yet.
  */
 export function changePattern(
   group: ConsumerGroup,

@@ -14,7 +14,7 @@ const ASSIGNORS: ReadonlyMap<string, Assignor> = new Map(
   [uniformAssignor, rangeAssignor].map((assignor) => [assignor.name, assignor]),
 );
 
-/** The assignor that most members prefer, or else the default. */
+/** Returns the assignor that most members prefer, or the default assignor if no member has a preference. */
 export function preferredAssignor(state: GroupState, members: Iterable<ConsumerMember>): string {
   const votes = new Map<string, number>();
   let [preferred, maxVotes] = [state.config.consumerAssignors[0]!, 0];

@@ -21,7 +21,10 @@ export const MemberState = {
 
 export interface CurrentAssignment {
   readonly epoch: number;
-  /** The previous epoch, which the member still sends if the response with the new epoch was lost. */
+  /**
+   * The member's previous epoch. The member keeps sending this epoch if it never received the response that contained
+   * the new one.
+   */
   readonly previousEpoch: number;
   readonly state: number;
   readonly assigned: OwnedPartitions;

@@ -19,8 +19,8 @@ const PACES = {
    */
   reconciling: { minMs: 2500, spacingMs: 0.5 },
   /**
-   * The member is waiting for the broker. Applies only to share and streams groups, whose clients do not use the
-   * interval as a timeout.
+   * The member is waiting for the broker to finish initialization. This phase applies only to share and streams groups,
+   * whose clients do not use the heartbeat interval as a timeout.
    */
   initializing: { minMs: 100, spacingMs: 0.5 },
 } as const;

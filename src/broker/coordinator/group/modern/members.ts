@@ -60,7 +60,10 @@ export function knownMember<M extends ModernMember>(
   return instanceId === null ? group.member(memberId) : staticMember(group, instanceId, memberId);
 }
 
-/** Replaces a static member that rejoined with a new member ID. It keeps its subscription and partitions. */
+/**
+ * Replaces a static member that has rejoined with a new member ID. The replacement inherits the old member's
+ * subscription and partitions.
+ */
 export function replaceStatic<M extends ModernMember>(
   group: ModernGroup<M>,
   replaced: M,

@@ -50,11 +50,11 @@ export abstract class ModernGroup<M extends ModernMember> {
   abstract readonly type: ModernGroupType;
   abstract readonly records: RecordMakers<M>;
   readonly groupId: string;
-  /** Each member's target assignment, keyed by member ID. */
+  /** The group's members, keyed by member ID. */
   readonly members: TimelineMap<string, M>;
-  /** Each member's target assignment, keyed by member ID. */
+  /** The group's members, keyed by member ID. */
   readonly targets: TimelineMap<string, Assignment>;
-  /** The `GroupState.topicsVersion` at which `metadataHash` was last checked. */
+  /** The value of `GroupState.topicsVersion` when `metadataHash` was last checked. */
   checkedTopicsVersion = -1;
   readonly #epochs: TimelineValue<GroupEpochs>;
   #roster: Roster<M> | null = null;
@@ -75,7 +75,7 @@ export abstract class ModernGroup<M extends ModernMember> {
   /** Creates a member that has just joined and has no records yet. */
   abstract newMember(memberId: string): M;
 
-  /** Applies a record of the group's own type. Returns false if it removes the group. */
+  /** Applies a record that belongs to this type of group. Returns false if the record deletes the group. */
   abstract replay(record: ModernRecord): boolean;
 
   /** Discards derived state after records were reverted. */

@@ -1,6 +1,6 @@
 /**
- * The record types of groups with server-side assignment, by their Kafka names. Every key starts with the group ID, and
- * every type is at version 0.
+ * The record types for groups with server-side assignment, keyed by the names that Kafka uses for them. Every record
+ * key starts with the group ID, and every record type is at version 0.
  */
 import {
   consumerGroupCurrentMemberAssignmentKey,
@@ -117,7 +117,7 @@ export type ValueOf<K extends Kind> = Decoded<Messages[K]['value']>;
 interface RecordOf<K extends Kind> {
   readonly kind: K;
   readonly key: KeyOf<K>;
-  /** Null for a tombstone. */
+  /** The record value, or null if the record is a tombstone. */
   readonly value: ValueOf<K> | null;
 }
 
@@ -176,7 +176,8 @@ export function decodeModern(type: number, key: Buffer, value: Buffer | null): M
   const decoded = {
     kind,
     key: bodyOf(message.key, VERSION, key),
-    // Copy the value, because members retain some of its bytes.
+    // Copy the value, because members keep references to parts of it, which would otherwise keep the whole read buffer
+    // in memory.
     value: value === null ? null : bodyOf(message.value, VERSION, keptCopy(value)),
   };
   // The cast is safe: key and value were decoded with the schemas of `kind`.

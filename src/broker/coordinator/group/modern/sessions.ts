@@ -8,7 +8,7 @@ import { MemberState } from './current-assignment.ts';
 import type { ModernGroup } from './modern-group.ts';
 import type { ModernMember } from './roster.ts';
 
-/** The delay before retrying a removal that could not be written. */
+/** How long to wait before retrying a member's removal if its records could not be written to the log. */
 const RETRY_MS = 500;
 const NOTHING: GroupWrite<void> = { records: [], response: undefined };
 
@@ -48,7 +48,10 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
     this.removeAfter(state, key, rebalanceTimeoutMs, { groupId, memberId, reason, epoch: current.epoch });
   }
 
-  /** Restarts all timers with their full timeouts after the partition is loaded. */
+  /**
+   * Restarts the timers of all members with their full timeouts. Called after the __consumer_offsets partition has been
+   * loaded.
+   */
   restart(state: GroupState, { groupId, members }: G): void {
     for (const member of members.values()) {
       this.start(state, groupId, member.memberId, member.subscription);
@@ -57,8 +60,8 @@ export class Sessions<M extends ModernMember, G extends ModernGroup<M>> {
   }
 
   /**
-   * Starts or replaces the timer `key`, which removes the member. If `epoch` is given, the member is removed only if it
-   * is still at that epoch.
+   * Starts or replaces the timer named `key`, which removes the member when it fires. If `epoch` is given, the member
+   * is removed only if it is still at that epoch.
    */
   removeAfter(
     state: GroupState,

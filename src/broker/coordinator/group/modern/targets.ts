@@ -1,4 +1,7 @@
-/** Computes a group's target assignment: inline for small groups, otherwise in the background. */
+/**
+ * Computes a group's target assignment. The computation runs synchronously for small groups and in the background for
+ * large ones.
+ */
 import { type Job, runToEnd } from '../../../../common/platform/workers/executor.ts';
 import type { Assignment, GroupAssignment } from '../assignors/assignor.ts';
 import type { GroupState } from '../group-state.ts';
@@ -32,7 +35,9 @@ export interface Assigning<M extends ModernMember, Spec> {
   intervalMs(): number;
   /** Looks up the current group when a background computation completes. */
   find(): ModernGroup<M> | undefined;
-  /** Prepares the computation. `size` counts members plus partitions. */
+  /**
+   * Prepares the assignor and its input. The returned `size` is the number of members plus the number of partitions.
+   */
   plan(members: ReadonlyMap<string, M>): { assignor: Job<Spec, GroupAssignment>; spec: Spec; size: number };
 }
 
@@ -63,7 +68,8 @@ export function updatedTarget<M extends ModernMember, Spec>(
   const key = `assignment-${group.groupId}`;
   if (assignmentEpoch >= epoch || state.background.isRunning(key)) return last;
   const intervalMs = assignedAtMs === 0 ? 0 : assigning.intervalMs();
-  // The stored time is in the future if the clock has jumped back, or if another coordinator's clock was ahead.
+  // Use the absolute value, because the stored time can be in the future if the clock has jumped back or if the
+  // previous coordinator's clock was ahead.
   if (Math.abs(state.clock.now() - assignedAtMs) < intervalMs) return { ...last, isDelayed: true };
   const members = nextMembers(next);
   const { assignor, spec, size } = assigning.plan(members);
@@ -110,7 +116,7 @@ function targetRecords<M extends ModernMember>(
 ): ModernRecord[] {
   const records: ModernRecord[] = [];
   for (const [memberId, target] of result) {
-    // The member may have left while its target was computed.
+    // Skip a member that left while its target assignment was being computed.
     if (!members.has(memberId) || isSame(targets.get(memberId), target)) continue;
     records.push(make.targetRecord(groupId, memberId, target));
   }

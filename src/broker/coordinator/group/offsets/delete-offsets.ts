@@ -1,4 +1,4 @@
-/** Deletes offsets at an administrator's request, and the offsets of deleted topics. */
+/** Deletes committed offsets, either at an administrator's request or because their topic was deleted. */
 
 import { type ErrorName, KafkaError } from '../../../../../protocol/errors.ts';
 import type { TopicPartition } from '../../../../../protocol/topic-partition.ts';

@@ -8,8 +8,9 @@ import type { CommittedOffset } from './offset-store.ts';
 const NO_OFFSET = { offset: -1, leaderEpoch: -1, metadata: '' };
 
 /**
- * Returns the offsets as of `at`, for all partitions if `partitions` is null. Pass LATEST to require stable offsets:
- * partitions with pending transactional offsets then return an error.
+ * Returns the group's offsets as of log offset `at`. If `partitions` is null, returns the offsets of all partitions.
+ * Pass LATEST as `at` to require stable offsets, in which case partitions with pending transactional offsets return an
+ * error.
  * @throws UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH
  */
 export function fetchOffsets(

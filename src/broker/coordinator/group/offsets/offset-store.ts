@@ -1,6 +1,6 @@
 /**
- * The committed offsets of all groups in a partition. Transactional offsets remain pending under the producer ID until
- * the transaction marker is replayed.
+ * Stores the committed offsets of all groups in one __consumer_offsets partition. Transactional offsets are held as
+ * pending, keyed by producer ID, until the transaction marker is replayed.
  */
 
 import { NO_PRODUCER_ID } from '../../../../../protocol/records/record.ts';
@@ -93,7 +93,7 @@ export class OffsetStore {
     return this.#committed.group(groupId) !== undefined;
   }
 
-  /** All groups with an offset, including pending ones. */
+  /** Returns the IDs of all groups that have at least one committed or pending offset. */
   groupIds(): Set<string> {
     const ids = new Set(this.#committed.groupIds());
     for (const tree of this.#pending.values()) for (const id of tree.groupIds()) ids.add(id);

@@ -42,7 +42,10 @@ export const shareSessions = new Sessions<ShareMember, ShareGroup>({
   remove: removeMembers,
 });
 
-/** @throws INVALID_REQUEST */
+/**
+ * Validates the fields of a ShareGroupHeartbeat request.
+ * @throws INVALID_REQUEST
+ */
 export function checkShareHeartbeat({
   memberId,
   groupId,
@@ -101,8 +104,8 @@ export function shareHeartbeat(
   // Share group members reconcile independently of each other.
   const isAtTarget = current.epoch === epoch;
   const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', maxIntervalMs);
-  // Members acknowledge an assignment by sending its epoch. The assignment is final once its epoch equals the group
-  // epoch.
+  // A member acknowledges an assignment by sending that assignment's epoch in a heartbeat. The assignment is final once
+  // its epoch equals the group epoch.
   const isAcknowledged = isAtTarget && memberEpoch === current.epoch;
   // After an error, a client resends all request fields, including its topic names. It then needs the full assignment
   // again.
@@ -112,7 +115,10 @@ export function shareHeartbeat(
   return { records, response: { response, needsState } };
 }
 
-/** Returns the same object if nothing changed. Null request fields mean no change. */
+/**
+ * Returns the member's updated subscription, or the same object if nothing changed. A null request field means that the
+ * field is unchanged.
+ */
 function updatedSubscription(
   { subscription: old }: ShareMember,
   { rackId, subscribedTopicNames: names }: ShareHeartbeat,
@@ -145,7 +151,10 @@ function updatedEpoch(
   return epoch + 1;
 }
 
-/** Moves the member to its target assignment, omitting topics that have since been unsubscribed from or deleted. */
+/**
+ * Moves the member to its target assignment. Topics that have since been deleted, or that the member no longer
+ * subscribes to, are omitted.
+ */
 function atTarget(state: GroupState, { current, subscription }: ShareMember, target: Target): CurrentAssignment {
   const topicIds = topicIdsOf(state.image(), subscription.subscribedTopicNames);
   const assigned = toOwned(new Map([...target.assignment].filter(([topicId]) => topicIds.has(topicId))));

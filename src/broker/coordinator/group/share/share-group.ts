@@ -61,7 +61,8 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
         break;
       case 'ShareGroupTargetAssignmentMetadata':
         this.replayAssignment(value);
-        // More partitions may have been initialized while the targets were computed.
+        // Force a recheck, because more partitions may have been initialized while the target assignments were being
+        // computed.
         this.checkedTopicsVersion = -1;
         break;
       case 'ShareGroupTargetAssignmentMember':
@@ -103,7 +104,7 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
     throw new KafkaError('GROUP_ID_NOT_FOUND', `Group ${this.groupId} is not a consumer group.`);
   }
 
-  /** Never fails: fetching a share group's offsets simply returns none. */
+  /** This check never fails, because fetching the committed offsets of a share group simply returns no offsets. */
   override checkFetch(): null {
     return null;
   }

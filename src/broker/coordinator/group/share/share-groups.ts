@@ -42,7 +42,7 @@ export type Failures = Map<string, Map<number, KafkaError>>;
 
 export class ShareGroups {
   readonly #options: ShareGroupsOptions;
-  /** Serializes share state changes per group. */
+  /** Ensures that only one share state change runs at a time for each group. */
   readonly #changes = new KeyedMutex();
 
   constructor(options: ShareGroupsOptions) {
@@ -91,8 +91,8 @@ export class ShareGroups {
   }
 
   /**
-   * Deletes an empty group's share state for the given topics. Resolves with null or an error for each topic that had
-   * state.
+   * Deletes an empty group's share state for the given topics. Resolves with one entry for each topic that had state:
+   * null on success, or the error on failure.
    */
   deleteOffsets(groupId: string, topicIds: readonly string[]): Promise<Map<string, KafkaError | null>> {
     return this.#changes.run(groupId, async () => {
@@ -114,7 +114,10 @@ export class ShareGroups {
     });
   }
 
-  /** Initializes new share partitions. Never rejects; a later heartbeat retries on failure. */
+  /**
+   * Initializes new share partitions. Never rejects. If initialization fails, a later heartbeat triggers another
+   * attempt.
+   */
   async #initializeNew(groupId: string, payer: string | undefined): Promise<void> {
     const { write, logger } = this.#options;
     try {
@@ -125,7 +128,8 @@ export class ShareGroups {
       if (err !== undefined)
         logger.warn({ err, groupId }, 'failed to persist share state; the partitions remain unassigned');
     } catch (err) {
-      // The group was deleted or has moved to another coordinator.
+      // Expected errors, such as the group having been deleted or moved to another coordinator, are logged only at
+      // debug level.
       const level = toKafkaError(err).error === 'UNKNOWN_SERVER_ERROR' ? 'error' : 'debug';
       logger[level]({ err, groupId }, 'abandoned share partition initialization');
     }

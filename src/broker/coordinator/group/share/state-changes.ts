@@ -35,7 +35,7 @@ export interface Initialization {
   readonly attempted?: ReadonlySet<string>;
 }
 
-/** The backoff after a failed initialization. */
+/** How long to wait before retrying a failed initialization. */
 const RETRY_MS = 1000;
 
 const retryTimer = (groupId: string): string => `initialize-${groupId}`;
@@ -99,7 +99,7 @@ export function beginAlteration(
   };
 }
 
-/** Marks the partitions in `done` as initialized, so that the next heartbeats assign them. */
+/** Marks the partitions in `done` as initialized, so that they can be assigned to members in subsequent heartbeats. */
 export function endInitialization(
   state: GroupState,
   groupId: string,
@@ -113,8 +113,8 @@ export function endInitialization(
 }
 
 /**
- * Marks the share state of the given topics (all if null) as deleting. Returns the IDs of the topics that may have
- * state.
+ * Marks the share state of the given topics as being deleted. If `topicIds` is null, all topics are marked. Returns the
+ * IDs of the topics that may have share state.
  * @throws GROUP_ID_NOT_FOUND, NON_EMPTY_GROUP
  */
 export function beginDeletion(

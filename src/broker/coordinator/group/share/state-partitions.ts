@@ -10,7 +10,7 @@ import type { ModernRecord, ValueOf } from '../modern/modern-records.ts';
 export interface StatePartitions {
   /** Partitions whose initialization has started but has not been confirmed yet. */
   readonly initializing: Assignment;
-  /** Partitions that have state. Only these are assignable. */
+  /** Partitions whose share state has been initialized. Only these partitions can be assigned to members. */
   readonly initialized: Assignment;
   /** The IDs of topics whose share state is being deleted, where the deletion has not been confirmed yet. */
   readonly deleting: ReadonlySet<string>;
@@ -30,7 +30,10 @@ export function fromStatePartitionsRecord(value: ValueOf<'ShareGroupStatePartiti
   };
 }
 
-/** Omits deleted topics, whose state the share coordinators remove on their own. */
+/**
+ * Builds the record that lists the group's partitions with share state. Deleted topics are omitted, because the share
+ * coordinators remove their state automatically.
+ */
 export function statePartitionsRecord(
   groupId: string,
   { initializing, initialized, deleting }: StatePartitions,

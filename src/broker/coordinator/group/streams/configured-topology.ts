@@ -1,6 +1,6 @@
 /**
- * Resolves a topology against the cluster's topics to determine its tasks, or why it cannot run yet. Kafka's
- * `InternalTopicManager`.
+ * Resolves a topology against the cluster's topics to determine its tasks or, if it cannot run yet, the reason.
+ * Equivalent to Kafka's `InternalTopicManager`.
  */
 import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
 import { type ExistingCount, IncorrectPartitions, internalPartitionCounts, largest } from './partition-counts.ts';
@@ -31,13 +31,16 @@ export interface ConfiguredSubtopology extends Subtopology {
 export interface ConfiguredTopology {
   /** Why the topology cannot run; null if it can. */
   readonly problem: Status | null;
-  /** Keyed by subtopology ID, in ascending order. Empty if `problem` is set. */
+  /** The resolved subtopologies, keyed and sorted by subtopology ID. The map is empty if `problem` is set. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>;
   /** The internal topics to create, with their partition counts. */
   readonly missingTopics: readonly InternalTopic[];
 }
 
-/** @throws STREAMS_INVALID_TOPOLOGY if no change to the topics could make the topology valid */
+/**
+ * Resolves a topology against the existing topics.
+ * @throws STREAMS_INVALID_TOPOLOGY if the topology would be invalid no matter which topics existed
+ */
 export function configureTopology(topology: Topology, existing: ExistingCount): ConfiguredTopology {
   const sources = new Set(topology.subtopologies.flatMap(({ sourceTopics }) => sourceTopics));
   const missing = [...sources].filter((topic) => existing(topic) === undefined).sort();

@@ -58,7 +58,10 @@ export class Endpoints {
     return entry;
   }
 
-  /** A topic may have fewer partitions than its subtopology has tasks. */
+  /**
+   * Returns the partitions that these tasks read. A task may have no partition in a given topic, because a topic can
+   * have fewer partitions than its subtopology has tasks.
+   */
   #partitionsOf({ subtopologyId, partitions: tasks }: TaskIds): TopicPartitions[] {
     return (this.#inputs.get(subtopologyId) ?? [])
       .map(({ topic, count }) => ({ topic, partitions: tasks.filter((partition) => partition < count) }))

@@ -34,7 +34,7 @@ import { isStatus, type Status, status } from './status.ts';
 import { StreamsGroup, type StreamsMember } from './streams-group.ts';
 import { listedOwned, reportedTasks } from './tasks.ts';
 
-/** The worst-case heap usage of one task offset. */
+/** The worst-case heap usage of one task offset, in bytes. */
 const TASK_OFFSET_BYTES = 350;
 
 /**
@@ -176,7 +176,10 @@ function statusesOf(
   return statuses;
 }
 
-/** Returns the endpoints of all members, omitting them if the member's copy is up to date. */
+/**
+ * Returns the endpoints of all members for a heartbeat response. They are omitted if the requesting member already has
+ * the current list.
+ */
 function endpointsFor(
   state: GroupState,
   group: StreamsGroup,

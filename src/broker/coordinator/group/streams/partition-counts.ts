@@ -7,8 +7,8 @@ import { inHashMapOrder } from '../../../../common/collections/java-hash.ts';
 import { inputsOf, invalidTopology, type Subtopology, type Topology } from './topology.ts';
 
 /**
- * The maximum number of passes over a topology. Each pass resolves at least one more link in every chain of repartition
- * topics.
+ * The maximum number of passes over a topology when computing partition counts. Each pass determines the count of at
+ * least one more topic in every chain of repartition topics.
  */
 const MAX_PASSES = 200;
 
@@ -86,8 +86,8 @@ function undecided(reason: string): Error {
 }
 
 /**
- * Returns the topics involved in each stream join. They must be co-partitioned, so that a key maps to the same
- * partition in all of them.
+ * Returns the groups of topics that are involved in each stream join. The topics in a group must be co-partitioned, so
+ * that a key maps to the same partition number in all of them.
  */
 function copartitionGroupsOf({ copartitionGroups, sourceTopics, repartitionSourceTopics }: Subtopology): string[][] {
   return copartitionGroups

@@ -65,8 +65,8 @@ export function updatedDetails(old: MemberDetails, request: StreamsHeartbeat, cl
 }
 
 /**
- * Appends a record for each change. Returns the group epoch, the updated member, and the reason for any assignment
- * delay.
+ * Applies a heartbeat to the group, appending a record for each resulting change. Returns the group epoch, the updated
+ * member, and the reason for any assignment delay.
  */
 export function progress(
   state: GroupState,
@@ -168,7 +168,7 @@ function isFree({ group, member, replacedId }: NextGroup<StreamsMember, StreamsG
 
 function step(member: ReconciledMember): CurrentAssignment {
   const { current } = member;
-  // As in Kafka, each round of revocations has its own epoch.
+  // As in Kafka, the member epoch is incremented after each round of task revocations.
   const epoch = current.state === MemberState.UNREVOKED_PARTITIONS ? current.epoch + 1 : current.epoch;
   const next = towardsTarget({
     ...member,
@@ -199,7 +199,8 @@ function withDemoted({ current: { assigned }, target, targetEpoch, isFree }: Rec
 }
 
 /**
- * The target assignment, plus the standby and warm-up tasks that the member keeps until it can promote them to active.
+ * Returns the target assignment, plus any standby and warm-up tasks that the member should keep until they can be
+ * promoted to active tasks.
  */
 function withPromoted({ current: { assigned }, target }: ReconciledMember): Assignment {
   const tasks = new Map(target);

@@ -31,13 +31,16 @@ export type StreamsResponse = Omit<Encodable<typeof streamsGroupHeartbeatRespons
 
 export interface StreamsOutcome {
   readonly response: StreamsResponse;
-  /** The internal topics that the caller should create for the client. */
+  /** The missing internal topics, which the caller should create on the client's behalf. */
   readonly missingTopics: readonly InternalTopic[];
-  /** The group's `streams.heartbeat.interval.ms`. */
+  /** The upper limit for the heartbeat interval, which is the group's `streams.heartbeat.interval.ms`. */
   readonly longestIntervalMs: number;
 }
 
-/** @throws INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY */
+/**
+ * Validates the fields of a StreamsGroupHeartbeat request.
+ * @throws INVALID_REQUEST, STREAMS_INVALID_TOPOLOGY
+ */
 export function checkHeartbeat(request: StreamsHeartbeat): void {
   const { groupId, memberId, memberEpoch, instanceId, rackId, topology } = request;
   if (topology?.subtopologies.some(({ sourceTopicRegex }) => sourceTopicRegex.length > 0)) {

@@ -1,7 +1,7 @@
 /**
  * Keeps tasks on their current members as long as the load stays balanced. Other tasks go to members that already hold
- * their state, or to the least loaded members. Kafka's `StickyTaskAssignor`, which ignores racks and client tags in
- * 4.4.0.
+ * their state, or to the least loaded members. Equivalent to Kafka's `StickyTaskAssignor`, which ignores racks and
+ * client tags as of Kafka 4.4.0.
  */
 import { Heap } from '../../../../common/collections/heap.ts';
 import type { StreamsGroupSpec, TaskAssignor, Tasks } from './task-assignor.ts';
@@ -28,7 +28,7 @@ class Assignment {
   readonly #numStandbyReplicas: number;
   readonly #processes: ReadonlySet<Process>;
   readonly #activeQuota: Quota;
-  /** The quota for active and standby tasks combined. */
+  /** The per-member limit on the combined number of active and standby tasks. */
   readonly #quota: Quota;
 
   constructor(tasks: readonly Task[], members: readonly Member[], numStandbyReplicas: number) {
@@ -107,7 +107,10 @@ class Assignment {
     return isFree(other) ? other : undefined;
   }
 
-  /** Returns false if every process already has the task. */
+  /**
+   * Assigns a standby replica of the task to a process that does not have the task yet. Returns false if every process
+   * already has it.
+   */
   #addStandby(task: Task, processes: Heap<Process>): boolean {
     const removed: Process[] = [];
     let process = processes.removeFirst();
@@ -197,7 +200,10 @@ function* previousState({ members: specs, subtopologies }: StreamsGroupSpec): Ge
   return { tasks: all, members };
 }
 
-/** The least loaded member that has state for the task and whose process has not been assigned it. */
+/**
+ * Returns the least loaded member that has local state for the task, skipping members whose process has already been
+ * assigned the task.
+ */
 function leastLoadedCopy(task: Task): Member | undefined {
   let least: Member | undefined;
   for (const { member } of task.copies) {
@@ -226,7 +232,9 @@ function byId(a: Task, b: Task): number {
   return a.partition - b.partition;
 }
 
-/** Sorts by partition first, so that a member gets the same partitions across subtopologies. */
+/**
+ * Sorts tasks by partition first, so that a member is assigned the same partition numbers in different subtopologies.
+ */
 const byPartition = (a: Task, b: Task): number => a.partition - b.partition || byId(a, b);
 
 interface Task {

@@ -138,7 +138,7 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
     return this.#metadata.get(at);
   }
 
-  /** Null until the first member has joined. */
+  /** Returns the group's topology, or null if no member has joined yet. */
   topology(at?: Offset): Topology | null {
     return this.#topology.get(at)?.topology ?? null;
   }

@@ -7,7 +7,7 @@ import type { Topology } from './topology.ts';
 
 /** A member's identity, host and endpoint. */
 export type MemberDetails = ValueOf<'StreamsGroupMemberMetadata'>;
-/** The group epoch, and the topics, topology and configs that it is based on. */
+/** The group epoch, together with the topics, topology and configs that were in effect for that epoch. */
 export type StreamsMetadata = ValueOf<'StreamsGroupMetadata'>;
 
 type StoredCurrent = ValueOf<'StreamsGroupCurrentMemberAssignment'>;

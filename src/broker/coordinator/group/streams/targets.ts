@@ -1,4 +1,4 @@
-/** Computes the target tasks of a streams group's members. */
+/** Computes the target task assignment for each member of a streams group. */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 import type { GroupAssignment } from '../assignors/assignor.ts';
 import type { GroupState } from '../group-state.ts';

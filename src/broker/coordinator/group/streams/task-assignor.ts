@@ -4,7 +4,10 @@
  */
 import type { Job } from '../../../../common/platform/workers/executor.ts';
 
-/** Partitions in ascending order, by subtopology ID. Subtopologies without partitions are omitted. */
+/**
+ * A set of tasks, represented as a map from subtopology ID to partition numbers in ascending order. Subtopologies
+ * without tasks in the set are omitted.
+ */
 export type Tasks = ReadonlyMap<string, readonly number[]>;
 
 export interface MemberTasks {

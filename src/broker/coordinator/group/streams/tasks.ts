@@ -11,7 +11,10 @@ import type { OwnedPartitions, ReportedPartitions } from '../modern/current-assi
 export const ROLES = ['activeTasks', 'standbyTasks', 'warmupTasks'] as const;
 export type Role = (typeof ROLES)[number];
 
-/** Tasks of one role, in the format used by requests and records. */
+/**
+ * A subtopology's tasks that all have the same role (active, standby or warm-up), in the format used by requests and
+ * records.
+ */
 export interface TaskIds {
   readonly subtopologyId: string;
   readonly partitions: number[];

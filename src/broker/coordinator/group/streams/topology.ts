@@ -43,8 +43,8 @@ export function bySubtopologyId(a: Pick<Subtopology, 'subtopologyId'>, b: Pick<S
 }
 
 /**
- * Converts a request's topology for storage by dropping unknown tagged fields, whose tags have a different meaning in
- * records.
+ * Converts a topology from a request into its stored form. Unknown tagged fields are dropped, because the same tag
+ * numbers have a different meaning in records.
  */
 export function storedTopology({ epoch, subtopologies }: Topology): Topology {
   const topic = (sent: InternalTopic): InternalTopic => ({

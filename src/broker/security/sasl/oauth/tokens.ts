@@ -78,7 +78,10 @@ function refuse(failure: unknown): never {
   throw new InvalidToken('it is malformed, or its algorithm is not allowed');
 }
 
-/** The claim is a list or a space-separated string. Kafka rejects empty and duplicate entries. */
+/**
+ * Parses a scope claim, which may be an array or a space-separated string. As in Kafka, empty and duplicate entries are
+ * rejected.
+ */
 function scopesOf(claim: unknown, name: string): string[] {
   const entries = typeof claim === 'string' ? [claim] : Array.isArray(claim) ? claim : [];
   const scopes = entries.map((entry) => (typeof entry === 'string' ? entry.trim() : ''));

@@ -53,7 +53,10 @@ export class ConsumerInstance {
     return (await this.#member?.subscription()) ?? [];
   }
 
-  /** Subscribes to the topics; the group is joined on the next read. An empty list leaves the group. */
+  /**
+   * Subscribes to the topics. The consumer joins the group on its next read. If the list is empty, the consumer leaves
+   * the group.
+   */
   subscribe(topics: WantedTopics): Promise<void> {
     return this.#mutex.run(async () => {
       if (this.#reader !== undefined)
@@ -103,15 +106,15 @@ export class ConsumerInstance {
     });
   }
 
-  /** The current partitions and their next offsets. */
+  /** Returns the currently assigned partitions, each with the next offset to read. */
   assignment(): readonly TopicPartitionOffset[] {
     return this.#member?.assignment() ?? this.#reader?.positions() ?? [];
   }
 
   /**
-   * Waits up to `timeoutMs` for messages and returns roughly `maxBytes` of them at most, each formatted by the `shown`
-   * callback. If the callback throws for a message, only the preceding messages are returned, and later reads fail
-   * until the client seeks past that message. If the read is aborted, its messages are kept for the next read.
+   * Waits up to `timeoutMs` for messages, and returns up to approximately `maxBytes` of them, each formatted by the
+   * `shown` callback. If the callback throws for a message, only the preceding messages are returned, and later reads
+   * fail until the client seeks past that message. If the read is aborted, its messages are kept for the next read.
    */
   read<T>(
     { timeoutMs, maxBytes, signal }: { timeoutMs: number; maxBytes: number; signal: AbortSignal },

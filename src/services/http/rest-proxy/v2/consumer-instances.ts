@@ -81,7 +81,7 @@ export class ConsumerInstances {
     return instance;
   }
 
-  /** Throws error 40403 if the instance does not exist. */
+  /** Looks up a consumer instance. Throws a `RestError` with code 40403 if the instance does not exist. */
   find(wanted: InstanceKey): ConsumerInstance {
     const key = keyOf(wanted);
     const kept = this.#kept.get(key);
@@ -127,7 +127,7 @@ export class ConsumerInstances {
     return this.#ports.clock.monotonic() + IDLE_MS;
   }
 
-  /** Closes the instance if it is idle for too long or its login is no longer valid. */
+  /** Closes the instance if it has been idle for too long or its user's login is no longer valid. */
   #watch(key: string, kept: Kept): void {
     const leftMs = kept.endsMs - this.#ports.clock.monotonic();
     if (leftMs > 0 && kept.login.holds()) {

@@ -110,7 +110,8 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/offsets`, async (request) => {
     const hasOffsets = request.body?.offsets !== undefined;
-    // The request contains the last processed offset, so commit the next one (see `KafkaConsumerState.commitOffsets`).
+    // The request gives the offset of the last processed message, so commit that offset plus one, as the REST Proxy's
+    // `KafkaConsumerState.commitOffsets` does.
     const given = hasOffsets ? offsetsIn(request.body).map((each) => ({ ...each, offset: each.offset + 1 })) : null;
     await of(request).commit(given);
     return {};
@@ -209,7 +210,7 @@ function offsetsIn(body: Body): TopicPartitionOffset[] {
   return positionsIn(body).offsets.map(({ metadata, ...at }) => ({ ...at, metadata: metadata ?? '' }));
 }
 
-/** Reads the body of a GET request, because REST Proxy clients send one. */
+/** Reads the body of a GET request. This is needed because REST Proxy clients send a body with GET. */
 async function bodyOfGet(request: FastifyRequest): Promise<unknown> {
   const chunks: Buffer[] = [];
   let bytes = 0;

@@ -10,7 +10,7 @@ import { RestCode } from './rest-error.ts';
 
 export type Format = 'binary' | 'json';
 
-/** The content type of responses without records. */
+/** The content type of responses that do not contain records. */
 export const V2_TYPE = 'application/vnd.kafka.v2+json';
 
 const CONTENT_TYPE = /^application\/vnd\.kafka\.(?:([a-z]+)\.)?v[12]\+json$|^application\/(?:vnd\.kafka\+)?json$/;
@@ -35,10 +35,10 @@ export function contentTypeOf(format: Format): string {
   return `application/vnd.kafka.${format}.v2+json`;
 }
 
-/** Keys and values in a produce request are kept as raw JSON text. */
+/** Selects the keys and values in a produce request, which are kept as raw JSON text. */
 export const isRecordData: IsKept = ([list, , part]) => list === 'records' && (part === 'key' || part === 'value');
 
-/** Converts a key or value to the representation of Samsa's native API. */
+/** Converts a key or value from its REST Proxy format to the representation used by Samsa's native HTTP API. */
 export function toJsonValue(value: unknown, format: Format, what: string): JsonValue {
   if (value === undefined || value === null) return null;
   if (format === 'json') return { json: value };

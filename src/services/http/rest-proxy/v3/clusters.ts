@@ -1,4 +1,4 @@
-/** `/v3/clusters`: this broker's cluster and its brokers. */
+/** REST Proxy v3 routes under `/v3/clusters`, which describe this broker's cluster and the brokers in it. */
 import type { FastifyInstance } from 'fastify';
 import type { HttpContext } from '../../context.ts';
 import type { Resource } from './resource.ts';

@@ -27,8 +27,9 @@ const change = {
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },
 } as const;
 /**
- * The maximum number of config changes per request; no resource has this many configs. A limit is needed because
- * brokers accept unknown config names, and the controller applies all changes in one event loop turn.
+ * The maximum number of config changes per request, which is more than the number of configs that any resource has. A
+ * limit is needed because brokers accept unknown config names, and the controller applies all changes in one event loop
+ * turn.
  */
 const MAX_CHANGES = 1000;
 const changes = objectOf({ data: { type: 'array', maxItems: MAX_CHANGES, items: { ...change, required: ['name'] } } });

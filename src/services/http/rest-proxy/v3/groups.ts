@@ -88,7 +88,8 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
 }
 
 /**
- * Throws if the lag is unknown: Confluent's API cannot represent that, and 0 would imply that the group has caught up.
+ * Returns the lag entry if its lag is known, and throws otherwise. Confluent's API cannot represent an unknown lag, and
+ * reporting 0 would imply that the group has caught up.
  */
 function known({ end, lag, ...rest }: Lag): Lag & { readonly end: number; readonly lag: number } {
   if (end !== null && lag !== null) return { ...rest, end, lag };
@@ -100,7 +101,9 @@ async function lagsIn({ client: { cluster } }: Scope, group: string): Promise<La
   return lagsOf(cluster, await findGroup(cluster, group));
 }
 
-/** For example, `PreparingRebalance` becomes `PREPARING_REBALANCE`. */
+/**
+ * Converts a group state to the REST Proxy's format. For example, `PreparingRebalance` becomes `PREPARING_REBALANCE`.
+ */
 function stateName(state: string): string {
   return state.replaceAll(/(?<=[a-z])([A-Z])/g, '_$1').toUpperCase();
 }

@@ -57,7 +57,7 @@ export class JsonStream {
     return found;
   }
 
-  /** Throws `JsonStreamError` if the stream ended inside an object. */
+  /** Signals the end of the input. Throws `JsonStreamError` if the last object is incomplete. */
   end(): void {
     if (this.#depth !== 0) throw new JsonStreamError('the last record is incomplete');
   }

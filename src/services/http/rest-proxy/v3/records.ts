@@ -1,4 +1,7 @@
-/** REST Proxy v3 produce routes. They accept a batch, or a record stream with a delivery report per record. */
+/**
+ * REST Proxy v3 produce routes. They accept either a batch of records or a stream of records, and return a delivery
+ * report for each record.
+ */
 
 import { Readable } from 'node:stream';
 import type { FastifyInstance } from 'fastify';
@@ -26,7 +29,7 @@ import { Scope } from './scope.ts';
 import type { TopicParams } from './topics.ts';
 
 const RECORDS = '/v3/clusters/:cluster/topics/:topic/records';
-/** The `records:batch` limit, as in Confluent's REST Proxy. */
+/** The maximum number of entries in a `records:batch` request. Confluent's REST Proxy has the same limit. */
 const MAX_BATCH_ENTRIES = 10;
 const BATCH_ERROR = 42_208;
 
@@ -123,7 +126,10 @@ function isRecordData(path: JsonPath): boolean {
   return path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value');
 }
 
-/** Yields a report for each record, in order. Records that arrive together are produced together. */
+/**
+ * Produces the records in the request body and yields a delivery report for each one, in order. Records that arrive in
+ * the same chunk are produced together.
+ */
 async function* reportsOf(
   target: Target & { readonly login: Login },
   body: Readable,
@@ -193,7 +199,10 @@ function failed({ errorCode, message }: RestError): Report {
   return { error_code: errorCode, message };
 }
 
-/** Parses a record. Returns the error for an invalid record, which becomes its delivery report. */
+/**
+ * Parses a record. If the record is invalid, returns the error instead, which is then used as the record's delivery
+ * report.
+ */
 function parsed(given: unknown) {
   try {
     const { partition_id: partition, timestamp, headers, key, value } = recordIn(given);

@@ -27,7 +27,10 @@ export class Scope {
     this.#base = `${protocol}://${host}/v3/clusters`;
   }
 
-  /** Rejects with 404 if the path names another cluster or an unknown broker. */
+  /**
+   * Creates the scope for a request. Rejects with status 404 if the URL refers to a different cluster or an unknown
+   * broker.
+   */
   static async of(context: HttpContext, request: FastifyRequest): Promise<Scope> {
     const client = context.clientOf(request);
     const metadata = await client.metadata([]);

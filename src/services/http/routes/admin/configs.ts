@@ -103,7 +103,7 @@ function isSecretKey(name: string): boolean {
 }
 
 type ConfigView = FromSchema<typeof configList>['configs'][number];
-/** Where a config can be set. */
+/** The level at which a config is set: for a topic, for one broker, or for all brokers. */
 type Level = 'topic' | 'broker' | 'all brokers';
 
 /** Config sources, highest precedence first. */
@@ -162,7 +162,10 @@ function viewOf(config: DescribedConfig, level: Level): ConfigView {
   };
 }
 
-/** Derives a default from a synonym in another unit, such as `log.retention.hours` for `log.retention.ms`. */
+/**
+ * Derives a config's default from the default of a synonym that uses another unit. For example, the default of
+ * `log.retention.ms` comes from `log.retention.hours`.
+ */
 function defaultInOtherUnit(name: string): string | null {
   const weakest = unitSynonyms(name).at(-1) ?? name;
   const value = findBrokerKey(weakest)?.default ?? null;

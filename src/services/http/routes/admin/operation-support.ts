@@ -18,7 +18,7 @@ export function adminAccess(context: HttpContext) {
   };
 }
 
-/** Parses a throttle into bytes per second. */
+/** Parses a throttle rate, such as `50MB`, and returns it in bytes per second. */
 export function rateOf(throttle: string | number): number {
   const rate = bytesPerSecondOf(String(throttle));
   if (rate !== undefined) return rate;

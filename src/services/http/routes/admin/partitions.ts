@@ -1,4 +1,4 @@
-/** Routes to add partitions to a topic and to delete their messages. */
+/** Routes for adding partitions to a topic and for deleting messages from its partitions. */
 
 import type { FastifyInstance } from 'fastify';
 import { KafkaError } from '../../../../../protocol/errors.ts';

@@ -9,7 +9,7 @@ import { type AvroType, type Field, type NamedType, TypeReader } from './types.t
 
 export function parseAvro({ text, references, isNew, tolerated }: Source): ParsedSchema {
   const reader = new TypeReader();
-  // Read each referenced schema only once, because the same schema may be referenced under several names.
+  // Read each distinct referenced schema only once; the same schema may be referenced under several names.
   for (const each of new Set(references.map((reference) => reference.text))) {
     reader.read(parseJson(each));
   }
@@ -90,8 +90,9 @@ class CanonicalWriter {
   readonly #isNormalized: boolean;
 
   /**
-   * @param referenced types that are written by name
-   * @param isNormalized whether to sort aliases, custom properties, and the keys in their values and in defaults
+   * @param referenced types from referenced schemas, which are written as a name instead of a full definition
+   * @param isNormalized whether to sort aliases and custom properties, and also the object keys inside property values
+   * and field defaults
    */
   constructor(referenced: Iterable<NamedType>, isNormalized: boolean) {
     this.#written = new Set(referenced);

@@ -21,7 +21,7 @@ export function decodeAvro(type: AvroType, bytes: Buffer, maxLength: number): st
 
 class Decoder {
   readonly #bytes: Buffer;
-  /** Limits the output, since a few bytes can encode billions of nulls. */
+  /** Limits the length of the JSON output, because a few bytes of Avro can encode an array of billions of nulls. */
   readonly #limit: TextLimit;
   #at = 0;
 
@@ -88,7 +88,7 @@ class Decoder {
     return this.#isAmbiguous(types, type, text) ? `{${this.#text(branchName(type))}:${text}}` : text;
   }
 
-  /** Whether re-encoding the text might select a union branch other than `type`. */
+  /** Whether encoding the decoded JSON text again might select a union branch other than `type`. */
   #isAmbiguous(types: readonly AvroType[], type: AvroType, text: string): boolean {
     if (type.kind === 'null' || type.kind === 'boolean' || type.kind === 'array') return false;
     const { indexes, objects, others } = branchesOf(types);

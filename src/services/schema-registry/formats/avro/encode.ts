@@ -11,7 +11,10 @@ import { type AvroType, branchesOf, branchName, type RecordType } from './types.
 
 const MAX_LISTED = 20;
 
-/** Where and why a value does not match its type. Returned rather than thrown, since unions try each branch in turn. */
+/**
+ * Describes where and why a value does not match its type. It is returned rather than thrown, because mismatches are
+ * routine while the encoder tries each branch of a union.
+ */
 interface Mismatch {
   readonly path: string;
   /** Builds the message lazily, since most mismatches are never reported. */
@@ -154,7 +157,8 @@ class Encoder {
     };
     const { indexes, objects, others } = branchesOf(types);
     if (isDefault) {
-      // Per the Avro specification, a default uses the first matching branch.
+      // Per the Avro specification, the default value of a union field is encoded with the first branch that it
+      // matches.
       if (types.some((_type, index) => attempt(index))) return null;
     } else if (value instanceof Map) {
       const [name = ''] = value.size === 1 ? value.keys() : [];

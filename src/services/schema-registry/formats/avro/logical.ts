@@ -1,4 +1,4 @@
-/** Human-readable text for Avro's logical types: decimals, dates and timestamps. */
+/** Converts Avro's logical types (decimals, dates and timestamps) to and from human-readable text. */
 import { parseDate, parseInstant } from '../../../../client/iso-time.ts';
 import { invalidValue } from '../../errors.ts';
 import { numberOf } from '../json-tree.ts';
@@ -39,7 +39,10 @@ function isoText(ms: number): string | undefined {
   return ms >= -62_167_219_200_000 && ms < 253_402_300_800_000 ? new Date(ms).toISOString() : undefined;
 }
 
-/** The inverse of `timeText`. Undefined if the date is invalid or the type would lose precision. */
+/**
+ * Parses an ISO 8601 date or timestamp; the inverse of `timeText`. Returns undefined if the text is invalid or is more
+ * precise than the type allows.
+ */
 export function timeOf(type: AvroType, text: string): bigint | undefined {
   const days = isDate(type) ? parseDate(text) : undefined;
   if (days !== undefined) return BigInt(days);
@@ -58,7 +61,10 @@ export function timeAdvice(type: AvroType): string | undefined {
     : `a valid timestamp, such as "2024-02-29T12:00:00Z", with at most ${digits} digits after the point`;
 }
 
-/** The number of decimal places. Undefined if the type is not a decimal, or is too large to format as one. */
+/**
+ * Returns the scale (number of decimal places) of a decimal type. Returns undefined if the type is not a decimal, or is
+ * too large to be formatted as one.
+ */
 export function scaleOf(type: AvroType): number | undefined {
   if (type.json.get('logicalType') !== 'decimal') return undefined;
   if (type.kind === 'fixed' && (type.size === 0 || type.size > MAX_DECIMAL_BYTES)) return undefined;

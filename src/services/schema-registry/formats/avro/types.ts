@@ -252,7 +252,10 @@ const RANK: Partial<Record<AvroType['kind'], number>> = { enum: 0, string: 0, do
 
 const cache = new WeakMap<readonly AvroType[], Branches>();
 
-/** Maps a JSON value to a union branch. The encoder and the decoder must agree on this mapping (ADR 0074). */
+/**
+ * Returns the lookup tables that determine which branch of a union a JSON value belongs to. The encoder and the decoder
+ * share them, because both must choose the same branch (ADR 0074).
+ */
 export function branchesOf(types: readonly AvroType[]): Branches {
   return getOrInsert(cache, types, () => {
     const isObject = (index: number): boolean => ['record', 'map'].includes(types[index]!.kind);

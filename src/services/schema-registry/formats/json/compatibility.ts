@@ -48,7 +48,7 @@ function limitProblems(reader: Shape, writer: Shape): Incompatibility[] {
   });
 }
 
-/** Compares two shapes of the same kind. */
+/** Compares two subschemas of the same kind, such as two strings or two objects. */
 function ownProblems(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] {
   const both = (keyword: string) => [reader.json.get(keyword), writer.json.get(keyword)] as const;
   switch (reader.kind) {

@@ -72,7 +72,7 @@ function itemsOf(array: Shape) {
   return { listed, all, additional, unevaluated, rest: additional.kind === 'any' ? unevaluated : additional };
 }
 
-/** The schema that applies to an unlisted property of an object. */
+/** Returns the subschema that applies to a property that is not listed in the object's `properties`. */
 function restOfObject(object: Shape, name: string): Shape {
   for (const [pattern, schema] of object.members('patternProperties')) {
     if (patternOf(pattern)?.(name) === true) return object.inner(schema);

@@ -39,7 +39,7 @@ export class SchemaGraph {
   readonly #named = new Map<string, JsonTree>();
   readonly #targets = new Map<JsonMap, Subschema>();
 
-  /** The target of this subschema's `$ref`. */
+  /** Returns the subschema that the `$ref` in `schema` points to. */
   target(schema: JsonMap): Subschema | undefined {
     return this.#targets.get(schema);
   }

@@ -71,8 +71,8 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
   const regExp = (source: string) => {
     const pattern = patternOf(source);
     const test = (text: string): boolean => {
-      // Throw if the pattern cannot be evaluated. Assuming either a match or a mismatch could let invalid values
-      // through, for example under `not`.
+      // Throw if the pattern cannot be evaluated. Treating that as a match could let invalid values through, and so
+      // could treating it as a mismatch, for example inside a `not` keyword.
       if (pattern === undefined)
         throw invalidValue(`the pattern ${source} is invalid, too long, or has a backreference`);
       return pattern(text);
@@ -140,7 +140,7 @@ function flattened(graph: SchemaGraph, root: Subschema): object {
   return { $ref, $defs };
 }
 
-/** Converts keywords from drafts 4 and 2020-12 to draft 2019-09. */
+/** Rewrites keywords from JSON Schema draft 4 and draft 2020-12 as their draft 2019-09 equivalents. */
 function inOneDialect(schema: JsonMap): JsonMap {
   const out = new Map(schema);
   const rename = (from: string, to: string): void => {

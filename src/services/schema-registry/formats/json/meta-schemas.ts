@@ -1,4 +1,7 @@
-/** The JSON Schema meta-schemas, which a `$ref` may use without a declared reference, as in Confluent's registry. */
+/**
+ * Provides the JSON Schema meta-schemas. As in Confluent's registry, a `$ref` may point to them without the schema
+ * declaring a reference.
+ */
 import { createRequire } from 'node:module';
 
 const require = createRequire(import.meta.url);

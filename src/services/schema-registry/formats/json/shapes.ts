@@ -35,7 +35,10 @@ const IMPLIED_BY = {
 };
 
 export class Shape {
-  /** `any`, `never`, a combination, a type, or a key of `IMPLIED_BY`. Integers have the kind `number`. */
+  /**
+   * The kind of the subschema: `any`, `never`, a combining keyword such as `allOf`, a JSON type, or a key of
+   * `IMPLIED_BY`. Integers have the kind `number`.
+   */
   readonly kind: string;
   readonly json: JsonMap;
   readonly isInteger: boolean;
@@ -59,7 +62,7 @@ export class Shape {
     return this.#parts.map((part) => (part instanceof Shape ? part : this.#shapes.of(part)));
   }
 
-  /** The shape of a nested subschema. A missing subschema allows anything. */
+  /** Returns the `Shape` of a nested subschema. If the subschema is absent, the result accepts any value. */
   inner(tree: JsonTree | undefined): Shape {
     return this.#shapes.of(tree);
   }

@@ -1,6 +1,7 @@
 /**
- * Protobuf's rules for updating a message (https://protobuf.dev/programming-guides/proto3/#updating), with the same
- * results and problem names as Confluent's registry.
+ * Checks compatibility according to Protobuf's rules for updating a message type
+ * (https://protobuf.dev/programming-guides/proto3/#updating). The results and error type names match those of
+ * Confluent's registry.
  */
 import { Comparison, type Incompatibility, problem } from '../format.ts';
 import { type FieldDescriptor, type FileDescriptor, isMapEntry, scopeOf } from './descriptor.ts';
@@ -94,7 +95,8 @@ function fieldProblems(messages: Messages, read: Member, written: Member, path: 
   }
   if (kindOf(type) === 'map') return messages.of(type, before, path);
   if (localName(type) !== localName(before)) return changed('FIELD_NAMED_TYPE_CHANGED');
-  // Messages declared in the file itself are compared separately.
+  // Only imported message types need to be compared here; those declared in the schema's own file are compared
+  // separately.
   const isImported = type.file !== read.owner.file || before.file !== written.owner.file;
   const isInImport = read.owner.file !== firstFile(read.owner);
   return (!isImported && !isInImport) || messages.fits(type, before) ? [] : changed('FIELD_NAMED_TYPE_CHANGED');
@@ -131,7 +133,7 @@ function kindOf(type: Declaration | undefined): 'scalar' | 'map' | 'message' {
   return isMapEntry(type.message) ? 'map' : 'message';
 }
 
-/** The name without its package. */
+/** Returns the full name of a declaration without the package prefix. */
 function localName({ fullName, file }: Declaration): string {
   return fullName.slice(scopeOf(file).length);
 }

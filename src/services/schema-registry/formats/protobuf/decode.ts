@@ -34,14 +34,14 @@ interface WireField {
 }
 
 const EMPTY = Buffer.alloc(0);
-/** The encoding of zero, by wire type. */
+/** The encoded form of a zero or empty value, indexed by wire type. */
 const ZEROS = [Buffer.alloc(1), Buffer.alloc(8), EMPTY, EMPTY, EMPTY, Buffer.alloc(4)];
 
 export function decodeProtobuf(type: protobuf.Type, bytes: Buffer, maxLength: number): string {
   return new Decoder(new TextLimit(maxLength)).message(type, bytes, 0);
 }
 
-/** Throws if the bytes are not a sequence of fields. */
+/** Splits an encoded message into its fields. Throws if the bytes are not valid Protobuf wire format. */
 export function* wireFields(bytes: Buffer): Generator<WireField> {
   const reader = protobuf.Reader.create(bytes);
   while (reader.pos < reader.len) {
@@ -53,13 +53,13 @@ export function* wireFields(bytes: Buffer): Generator<WireField> {
     const from = reader.pos;
     reader.pos = afterTag;
     reader.skipType(wireType, 0, number);
-    // The tag that ends a group is as long as the one that starts it.
+    // Exclude a group's end tag from the payload. The end tag has the same length as the start tag.
     const to = reader.pos - (wireType === WireType.START_GROUP ? afterTag - start : 0);
     yield { number, wireType, value: bytes.subarray(from, to), whole: bytes.subarray(start, reader.pos) };
   }
 }
 
-/** Maps each field that is set to its occurrences in the encoded message. */
+/** For each field that is present in an encoded message, lists all occurrences of that field. */
 type Occurrences = Map<protobuf.Field, WireField[]>;
 
 class Decoder {
@@ -185,7 +185,8 @@ class Decoder {
     if (wellKnownName(type) !== 'Value') return field(1);
     const [kind] = known.keys();
     const text = kind && field(kind.id);
-    // These values would not round-trip: NaN would become a string, and an unknown NullValue a number.
+    // Reject values that would not survive a round trip through JSON: NaN would become a string, and an unknown
+    // `NullValue` would become a number.
     if (text === undefined || (kind?.id === 1 && text !== 'null') || (kind?.id === 2 && text.startsWith('"'))) {
       throw invalidValue('a google.protobuf.Value cannot be represented as JSON');
     }

@@ -14,9 +14,12 @@ interface Declared {
 
 export interface FieldDescriptor extends Declared {
   number?: number;
-  /** An enum name such as `LABEL_REPEATED`. */
+  /** The field's label, such as `LABEL_REPEATED`. */
   label?: string;
-  /** An enum name such as `TYPE_INT32`. Undefined for messages and enums until names are resolved. */
+  /**
+   * The field's type, such as `TYPE_INT32`. For a message or enum field, it is undefined until type names have been
+   * resolved.
+   */
   type?: string | undefined;
   /** The name of the field's type. After name resolution, it is fully qualified and starts with a dot. */
   typeName?: string | undefined;
@@ -63,7 +66,7 @@ export interface ServiceDescriptor extends Declared {
 export interface FileDescriptor extends Declared {
   package?: string | undefined;
   syntax?: string | undefined;
-  /** An enum name such as `EDITION_2023`. */
+  /** The Protobuf edition, such as `EDITION_2023`. */
   edition?: string | undefined;
   dependency?: string[];
   publicDependency?: number[];
@@ -101,12 +104,15 @@ export function isMapEntry(message: MessageDescriptor | undefined): boolean {
   return message?.options?.some(({ name, value }) => name === 'map_entry' && value === 'true') === true;
 }
 
-/** The name of a field's scalar type in a `.proto` file. An enum has the encoding of `int32`. */
+/**
+ * Returns a field's scalar type as it is written in a `.proto` file. Returns `int32` for an enum, because the two are
+ * encoded the same way.
+ */
 export function scalarOf({ type = '' }: FieldDescriptor): string {
   return type === 'TYPE_ENUM' ? 'int32' : type.slice('TYPE_'.length).toLowerCase();
 }
 
-/** The prefix of the full names of a file's types. */
+/** Returns the package prefix that the full name of every type in the file starts with. */
 export function scopeOf(file: FileDescriptor): string {
   return file.package === undefined ? '' : `.${file.package}`;
 }
@@ -151,7 +157,8 @@ export function camelCase(name: string): string {
 
 function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescriptor {
   const { messageType, enumType, extension } = describe(type.nestedArray, table);
-  // Protobuf adds a synthetic oneof for each proto3 optional field, after all real oneofs.
+  // In a descriptor, each proto3 optional field has a synthetic oneof, which must be listed after all explicitly
+  // declared oneofs.
   const isOwn = (oneof: protobuf.OneOf): boolean => oneof.fieldsArray[0]?.options?.proto3_optional !== true;
   // protobufjs also creates a oneof for an optional extension.
   const all = type.oneofsArray.filter((each) => each.fieldsArray[0]?.extend === undefined);

@@ -32,7 +32,7 @@ interface Given {
   readonly name?: string;
 }
 
-/** Appends the message to the writer. */
+/** Encodes a JSON value as a Protobuf message and appends it to `writer`. */
 export function encodeProtobuf(type: protobuf.Type, value: JsonTree, writer: protobuf.Writer): void {
   new Encoder(writer).message(type, value, 0);
 }
@@ -234,7 +234,7 @@ function is64(type: keyof typeof INTEGERS): type is Extract<keyof typeof INTEGER
   return INTEGERS[type].bits === 64;
 }
 
-/** The number of the `google.protobuf.Value` field that holds the value. */
+/** Returns the number of the `google.protobuf.Value` field that stores this kind of JSON value. */
 function kindOf(value: JsonTree): number {
   if (value === null) return 1;
   if (value instanceof JsonNumber) return 2;

@@ -53,7 +53,7 @@ export function jsonNameOf(field: protobuf.Field): string {
 }
 
 interface Fields {
-  /** Keyed by both JSON name and declared name. */
+  /** The message's fields. Each one can be looked up by either its JSON name or its declared name. */
   readonly byName: ReadonlyMap<string, protobuf.Field>;
   readonly required: readonly protobuf.Field[];
 }

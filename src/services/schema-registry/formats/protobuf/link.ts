@@ -24,10 +24,10 @@ export interface Declaration {
   /** The fully qualified name, with a leading dot. */
   readonly fullName: string;
   readonly file: FileDescriptor;
-  /** Undefined for an enum. */
+  /** The message descriptor, or undefined if the declaration is an enum. */
   readonly message: MessageDescriptor | undefined;
   readonly enum: EnumDescriptor | undefined;
-  /** All declarations of the same schema, by full name. */
+  /** All declarations in the schema that this declaration belongs to, keyed by full name. */
   readonly all: ReadonlyMap<string, Declaration>;
 }
 
@@ -43,14 +43,14 @@ const MAX_FIELD_NUMBER = 2 ** 29 - 1;
 
 export class Linker {
   readonly declarations = new Map<string, Declaration>();
-  /** Keyed by the full name of the extended message, then by the extension's full name. */
+  /** Extension fields, keyed by the full name of the extended message and then by the extension's full name. */
   readonly extensions = new Map<string, Map<string, FieldDescriptor>>();
   /**
    * Imports that none of the schema's references provides. As in Confluent's registry, a missing import is an error
    * only if it leaves a type unresolved.
    */
   readonly missing = new Set<string>();
-  /** Holds the types of all files, for encoding and decoding. */
+  /** The protobufjs namespace that holds the types from all files. It is used to encode and decode values. */
   readonly root = new protobuf.Root();
   readonly #references: ReadonlyMap<string, string>;
   readonly #imported = new Set<string>();

@@ -1,6 +1,7 @@
 /**
- * Converts options between `.proto` text and descriptor bytes. Clients depend on them: a field-masking rule, for
- * example, finds its fields by `(confluent.field_meta).tags`.
+ * Converts Protobuf options between `.proto` text and their binary form in a descriptor. Options must be preserved
+ * because clients depend on them. For example, a field-masking rule uses `(confluent.field_meta).tags` to find the
+ * fields to mask.
  */
 import protobuf from 'protobufjs';
 import { checkDepth } from '../format.ts';
@@ -131,7 +132,8 @@ export class OptionCodec {
   /** Extension names are resolved from the innermost scope outwards. */
   #named(type: Declaration, name: string, scope: string): Member | undefined {
     const members = this.#membersOf(type);
-    // Java clients drop the brackets of some extensions when they normalize a schema.
+    // Also try the name in brackets, because Java clients drop the brackets around some extension names when they
+    // normalize a schema.
     if (!name.startsWith('[')) return members.get(name) ?? this.#named(type, `[${name}]`, scope);
     if (name.startsWith('[.')) return members.get(`[${name.slice(2)}`);
     for (let outer = scope; ; outer = outer.slice(0, outer.lastIndexOf('.'))) {

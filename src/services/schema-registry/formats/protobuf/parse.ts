@@ -16,7 +16,7 @@ interface Statement {
   readonly line: number;
 }
 
-/** Statements that affect how declarations are interpreted. */
+/** Matches the statements that affect how the rest of the file is interpreted. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
 /**
  * The maximum number of tokens per declaration. A limit is needed because protobufjs's parsing time is quadratic in the
@@ -79,10 +79,10 @@ function parseStatement(context: string, { text, line }: Statement) {
   }
 }
 
-/** A pseudo-token that represents a whole option. */
+/** A pseudo-token that stands in for all the tokens of one option. */
 const AN_OPTION = 'an option';
 
-/** The top-level statements, with placeholders for their options. */
+/** Splits a file into its top-level statements, and replaces the options in them with placeholders. */
 function statementsOf(tokens: Tokens) {
   const statements: Statement[] = [];
   const fileOptions: Option[][] = [];

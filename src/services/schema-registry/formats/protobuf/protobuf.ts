@@ -13,7 +13,7 @@ import { printFile } from './print.ts';
 import { decodeDescriptor, encodeDescriptor, identityOf } from './serialized.ts';
 import { BUILT_IN_OPTIONS } from './standard-imports.ts';
 
-/** `BUILT_IN_OPTIONS`, linked once and read-only afterwards. */
+/** The parsed and linked form of `BUILT_IN_OPTIONS`. It is created on first use and never modified. */
 let builtIn: Linker | undefined;
 
 export function parseProtobuf({ text: given, references }: Source): ParsedSchema {

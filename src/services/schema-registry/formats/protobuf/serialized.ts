@@ -20,7 +20,10 @@ const require = createRequire(import.meta.url);
 
 const MAX_DESCRIPTOR_LENGTH = 256 * 1024;
 
-/** `descriptor.proto` with `optionBytes` instead of `options`, since protobufjs would drop custom options. */
+/**
+ * The types from `descriptor.proto`, with each `options` field replaced by a raw `optionBytes` field, because
+ * protobufjs would otherwise drop custom options.
+ */
 const TYPES = protobuf.Root.fromJSON(
   JSON.parse(JSON.stringify(require('protobufjs/google/protobuf/descriptor.json')), (key, value) => {
     if (key !== 'fields' || value.options === undefined) return value;

@@ -1,4 +1,7 @@
-/** The files that a schema may import without a reference, as in Confluent's registry. */
+/**
+ * The standard `.proto` files that a schema may import without declaring a schema reference, as in Confluent's
+ * registry.
+ */
 import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
 

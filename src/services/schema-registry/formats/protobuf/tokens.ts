@@ -24,7 +24,7 @@ const CONTROLS: Readonly<Record<string, string>> = { a: '\x07', b: '\b', f: '\f'
 const MAX_NAME_LENGTH = 500;
 
 export class Tokens {
-  /** The next token. Empty at the end. */
+  /** The next token, or an empty string at the end of the input. */
   next = '';
   line = 1;
   count = 0;

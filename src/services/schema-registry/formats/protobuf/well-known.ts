@@ -3,11 +3,14 @@ import type protobuf from 'protobufjs';
 import { parseInstant } from '../../../../client/iso-time.ts';
 import type { JsonTree } from '../json-tree.ts';
 
-/** A type that is represented as a JSON string. */
+/** A well-known type, such as `Timestamp`, whose JSON representation is a string. */
 interface TextType {
   /** Describes the valid input, for use in a "must be …" error message. */
   readonly advice: string;
-  /** Returns the field values in field number order, or undefined if the text is invalid. */
+  /**
+   * Parses the JSON string into the message's field values, in field number order. Returns undefined if the string is
+   * invalid.
+   */
   parse(text: string): JsonTree[] | undefined;
   /** Formats the value as text, given its first two fields as parsed JSON. */
   print(first: unknown, second: unknown): string;

@@ -9,10 +9,13 @@ import { type ShareGroupSpec, simpleAssignor } from '../../../../../src/broker/c
 import { runToEnd } from '../../../../../src/common/platform/workers/executor.ts';
 import { goldenGroups } from './golden-groups.ts';
 
-/** Partitions as `topic/partition`, by member. */
+/** The partitions assigned to each member, formatted as `topic/partition`. */
 type Flat = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Keeps only subscribed topics, because Kafka does not revoke topics that have lost all their subscribers. */
+/**
+ * Flattens an assignment for comparison. Topics without subscribers are left out, because Kafka does not revoke a topic
+ * that has lost all its subscribers.
+ */
 function flat(assignment: GroupAssignment, { members }: Pick<ShareGroupSpec, 'members'>): Flat {
   return new Map(
     Array.from(assignment, ([id, topics]) => {

@@ -51,7 +51,7 @@ it('a repartition topic that is not part of a join gets the partition count of i
   expect(configured(chain, { clicks: 2, views: 8 }).missing).toEqual({ first: 8, second: 8 });
 });
 
-it('the external topics of a join must exist and have equal partition counts', () => {
+it('the external topics in a stream join must exist and have the same number of partitions', () => {
   const copartitionGroups = [{ sourceTopics: [0, 1], sourceTopicRegex: [], repartitionSourceTopics: [] }];
   const topology = topologyOf({ sourceTopics: ['b', 'a', 'e', 'd', 'c'], copartitionGroups });
   expect(configured(topology, {}).problem).toBe('Source topics a, b, c and 2 additional topics are missing.');
@@ -60,7 +60,7 @@ it('the external topics of a join must exist and have equal partition counts', (
   );
 });
 
-it('resolving a topology does not take time quadratic in the number of joins and topics', () => {
+it('the time to resolve a topology does not grow quadratically with the number of joins and topics', () => {
   const repartitionSourceTopics = Array.from({ length: 300 }, (_, i) => internal(`r${i}`, 1));
   const join = { sourceTopics: [], sourceTopicRegex: [], repartitionSourceTopics: [0] };
   let lookups = 0;

@@ -1,4 +1,7 @@
-/** Streams groups (KIP-1071). compat-tests/differential/streams-groups.mjs compares the same rules with Apache Kafka. */
+/**
+ * Tests streams groups (KIP-1071). The same rules are compared with Apache Kafka in
+ * compat-tests/differential/streams-groups.mjs.
+ */
 import { describe, expect, it } from 'vitest';
 import { KafkaError } from '../../../../../protocol/errors.ts';
 import type { GroupCoordinatorConfig } from '../../../../../src/broker/coordinator/group/config.ts';
@@ -16,7 +19,7 @@ const ONE_STANDBY = withGroupConfigs({ 'streams.num.standby.replicas': 1 });
 const codesOf = ({ status }: { status: readonly { statusCode: number }[] }) => status.map((each) => each.statusCode);
 
 describe('tasks', () => {
-  it('move only after their owner has revoked them', async () => {
+  it('move to another member only after their current owner has given them up', async () => {
     const { group } = await start();
     expect(await group.enter('a')).toMatchObject({ memberEpoch: 2, tasks: 'a0_0 a0_1', status: [] });
     expect(await group.enter('b')).toMatchObject({ memberEpoch: 3, tasks: '', heartbeatIntervalMs: 2500 });
@@ -72,7 +75,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 3)).toMatchObject({ tasks: 'a0_1 s0_0' });
   });
 
-  it('are resent if the lost response revoked a task that the member had not started yet', async () => {
+  it('are resent if a lost response revoked a task that the member had not started yet', async () => {
     const { group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -125,7 +128,7 @@ describe('tasks', () => {
     expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
   });
 
-  it('are limited to 100,000 reported offsets per heartbeat', async () => {
+  it('may have at most 100,000 offsets reported for them in one heartbeat', async () => {
     const { group } = await start();
     await group.enter('a');
     const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
@@ -149,7 +152,7 @@ describe('members', () => {
     expect(await group.describe()).toMatchObject({ groupState: 'Empty', members: [] });
   });
 
-  it('that are static get their tasks back on rejoining without an epoch bump, even if the group is full', async () => {
+  it('with a static instance ID get their tasks back when they rejoin, without an epoch bump, even if the group is full', async () => {
     const { group } = await start({ streamsMaxSize: 1 });
     const one = { instanceId: 'one', processId: 'p' };
     await group.enter('a', one);
@@ -162,7 +165,7 @@ describe('members', () => {
     expect(await group.enter('c', { ...one, processId: 'q' })).toMatchObject({ memberEpoch: 3, tasks: 'a0_0 a0_1' });
   });
 
-  it('keep being told that the application is shutting down until the group is empty', async () => {
+  it('receive the application shutdown status in every heartbeat response until the group is empty', async () => {
     const { group } = await start();
     await group.enter('a');
     await group.enter('b');
@@ -172,7 +175,7 @@ describe('members', () => {
     expect(codesOf(await group.enter('c'))).toEqual([]);
   });
 
-  it('are notified of a stale topology and missing tags, and cannot change the topology', async () => {
+  it("are notified if their topology is stale or their client tags are missing, and cannot change the group's topology", async () => {
     const { group } = await start({ rackAwareTags: () => ['zone'] });
     const clientTags = [{ key: 'zone', value: 'west' }];
     expect(codesOf(await group.enter('a', { topology: { ...STATEFUL, epoch: 1 }, clientTags }))).toEqual([]);
@@ -207,7 +210,7 @@ describe('a streams group', () => {
     expect(await group.report('a', 2, '')).toMatchObject({ tasks: 'a0_0 a0_1', status: [] });
   });
 
-  it('detects a topic change a second time if the resulting epoch bump was not persisted', async () => {
+  it('detects a topic change again if the epoch bump for that change was not persisted', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ orders: 3, store: 3 });
