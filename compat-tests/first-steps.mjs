@@ -11,7 +11,10 @@ import { freePort } from './support/ports.mjs';
 import { until } from './support/scenarios.mjs';
 import { run } from './support/tools.mjs';
 
-/** Expected output per page, with one sample for each documented way to use the broker. */
+/**
+ * The output expected from each page. There is one expected string for each way of using the broker that the page
+ * documents.
+ */
 const pages = {
   'README.md': ['pass 1', 'en says Hello', '"value":"Hello"'],
   'docs/quick-start.md': ['de says Hallo', '"value":"Bonjour"', 'partition 0, offset 0: Hello, Samsa'],
@@ -75,7 +78,7 @@ async function follow(page, clone, printed) {
   const [, , start] = blocks.shift();
   const expected = page === 'README.md' ? 'npm start\nnpm test\n' : 'npm start\n';
   if (start.replaceAll(/ +#.*/g, '') !== expected) throw new Error(`the first block is ${start}`);
-  // Uses a separate process group, so that no process is left behind.
+  // Start the broker in its own process group, so that it can be killed together with all of its child processes.
   const broker = spawn('npm', ['start'], { cwd: clone, env, stdio: 'ignore', detached: true });
   try {
     const isReady = async () => (await fetch(`http://localhost:${httpPort}/ready`).catch(() => null))?.ok === true;

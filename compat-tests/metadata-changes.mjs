@@ -70,7 +70,10 @@ async function deletionBesideCreation() {
   await broker.stop();
 }
 
-/** Uses many topics with few partitions each, to expose per-topic costs too. */
+/**
+ * Uses many topics with few partitions each, so that the measurements include per-topic costs as well as per-partition
+ * costs.
+ */
 async function changesOfAll() {
   const topics = names('topic', partitions / 10);
   const hundreds = Array.from({ length: topics.length / 100 }, (_, i) => topics.slice(i * 100, i * 100 + 100));
@@ -163,7 +166,7 @@ function coreWaitMs(brokerPid) {
   return waits.reduce((sum, nanoseconds) => sum + Number(nanoseconds) / 1e6, 0);
 }
 
-/** User and system time of all threads. */
+/** Returns the user and system CPU time of all threads of a process, in milliseconds. */
 function cpuMs(pid) {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1].split(' ');
   return ((Number(fields[11]) + Number(fields[12])) / ticksPerSecond) * 1000;

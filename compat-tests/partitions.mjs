@@ -18,7 +18,10 @@ const partitions = Number(process.env.PARTITIONS ?? 10_000);
 const partitionsATopic = 500;
 const readyLimitMs = 5_000;
 const idleLimitMb = 400;
-/** `samsa.log.max.open.files` plus other descriptors: sockets, the metadata log, and Node's own. */
+/**
+ * The file descriptor limit is `samsa.log.max.open.files` plus an allowance for sockets, the metadata log and Node's
+ * own descriptors.
+ */
 const descriptorLimit = 4_096 + 100;
 /** How long to wait after startup before measuring the idle broker's memory usage. */
 const settleMs = 3_000;

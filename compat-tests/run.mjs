@@ -105,7 +105,10 @@ console.log(`# done after ${seconds()} s`);
 console.log(`${passed} passed, ${failures.length} failed`);
 process.exitCode = failures.length === 0 && passed > 0 ? 0 : 1;
 
-/** Installers are synchronous, so each runs in its own process to install clients in parallel. */
+/**
+ * Installs a client in a child process. The installers are synchronous, so they can run in parallel only in separate
+ * processes.
+ */
 async function install(name) {
   const { default: suite } = await import(`./${name}/suite.mjs`);
   const { stdout } = await promisify(execFile)(process.execPath, [folder('support', 'install.mjs'), name]);

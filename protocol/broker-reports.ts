@@ -13,7 +13,7 @@ export interface BrokerReports {
   readonly certificates: readonly Finding[];
   /** Findings about clock jumps, and about log truncations that may have removed acknowledged records. */
   readonly dataSafety: readonly Finding[];
-  /** Findings about corrupt segments and about segments that were recently repaired. */
+  /** Findings about segments that are corrupt or were recently repaired. */
   readonly corruption: readonly Finding[];
   /** The status of tiered storage, or null if the broker has neither remote storage nor tiered topics. */
   readonly tier: TierReport | null;
@@ -64,16 +64,15 @@ export interface Finding {
   /** Identifies a root cause, such as `brokers-down`. Findings with the same cause are listed together. */
   readonly cause?: string;
   /**
-   * Whether this finding describes a consequence of `cause` rather than the root cause itself, which an earlier finding
-   * describes.
+   * True if this finding describes a consequence of `cause`. The root cause itself is described by an earlier finding.
    */
   readonly isConsequence?: boolean;
 }
 
-/** One broker's report on its share of a mirror's work. Lag values are null while they are unknown. */
+/** One broker's report on the part of a mirror that it handles. A lag value is null while it is unknown. */
 export interface MirrorReport {
   readonly name: string;
-  /** The bootstrap servers of the source. */
+  /** The bootstrap servers of the source cluster. */
   readonly source: string;
   /**
    * The reason why this broker cannot connect to the source cluster at all, such as a missing credentials file. Null if

@@ -187,7 +187,7 @@ class SourceGenerator {
   // Decoding
 
   /**
-   * Emits the function that encodes a struct.
+   * Emits the function that decodes a struct.
    * @param hasSteps pass true to emit a generator function even if it never yields
    */
   decoder(fields: Fields, path: string, hasSteps = this.#hasSteps(fields)): string {
@@ -228,7 +228,8 @@ ${cases.join('\n')}
     if (field.kind === 'struct') {
       const decode = this.#call(this.decoder(field.fields!, path), 'r', this.#hasSteps(field.fields!));
       if (!nullable) return decode;
-      // Kafka marks a null struct with an int8 of −1, but with an unsigned varint of 0 in the tagged section.
+      // Kafka encodes a null struct as the int8 value −1, except in the tagged field section, where it uses the
+      // unsigned varint 0.
       return isTagged(field, this.#version)
         ? `(r.uvarint() === 0 ? null : ${decode})`
         : `(r.int8() < 0 ? null : ${decode})`;

@@ -26,7 +26,9 @@ export interface Codec<M extends Message = Message> {
    * represent.
    */
   encode(value: Encodable<M>, writer: Writer): void;
-  /** Like `decode`, for messages with many elements: yields periodically so that other work can run. */
+  /**
+   * Like `decode`, but yields periodically so that other work can run. Use it for messages with many array elements.
+   */
   decodeInSteps(reader: Reader): Generator<undefined, Decoded<M>>;
   /** Like `encode`, but yields periodically. */
   encodeInSteps(value: Encodable<M>, writer: Writer): Generator<undefined, void>;

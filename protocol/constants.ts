@@ -62,7 +62,7 @@ export const CONSUMER_REPLICA_ID = -1;
 /** The leader ID of an offline partition. */
 export const NO_LEADER = -1;
 
-/** The session ID of a fetch without a session. */
+/** The session ID in a fetch request that does not use a fetch session. */
 export const INVALID_SESSION_ID = 0;
 /** The session epoch that a client sends to open a fetch session or a share session. */
 export const INITIAL_EPOCH = 0;
@@ -74,7 +74,8 @@ export function nextSessionEpoch(epoch: number): number {
   return epoch === 0x7fffffff ? 1 : epoch + 1;
 }
 
-// Member epochs in the heartbeats of consumer, share and streams groups.
+// The special member epochs that a member of a consumer, share or streams group sends in a heartbeat to join or leave
+// the group.
 export const JOIN_GROUP_MEMBER_EPOCH = 0;
 export const LEAVE_GROUP_MEMBER_EPOCH = -1;
 /** Sent by a static member that leaves temporarily and keeps its assignment. */

@@ -1,6 +1,9 @@
 /** The record headers that the broker adds to a dead-lettered record. */
 
-/** The prefix of Kafka's headers (KIP-1191): `topic`, `partition`, `offset`, `group`, `delivery.count` and `message`. */
+/**
+ * The prefix of Kafka's dead-letter headers (KIP-1191). It is followed by `topic`, `partition`, `offset`, `group`,
+ * `delivery.count` or `message`.
+ */
 export const DLQ_HEADER_PREFIX = '__dlq.errors.';
 
 /**

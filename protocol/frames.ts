@@ -1,4 +1,7 @@
-/** Client-side request encoding and response decoding: header and body, without the size prefix. */
+/**
+ * Encodes requests and decodes responses on the client side. A frame here consists of the header and the body, without
+ * the size prefix.
+ */
 import { codec, decodeWhole } from './codec.ts';
 import { type RequestHeader, requestHeaderVersion, responseHeaderVersion } from './headers.ts';
 import { requestHeader } from './schema/request-header.ts';

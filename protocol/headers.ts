@@ -1,6 +1,6 @@
 /**
- * Request and response headers and their versions. Every request has a header, so these codecs are hand-written; tests
- * compare them with the generated ones.
+ * Encodes and decodes request and response headers, and determines their versions. These codecs are written by hand
+ * because they run for every request. Tests check them against the generated codecs.
  */
 import { MAX_NAME_LENGTH } from './request-limits.ts';
 import { apiVersionsResponse } from './schema/18-api-versions.ts';

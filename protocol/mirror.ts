@@ -18,8 +18,8 @@ export interface MirrorTopicState {
 export const RESTORE_MIRROR = 'restore';
 
 /**
- * Whether a restore is still copying records into the topic. Until it finishes, consumers could see only part of a
- * transaction (ADR 0104).
+ * Whether a restore is still copying records into the topic. While that is the case, a consumer that read the topic
+ * might see only part of a transaction (ADR 0104).
  */
 export function isBeingRestored(state: MirrorTopicState | null): boolean {
   return state !== null && state.mirror === RESTORE_MIRROR && !state.isStopping;

@@ -48,8 +48,8 @@ export function maxLengthOf({ options }: Field, path: string): number | undefine
 }
 
 /**
- * Whether a field holds partition indexes, broker IDs or producer IDs. Every integer array in a request holds one of
- * these.
+ * Whether a field holds partition indexes, broker IDs or producer IDs. All integer arrays in requests are fields of
+ * this kind.
  */
 export function hasIds({ kind, element, options }: Field, path: string): boolean {
   if (kind === 'int32') return options.entityType === 'brokerId' || PARTITION_INDEXES.test(path);

@@ -65,8 +65,8 @@ export const RETRY_TOPIC_PREFIX = 'samsa.retry.';
 const MAX_NAME_LENGTH = 200;
 
 /**
- * The name of the queue's private retry topic. A hash is appended if the queue name is not a valid topic name, or could
- * collide with another (Kafka treats `_` like `.`).
+ * Returns the name of a queue's private retry topic. A hash is appended if the queue name is not a valid topic name, or
+ * if the result could collide with another topic name because Kafka treats `_` and `.` as the same character.
  */
 export function retryTopicOf(queue: string): string {
   const name = queue.replace(/[^a-zA-Z0-9.-]/g, '_').slice(0, MAX_NAME_LENGTH);

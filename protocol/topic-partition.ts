@@ -4,8 +4,8 @@ export interface TopicPartition {
 }
 
 /**
- * Identifies a partition by topic ID. Unlike a name, the ID distinguishes a topic from an earlier, deleted topic with
- * the same name.
+ * Identifies a partition by its topic ID. Unlike the topic name, the ID distinguishes a topic from an earlier, deleted
+ * topic of the same name.
  */
 export interface PartitionId {
   readonly topicId: string;

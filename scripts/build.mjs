@@ -14,7 +14,10 @@ import { packagesOf, writeNotices } from './build/packages.mjs';
 import { buildConsole } from './build-console.mjs';
 import { refreshIndexes } from './indexes.mjs';
 
-/** The public entry points. `NAME/index` is `samsa/NAME`; adding one needs no change to `exports` in package.json. */
+/**
+ * The public entry points. Users import the entry `NAME/index` as `samsa/NAME`. Adding an entry does not require any
+ * change to `exports` in package.json.
+ */
 const entries = {
   index: 'src/index.ts',
   'protocol/index': 'protocol/index.ts',
@@ -90,7 +93,8 @@ const chunks = { ...settings, chunkNames: 'chunks/[name]-[hash]', splitting: tru
 const commonJs = {
   ...settings,
   format: 'cjs',
-  // Use require, because jest's sandbox does not support import() without a Node flag.
+  // Turn dynamic imports into `require` calls, because Jest's sandbox supports `import()` only when Node is started
+  // with an extra flag.
   supported: { 'dynamic-import': false },
   outExtension: { '.js': '.cjs' },
   define: { 'import.meta.url': 'moduleUrl' },

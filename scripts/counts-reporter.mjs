@@ -6,7 +6,8 @@ export default class CountsReporter {
     let passed = 0;
     let failed = unhandledErrors.length;
     for (const module of modules) {
-      // A file whose import or hooks failed has module-level errors in addition to its test errors.
+      // Count module-level errors as failures too. They occur when a test file cannot be imported or one of its hooks
+      // fails.
       failed += module.errors().length;
       for (const suite of module.children.allSuites()) failed += suite.errors().length;
       for (const test of module.children.allTests()) {

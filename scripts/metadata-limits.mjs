@@ -1,5 +1,6 @@
 /**
- * `npm run test:compat -- metadata-limits`: checks the metadata of 100,000 partitions against the documented limits.
+ * `npm run test:compat -- metadata-limits`: checks that handling the metadata for 100,000 partitions stays within the
+ * documented limits.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';

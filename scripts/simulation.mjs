@@ -28,8 +28,8 @@ const simulations = {
   planted: 'clusters and queues with planted bugs, each of which must be found',
 };
 /**
- * The range from which new seeds are picked at random. It avoids the lower seeds, which the tests use, and those from
- * 2^30 upwards, which simulated disks use.
+ * The range from which new seeds are picked at random. Seeds below it are used by the tests, and seeds of 2^30 and
+ * above are used by simulated disks.
  */
 const NEW_SEEDS = [1_000_000, 1_000_000_000];
 const { values, positionals } = parseArgs({

@@ -13,7 +13,8 @@ if (process.env.npm_lifecycle_event === 'start') stopWithParent(process.ppid);
 ensureInstalled();
 await ensureBuilt();
 const main = join(root, 'dist', 'cli', 'main.js');
-// Runs in this process, so that the broker receives signals and sets the exit code.
+// Run the broker in this process instead of a child process, so that it receives signals directly and sets the exit
+// code.
 process.argv.splice(1, 1, main, 'start', '--default', 'http.listeners=http://localhost:8082');
 await import(pathToFileURL(main).href);
 

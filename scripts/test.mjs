@@ -46,7 +46,10 @@ function inMemory() {
   return bavail * bsize > 4 * 1024 ** 3 ? path : undefined;
 }
 
-/** Selects the files with long tests. Other files would be loaded only to skip all their tests. */
+/**
+ * Returns the test files that contain long-running tests. The other files are left out, because vitest would load them
+ * only to skip all of their tests.
+ */
 function longTests() {
   return readdirSync(join(root, 'test'), { recursive: true })
     .filter((name) => name.endsWith('.test.ts'))

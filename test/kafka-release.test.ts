@@ -10,7 +10,7 @@ const root = join(import.meta.dirname, '..');
 const release = packageJson.kafkaRelease;
 const minor = release.replace(/\.\d+$/, '');
 
-test('new clusters use the highest metadata.version of the tracked Kafka release, which is also the highest supported', () => {
+test('new clusters use the highest metadata.version of the Kafka release that Samsa tracks, and Samsa supports no higher version', () => {
   expect(NEW_CLUSTER_VERSION).toBe(metadataVersionLevel(minor));
   const supported = supportedFeatures.find(({ name }) => name === METADATA_VERSION);
   expect(supported?.maxSupportedVersion).toBe(NEW_CLUSTER_VERSION);
@@ -26,9 +26,10 @@ test('the compatibility suites use only Apache Kafka jars from the tracked relea
   expect(versions.filter((version) => !/^\$\{kafka\.version\}$/.test(version!))).toEqual([]);
 });
 
-test('the documentation refers to the tracked Kafka release', () => {
+test('the documentation refers to the Kafka release that Samsa currently tracks', () => {
   const documents = ['README.md', ...readdirSync(join(root, 'docs')).map((name) => `docs/${name}`)]
-    // Skip the performance page, which names the release that was benchmarked instead.
+    // Skip the performance page, because it refers to the release that was benchmarked rather than the one that Samsa
+    // tracks.
     .filter((path) => path.endsWith('.md') && path !== 'docs/performance.md');
   const named = documents.flatMap((path) => {
     const text = readFileSync(join(root, path), 'utf8');

@@ -166,7 +166,7 @@ describe('layering', () => {
     expect(found).toEqual([]);
   });
 
-  test('detects forbidden type imports, re-exports and dynamic imports', () => {
+  test('the check detects forbidden type imports, re-exports and dynamic imports', () => {
     const planted = {
       'src/broker/log/log.ts': "import type { Handler } from '../handlers/handler.ts';",
       'src/broker/handlers/handler.ts': "export * from '../node/broker.ts';",
@@ -206,7 +206,7 @@ describe('layering', () => {
     ]);
   });
 
-  test('detects cycles of any length', () => {
+  test('the check detects import cycles of any length', () => {
     const planted = {
       'src/broker/log/a.ts': "import './b.ts';",
       'src/broker/log/b.ts': "import { type C } from './c.ts';",
@@ -219,7 +219,7 @@ describe('layering', () => {
     ]);
   });
 
-  test('detects file and socket access that bypasses the platform interfaces', () => {
+  test('the check detects file and socket access that bypasses the platform interfaces', () => {
     const planted = {
       'src/broker/log/log.ts': "import { openSync } from 'node:fs';",
       'src/broker/network/server.ts': "import 'node:net';",
@@ -231,7 +231,7 @@ describe('layering', () => {
     ]);
   });
 
-  test('detects every kind of use of a nondeterministic global', () => {
+  test('the check detects nondeterministic globals, however they are accessed', () => {
     const planted = `
       import { randomBytes } from 'node:crypto';
       const schedule = setImmediate;
@@ -338,9 +338,9 @@ function restrictedModuleUses(graph: Graph): string[] {
   );
 }
 
-/** The `restrictedGlobals` that a file uses, deduplicated, in source order. */
+/** Returns the `restrictedGlobals` that a file uses, in source order and without duplicates. */
 function restrictedGlobalUses(path: string, source: string): string[] {
-  // Skip files that cannot match, since parsing takes 10 ms per file.
+  // Skip files that mention none of the restricted names, because parsing takes 10 ms per file.
   if (!Object.keys(restrictedGlobals).some((name) => source.includes(name))) return [];
   const { program, module } = parseSync(path, source);
   const used = new Set<string>();

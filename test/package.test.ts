@@ -15,7 +15,7 @@ interface Locked {
 }
 const locked: Readonly<Record<string, Locked>> = JSON.parse(read('package-lock.json')).packages;
 
-test('every runtime dependency has native code or WebAssembly; pure JavaScript libraries are bundled devDependencies', () => {
+test('only packages with native code or WebAssembly are runtime dependencies; pure JavaScript libraries are devDependencies and get bundled', () => {
   const hasBinary = (name: string): boolean =>
     locked[`node_modules/${name}`]?.optionalDependencies !== undefined ||
     readdirSync(join(root, 'node_modules', name), { recursive: true, encoding: 'utf8' }).some((file) =>

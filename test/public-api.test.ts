@@ -26,7 +26,7 @@ const EXPORTS = {
     QueueOptions QueueSettings Reject Retry SaslOptions SendOptions TlsOptions Worker WorkerEvents WorkerOptions queue`,
 };
 
-/** Declarations of the variables that documentation examples may use without declaring them. */
+/** Declares the global variables that the documentation examples are allowed to use without defining them. */
 const EXAMPLE_GLOBALS = `
   declare const broker: import('samsa').EmbeddedBroker;
   declare const cluster: import('samsa').EmbeddedCluster;

@@ -40,7 +40,7 @@ describe('docs/support.md', () => {
     [...servedApis(brokerHandlers), ...servedApis(controllerHandlers)].map(({ apiKey }) => apiKey),
   );
 
-  it("gives each KIP a status that is consistent with which of the KIP's APIs are implemented", () => {
+  it('gives each KIP a status that matches how many of its APIs are implemented', () => {
     const known = new Set(apis.map(({ request }) => request.apiKey));
     const wrong = kips.filter(({ keys, samsa }) => {
       const missing = keys.filter((key) => !served.has(Number(key)));
@@ -52,7 +52,7 @@ describe('docs/support.md', () => {
     expect(kips.length).toBeGreaterThan(50);
   });
 
-  it("gives each KIP a status that is consistent with which of the KIP's configs take effect", () => {
+  it('gives each KIP a status that matches how many of its configs take effect', () => {
     const effective = new Set<string>(ACTED_ON);
     const withConfigs = kips.filter(({ configs }) => configs.length > 0);
     expect(withConfigs.flatMap(({ configs }) => configs).filter((key) => !(key in brokerKeys))).toEqual([]);

@@ -97,7 +97,7 @@ async function fill(name) {
     while (left.length > 0) {
       const topicData = [{ name, partitionData: left.map((index) => ({ index, records })) }];
       const { responses } = await raw.request('Produce', 9, { acks: 1, timeoutMs: 30_000, topicData });
-      // A new topic's leaders may not be ready yet.
+      // Retry the partitions that returned an error, because the leaders of a new topic may not be ready yet.
       left = responses[0].partitionResponses.flatMap(({ index, errorCode }) => (errorCode === 0 ? [] : [index]));
     }
   }

@@ -68,7 +68,7 @@ async function main() {
     return sent / ((performance.now() - startMs) / 1000);
   }
 
-  /** Keeps as many messages in flight as the ring holds, for a fair comparison. */
+  /** Measures `postMessage`. For a fair comparison, it keeps as many messages in flight as the ring can hold. */
   async function overPort({ bytes, batch }, isTransferred) {
     const message = Buffer.alloc(bytes, 1);
     const inFlight = Math.max(Math.floor(RING_BYTES / (bytes + 8)), 2);

@@ -1,5 +1,5 @@
 /**
- * Four consumers repeatedly read one partition from the beginning. The log is 30 times as large as Samsa's own cache.
+ * Four consumers repeatedly read one partition from the beginning. The log is 30 times the size of Samsa's own cache.
  */
 import { tmpdir } from 'node:os';
 import { startBroker } from '../support/brokers.mjs';

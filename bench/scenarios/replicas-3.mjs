@@ -7,7 +7,7 @@ import { verifyAll } from '../support/produce.mjs';
 import { Topics } from '../support/topics.mjs';
 
 const SIZE = 3;
-/** Partitions led by each node. */
+/** The number of partitions that each node leads. */
 const PARTITIONS = 4;
 const LOAD = { connections: 2, inFlight: 8, recordBytes: 1024, batchBytes: 65536 };
 

@@ -51,7 +51,7 @@ export async function startBroker(name, { folder, profile }, more = []) {
   }
 }
 
-/** Retries, because a broker that was just killed may still create a file during the removal. */
+/** Removes a directory, retrying if necessary, because a broker that was just killed may still create a file in it. */
 function remove(folder) {
   const pause = new Int32Array(new SharedArrayBuffer(4));
   for (let tries = 0; existsSync(folder) && tries < 50; tries++) {

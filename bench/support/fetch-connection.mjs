@@ -74,7 +74,7 @@ export class FetchConnection {
     });
   }
 
-  /** Resumes from `offset` in every partition. */
+  /** Sets the next fetch offset of every partition to `offset`. */
   seek(offset) {
     for (const partition of this.#partitions.values()) partition.next = offset;
   }
@@ -158,7 +158,8 @@ export class FetchConnection {
       if (next > end) break;
       const baseOffset = read.readUInt32BE(at) * 2 ** 32 + read.readUInt32BE(at + 4);
       const nextOffset = baseOffset + read.readInt32BE(at + LAST_OFFSET_DELTA) + 1;
-      // When reading from a file, a broker returns the batch containing the offset, whose base offset may be lower.
+      // A broker that reads from a file returns the whole batch that contains the requested offset, so the base offset
+      // may be lower than that offset.
       if (baseOffset > partition.next) throw new Error(`offset ${partition.next} was skipped for ${baseOffset}`);
       this.messages += nextOffset - partition.next;
       this.bytes += next - at;

@@ -33,7 +33,7 @@ export function batchOf({ recordBytes, records, batchBytes, compression = 'none'
   return { batch: build(count, compression), records: count };
 }
 
-/** Incompressible and deterministic (xorshift32 seeded with the record number). */
+/** Generates a value that is incompressible but deterministic, using xorshift32 seeded with the record number. */
 function randomValue(size, number) {
   const bytes = Buffer.allocUnsafe(size);
   let state = (number + 1) * 2654435761;

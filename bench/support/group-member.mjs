@@ -13,7 +13,7 @@ const REBALANCE_IN_PROGRESS = 27;
 const MEMBER_ID_REQUIRED = 79;
 
 export class GroupMember {
-  /** The partitions assigned at the last join. */
+  /** The partitions that were assigned to this member when it last joined the group. */
   assigned = [];
   generationId = -1;
   #group;

@@ -8,7 +8,7 @@ const PAGE_BYTES = 4096;
 /** Linux returns free memory to the host in 2 MB blocks. The gaps between retained pages are smaller than that. */
 const PIECE_BYTES = 512 * 1024;
 
-/** The directory that holds the retained pages. */
+/** The directory of the file whose pages are kept allocated. */
 let held;
 process.once('exit', release);
 

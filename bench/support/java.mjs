@@ -1,4 +1,4 @@
-/** Scenarios that use Kafka's Java client as producer, consumer or both. */
+/** Scenarios that use Kafka's Java client as the producer, the consumer, or both. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { runTool, tool } from '../../compat-tests/java/tools.mjs';
@@ -41,7 +41,10 @@ export function javaLatencyScenario({ title, rate }) {
  */
 const TRANSACTIONS_BROKER_WARMUP_SECONDS = 30;
 
-/** Sequential transactions of `records` records each, run by bench/java/Transactions.java. */
+/**
+ * Defines a scenario in which bench/java/Transactions.java runs one transaction after another. The `records` option is
+ * the number of records per transaction.
+ */
 export function javaTransactionsScenario({ title, records }) {
   let client;
   const run = async (broker, ...seconds) => {

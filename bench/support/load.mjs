@@ -1,6 +1,6 @@
 /**
- * Controls load generators from the parent process. They start, measure and report in lockstep while the broker is
- * monitored.
+ * Controls the load generators from the parent process. All generators start, measure and report at the same time,
+ * while the parent monitors the broker's resource usage.
  */
 import { fork } from 'node:child_process';
 import { join } from 'node:path';

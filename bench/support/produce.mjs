@@ -25,7 +25,7 @@ export function produceScenario({ title, ...load }) {
 }
 
 /**
- * One producer and one tailing consumer on a single partition.
+ * Defines a scenario with one producer and one consumer that tails the same partition.
  * @param load options for tail-load.mjs: inFlight and the options of `batchOf`
  */
 export function tailScenario({ title, ...load }) {

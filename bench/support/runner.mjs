@@ -6,7 +6,10 @@ import { startBroker } from './brokers.mjs';
  * In `produce-12p-1k`, Apache Kafka reached 200 MB/s in its first four runs and 500 MB/s from the ninth run on.
  */
 const KAFKA_WARMUP_SECONDS = 60;
-/** Samsa gets a shorter warm-up to save time. This can only bias the results against Samsa. */
+/**
+ * Samsa gets a shorter warm-up than Apache Kafka to save time. If this affects the results at all, it is to Samsa's
+ * disadvantage.
+ */
 const SAMSA_WARMUP_SECONDS = 15;
 
 /**

@@ -97,7 +97,7 @@ export class Topics {
     return described[0].topicId;
   }
 
-  /** The end offsets, indexed by partition. */
+  /** Returns the topic's end offsets in an array indexed by partition. */
   async #endOffsets(name, partitions) {
     const endOffsets = [];
     for (const { partitionIndex, errorCode, offset } of await this.#listEnds(name, partitions)) {

@@ -74,7 +74,7 @@ async function offeredBy(port) {
   );
 }
 
-/** Removes the fields that do not exist in this version. */
+/** Returns `value` without the fields that do not exist in the given API version. */
 function fitted(value, fields, version) {
   if (Array.isArray(value)) return value.map((each) => fitted(each, fields, version));
   if (value === null || typeof fields !== 'object') return value;
@@ -152,7 +152,7 @@ function fromText(text) {
   return new Map(cases);
 }
 
-/** Groups keys by value. */
+/** Takes key-value pairs and returns a map from each distinct value to the keys that have it. */
 function grouped(pairs) {
   const groups = new Map();
   for (const [key, value] of pairs) groups.set(value, [...(groups.get(value) ?? []), key]);

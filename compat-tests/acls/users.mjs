@@ -113,7 +113,7 @@ export function aclsOf({ name, id }) {
   });
 }
 
-/** All users may see the topic `public`. */
+/** An ACL that makes the topic `public` visible to every user. */
 export const publicAcl = {
   resourceType: TYPES.topic,
   resourceName: 'public',

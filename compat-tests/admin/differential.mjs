@@ -17,7 +17,7 @@ import { adminClassPath } from '../support/tools.mjs';
 import { knownDifferences } from './known-differences.mjs';
 
 const { SEED = '1', CALLS = '400' } = process.env;
-/** Settings for both brokers, so that their configs are comparable. */
+/** Both brokers use the same settings, so that the configs they report can be compared. */
 const settings = [
   'node.id=1',
   'process.roles=broker,controller',

@@ -80,7 +80,7 @@ async function npx(out, cwd) {
     SAMSA_HTTP_LISTENERS: `http://localhost:${httpPort}`,
     SAMSA_BOOTSTRAP_SERVER: `localhost:${port}`,
   };
-  // The tarball path is part of the npx cache key, and differs in each run.
+  // npx always installs the package afresh, because its cache key includes the tarball path, which differs in each run.
   const samsa = ['npx', '--yes', '--package', join(out, `samsa-${version}.tgz`), 'samsa'];
   const startedAt = performance.now();
   const broker = await started(samsa, /console and HTTP API on/, { cwd, env });

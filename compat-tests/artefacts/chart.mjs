@@ -74,7 +74,10 @@ export function checkSchemas(out, home) {
   }
 }
 
-/** Skipped in short runs: in about 1 of 17 runs a pod was unreachable on Podman's network, for unknown reasons. */
+/**
+ * The pod scenarios run only in the full suite because they are flaky: in about 1 of 17 runs, a pod was unreachable on
+ * Podman's network for unknown reasons.
+ */
 export async function chartScenarios(out, isFull) {
   if (!isFull) return;
   await podman('network', 'create', '--disable-dns', '--subnet', `${NETWORK}.0/24`, 'pods');
@@ -203,7 +206,7 @@ async function runPods(out, values, secret) {
     output(['podman', 'exec', '--interactive', name, 'samsa', ...args, '-b', `${host}:9092`], { input });
 }
 
-/** Like a kubelet's probe, this does not verify certificates. */
+/** Checks a probe URL. Like a kubelet, it does not verify TLS certificates. */
 async function passes(url) {
   if (url.startsWith('http:')) return (await fetch(url).catch(() => undefined))?.status === 200;
   return new Promise((resolve) => {

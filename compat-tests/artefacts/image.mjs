@@ -58,7 +58,7 @@ export async function imageScenarios(out, isFull) {
   );
 
   await scenario(
-    'image: a user with any group ID can use a new volume, and is told how to get access to an existing one',
+    'image: a user with any group ID can use a new volume, and gets instructions for accessing an existing volume',
     async () => {
       const user = ['--network=none', '--user', '2345:6789'];
       await start([...user, '--volume', 'new:/bitnami/kafka']);

@@ -96,7 +96,7 @@ export async function singleFileScenarios(out, isFull) {
     }
   });
 
-  await scenario('single file: starts, and the startup time is reported', async () => {
+  await scenario('single file: starts successfully (the test prints the startup time)', async () => {
     const timed = async (data) => {
       const startedAt = performance.now();
       const broker = await started(start(data), /ready after/, bare);
@@ -108,7 +108,7 @@ export async function singleFileScenarios(out, isFull) {
     return `ready after ${await timed('first')} ms with unpacking, then ${await timed('second')} ms`;
   });
 
-  await scenario('single file: loads no package from /tmp/node_modules, in any thread', async () => {
+  await scenario('single file: no thread loads packages from /tmp/node_modules', async () => {
     mkdirSync(join(system, 'tmp', 'node_modules', 'planted'), { recursive: true });
     writeFileSync(join(system, 'tmp', 'node_modules', 'planted', 'index.js'), '');
     const script = join('tmp', `samsa-${USER}`, readdirSync(cache)[0], 'loads-planted.mjs');
@@ -116,7 +116,7 @@ export async function singleFileScenarios(out, isFull) {
     assert.equal(await output(samsa(`/${script}`), bare), 'MODULE_NOT_FOUND '.repeat(4));
   });
 
-  await scenario('single file: runs no code from a directory that others can write to', async () => {
+  await scenario('single file: does not run code from a directory that other users can write to', async () => {
     chmodSync(cache, 0o777);
     await assert.rejects(output(samsa('--version'), bare), /other users can write to .*Set SAMSA_CACHE_DIR/);
     // Starts several processes concurrently on an empty cache.

@@ -54,7 +54,7 @@ export async function started([command, ...args], expected, options = {}) {
   return {
     pid: child.pid,
     log: () => log,
-    /** Resolves with the exit code. */
+    /** Sends SIGTERM to the program and resolves with its exit code. */
     stop() {
       signal('SIGTERM');
       return ended;

@@ -194,7 +194,10 @@ async function transact(producer, committed, signal) {
   }
 }
 
-/** Checks that the topic has exactly the first few committed transactions at their offsets, and returns their number. */
+/**
+ * Checks that the topic contains only a prefix of the committed transactions, each at its original offsets. Returns the
+ * number of transactions found.
+ */
 async function check(broker, topic, committed) {
   const found = (await read(broker, topic)).map(({ partition, offset, value }) => `${partition}:${offset}:${value}`);
   const count = Math.ceil(found.length / PARTITIONS.length);

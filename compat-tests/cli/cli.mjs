@@ -44,7 +44,7 @@ try {
   const brokers = Object.entries({ samsa, kafka });
   await Promise.all(
     brokers.map(([name, broker]) =>
-      scenario(`the command script succeeds against ${name}`, async () => {
+      scenario(`the scripted sequence of samsa commands succeeds against ${name}`, async () => {
         responses[name] = await script(broker.address);
       }),
     ),

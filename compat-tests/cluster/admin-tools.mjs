@@ -48,7 +48,7 @@ try {
   );
 
   await scenario(
-    "the internal topic's replication factor increases to three once there are enough brokers",
+    "the internal topic's replication factor increases to three once the cluster has enough brokers",
     async () => {
       const lines = await eventually(
         async () => (await describe('--topic', '__consumer_offsets')).split('\n'),
@@ -130,7 +130,7 @@ async function start(id) {
   nodes.set(id, await startSamsa({ home, settings: [`node.id=${id}`, ...all, ...own], startLimitMs: limitMs }));
 }
 
-/** The reassignment plan for partition 0 of the topic `foo`. */
+/** Writes a reassignment plan for partition 0 of the topic `foo` to a JSON file. */
 function planFile(name, replicas) {
   const path = join(files, name);
   writeFileSync(path, JSON.stringify({ version: 1, partitions: [{ topic: 'foo', partition: 0, replicas }] }));

@@ -130,7 +130,7 @@ async function restore() {
   await writer.ask(`settle ${size}`);
 }
 
-/** Warms up the client, whose startup pauses are unrelated to failover. */
+/** Warms up the client, so that pauses caused by its startup are not counted as failover pauses. */
 async function settle() {
   await writer.ask(`settle ${size}`);
   await writer.ask(`resume ${size}`);

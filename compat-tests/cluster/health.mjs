@@ -22,8 +22,8 @@ import { startToolbox } from '../tools/toolbox.mjs';
 const fourNodes = ['broker,controller', 'broker,controller', 'controller', 'broker'];
 const singleNode = { roles: ['broker,controller'], replicas: '1' };
 /**
- * Long enough for several attempts, even though Apache Kafka's tools take almost a minute when they query a hung
- * broker.
+ * This timeout allows for several attempts, even though Apache Kafka's tools take almost a minute when they query a
+ * hung broker.
  */
 const limitMs = 180_000;
 /**
@@ -70,7 +70,7 @@ const cases = {
     },
   },
   'a log directory is offline': {
-    // Apache Kafka recreates the replicas in the remaining log directory.
+    // This case runs only on Samsa nodes, because Apache Kafka recreates the replicas in the remaining log directory.
     kinds: ['samsa'],
     kafka: /under-replicated: .*spread/,
     samsa: /broker 4 has an offline log directory/,
@@ -226,7 +226,8 @@ async function said(cluster, isWanted) {
       'the complaints',
       async () => {
         last = await complaints(cluster);
-        // The cluster may have recovered between the two checks.
+        // Tolerate a single disagreement, because the cluster may have recovered after Apache Kafka's tools ran and
+        // before `samsa cluster` did.
         silent = last.kafka.length > 0 && last.samsa.length === 0 ? silent + 1 : 0;
         assert.ok(silent < 2, 'samsa cluster reports a healthy cluster');
         return isWanted(last) && last;

@@ -121,7 +121,7 @@ class Machine {
   }
 }
 
-/** Waits until the voters run on exactly these machines. */
+/** Waits until the hosts of the quorum voters are exactly the given machines. */
 function votersOn(...wanted) {
   const hosts = wanted.map(({ host }) => host).join();
   const topics = [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }];
@@ -281,7 +281,7 @@ async function growUnderLoad(place) {
         if (!options.busy) assert.ok(balancingMs <= 2 * usualMs, 'the p99 has more than doubled');
       },
     );
-    await step('the first machine is lost permanently, and all partitions get three replicas again', async () => {
+    await step('after the first machine fails permanently, every partition is restored to three replicas', async () => {
       const settings = {
         '': true,
         '.interval.ms': 2000,
@@ -310,7 +310,7 @@ async function growUnderLoad(place) {
         await replicasOn(3, fourth);
       },
     );
-    await step('no client saw an error, and all records are stored once, in order', async () => {
+    await step('no client saw an error, and every record is stored exactly once and in order', async () => {
       console.log(`# ${await writer.ask('check')} records`);
     });
   } finally {

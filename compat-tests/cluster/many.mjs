@@ -44,7 +44,7 @@ try {
       console.log(`# while it came back: ${await longestPause()} ms`);
     });
   }
-  await step('all records are stored once, in order, at their acknowledged offsets', () => writer.ask('check'));
+  await step('every record is stored exactly once, in order, at its acknowledged offset', () => writer.ask('check'));
   console.log(`# ${residentMb()} MB of memory in all`);
 } catch {
   // The failed step has already printed the reason.

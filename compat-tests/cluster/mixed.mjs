@@ -223,7 +223,7 @@ async function migrate({ cluster, step, ask }, kind) {
 
 /** Swaps the brokers' client addresses. Controller addresses are unchanged. */
 async function exchange({ cluster, step, ask }) {
-  await step('both nodes are killed, and restart with swapped addresses', async () => {
+  await step("both nodes are killed and then restart with each other's addresses", async () => {
     const { nodes } = cluster;
     for (const node of nodes) await node.kill();
     const addresses = nodes.map(({ address }) => address).reverse();

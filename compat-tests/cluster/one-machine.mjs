@@ -162,7 +162,7 @@ try {
     nodes.process.kill('SIGKILL');
     await until('the nodes to exit', () => pids.every(isGone));
   });
-  await step('restarting the cluster with fewer nodes than before prints instructions on how to proceed', async () => {
+  await step('restarting the cluster with fewer nodes than before prints instructions for the user', async () => {
     nodes = new Nodes(3);
     assert.equal(await nodes.ended, 2);
     assert.match(nodes.lines.join('\n'), /has the data of 4 nodes, so start 4/);

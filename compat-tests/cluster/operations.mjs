@@ -34,7 +34,7 @@ ensureInstalled();
 await ensureBuilt();
 const home = mkdtempSync(join(tmpdir(), 'samsa-operations-'));
 const tools = startToolbox({ home });
-/** Commands that are still running. */
+/** The child processes of commands that are still running. */
 const children = new Set();
 let cluster;
 try {
@@ -83,7 +83,7 @@ function scenarios() {
       assert.ok(listed.bytes > 2 * 30 * 2000 && listed.copied < listed.bytes, JSON.stringify(listed));
       await waitForOutput(configsOf('brokers --entity-name 2'), /follower.replication.throttled.rate=1 /);
       assert.equal((await json('cluster throttle')).brokers.find(({ broker }) => broker === 2).follower, 1);
-      // Only one replica is in sync now.
+      // Write a record during the reassignment, while only one replica is in sync.
       await write('orders', ['while it moves']);
       await ok('cluster throttle set 100MB');
       assert.equal((await running).code, 0, (await running).err);

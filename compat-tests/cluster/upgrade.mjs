@@ -90,7 +90,7 @@ async function limitByRange({ cluster, tool }) {
     // In each filter field, the value 1 means ANY.
     const filter = { resourceTypeFilter: 1, patternTypeFilter: 1, operation: 1, permissionType: 1 };
     const all = { resourceNameFilter: null, principalFilter: null, hostFilter: null };
-    // Only the broker that the tool contacted is guaranteed to have the new metadata.
+    // Poll for the ACL, because only the broker that the tool contacted is guaranteed to have the new metadata already.
     const hosts = await until(`an ACL on ${address}`, async () => {
       const { resources } = await raw.request('DescribeAcls', 3, { ...filter, ...all });
       return resources.length > 0 && resources.flatMap(({ acls }) => acls.map(({ host }) => host));

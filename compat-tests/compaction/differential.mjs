@@ -18,7 +18,10 @@ const seeds = Number(process.env.SEEDS ?? 60);
 const firstSeed = Number(process.env.SEED ?? 1);
 const rounds = 6;
 const startMs = 1_700_000_000_000;
-/** Kafka stops cleaning a log if the last message to compact has magic 0 or 1 and is to be removed (FINDINGS.md). */
+/**
+ * The error with which Kafka stops cleaning a log when the last message in the range being compacted has magic 0 or 1
+ * and must be removed (FINDINGS.md).
+ */
 const emptyLegacyBatch = 'Empty batches are only supported for magic v2';
 
 ensureInstalled();

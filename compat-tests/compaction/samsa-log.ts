@@ -24,7 +24,7 @@ export interface Run {
   readonly config: Partial<LogConfig>;
   readonly nowMs: number;
   readonly wasCleanlyClosed: boolean;
-  /** Batches to append as a follower. */
+  /** The batches to append to the log, as a follower would append them. */
   readonly appended: readonly Buffer[];
   /** The offset of the first uncompacted record, where compaction starts, or −1 to skip compaction. */
   readonly from: number;
@@ -212,7 +212,7 @@ export class RandomBatches {
     const rows = this.#rows(nowMs, false);
     const baseOffset = this.#nextOffset;
     this.#nextOffset += rows.length;
-    // Without compression, each message is its own batch.
+    // Uncompressed legacy messages have no wrapper message, so each one counts as a separate batch.
     const compression = this.#isCompressed && this.chance(0.5) ? 'gzip' : 'none';
     return buildLegacy(rows, { magic, baseOffset, compression });
   }

@@ -78,7 +78,10 @@ export function createConnectCluster({ groupId, address, observer, settings }) {
         limitMs,
       ),
 
-    /** Waits until all connectors are running with `count` tasks in total, and every worker in `on` has a task. */
+    /**
+     * Waits until all connectors are running with `count` tasks in total, and each of the workers listed in `on` runs
+     * at least one task.
+     */
     tasksRun: (count, on) =>
       untilStatuses(`${count} tasks to run on the workers ${on}`, (all) => {
         const tasks = all.flatMap(({ tasks }) => tasks);

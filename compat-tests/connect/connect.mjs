@@ -96,7 +96,7 @@ async function run() {
       await cluster.tasksRun(allTasks, [1, 2]);
     },
   );
-  await step('every line reaches its topic once and in order, and arrives in the sink', async () => {
+  await step('every line is written to its topic exactly once and in order, and reaches the sink file', async () => {
     await lines.areWhole({ once: true });
     for (const [name, partitions] of Object.entries(sources)) {
       assert.equal((await observer.ends(name)).size, partitions, `partitions of ${name}`);
@@ -120,7 +120,7 @@ async function run() {
     });
     await lines.areWhole();
   });
-  // Apache Kafka's data directory is temporary here, so only Samsa is restarted.
+  // Skip the broker restart when running against Apache Kafka, because its data directory is temporary in this suite.
   if (!againstKafka) {
     await step('no lines are lost when the broker is killed mid-run and restarted', async () => {
       await lines.whileWritten(async () => {

@@ -27,7 +27,7 @@ const urls = await Promise.all(
   ),
 );
 const get = async (path, from = url) => (await fetch(`${from}/${path}`)).json();
-// Killing the active controller is the hardest case.
+// Kill the active controller, because its failure is the hardest to handle.
 const killed = await until('a controller', async () => (await get('cluster', urls[0])).controllerId ?? false);
 const [own, other] = [1, 2, 3].filter((id) => id !== killed);
 const url = urls[own - 1];

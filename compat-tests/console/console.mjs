@@ -24,7 +24,7 @@ const [large, empty] = await Promise.all([startSamsaWithHttp(), startSamsaWithHt
 await fill(large);
 await registerSchemas(large);
 
-/** ACLs apply to HTTP users. The Kafka listener needs no authentication here. */
+/** Settings that apply ACLs to HTTP users. The Kafka listener stays unauthenticated in this test. */
 const aclSettings = [
   'listener.name.http.sasl.enabled.mechanisms=PLAIN',
   'listener.name.http.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_admin="secret" user_alice="secret";',
@@ -248,7 +248,7 @@ await runScenarios({
         await page.getByRole('heading', { name: 'Topics' }).waitFor();
         await page.getByRole('link', { name: 'parcels' }).waitFor({ state: 'detached' });
       },
-      // The page may request the topic while it is being deleted.
+      // Allow 404 responses, because the page may request the topic while the topic is being deleted.
       { permits: (fault) => /status of 404/.test(fault) },
     ),
 

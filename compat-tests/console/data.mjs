@@ -96,7 +96,7 @@ function order(index, startMs) {
   };
 }
 
-/** Copies a batch with shifted timestamps. */
+/** Copies a batch and shifts its timestamps so that they start at `startMs`. */
 function shifted(batch, startMs) {
   const copy = Buffer.from(batch);
   copy.writeBigInt64BE(BigInt(startMs), 27);

@@ -7,7 +7,10 @@ import { recordAt, retentionBytes, retentionMs } from './partitions.mjs';
 const OFFSET_OUT_OF_RANGE = 1;
 const [CRC_AT, CRC_FROM] = [17, 21];
 
-/** Reads a partition whose records have all been acknowledged. Returns the record numbers found. */
+/**
+ * Reads and verifies a whole partition, once all of its records have been acknowledged. Returns the record numbers that
+ * it found.
+ */
 export async function checkPartition(raw, partition) {
   const start = await offsetOf(raw, partition, -2);
   const end = await offsetOf(raw, partition, -1);
@@ -122,8 +125,8 @@ function checkWhole(partition, found, readToMs) {
 }
 
 /**
- * The last record of each key must exist, unless it is a tombstone. If the tombstone was removed, no older record may
- * remain.
+ * Checks a compacted partition. The last record of each key must exist, unless it is a tombstone. If compaction removed
+ * the tombstone, no older record with that key may remain.
  */
 function checkCompacted(partition, found) {
   const last = new Map();

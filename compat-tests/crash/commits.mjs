@@ -1,6 +1,6 @@
 /**
- * Commits increasing offsets for a group. After a crash, the committed offset must be the last acknowledged one or
- * later.
+ * Commits increasing offsets for a group. After a crash, the committed offset must be at least as high as the last
+ * acknowledged commit.
  */
 import assert from 'node:assert/strict';
 

@@ -141,8 +141,8 @@ async function begin(broker, random) {
 }
 
 /**
- * Runs producers on separate connections, an offset committer and a reader until the broker is killed. The kill comes
- * either during normal operation or during shutdown.
+ * Runs producers on separate connections, an offset committer and a reader until the broker is killed. The broker is
+ * killed either during normal operation or while it is shutting down.
  */
 async function loadAndKill(broker, partitions, commits, random) {
   let isOver = false;

@@ -57,7 +57,7 @@ function mix(number) {
 export class Partition {
   /** Batches in creation order: `{ first, count, sizeInBytes, timestamp, bytes }`. */
   batches = [];
-  /** The unacknowledged subset of `batches`. */
+  /** The entries of `batches` that the broker has not acknowledged yet. */
   pending = [];
   next = 0;
   acknowledged = 0;

@@ -66,7 +66,8 @@ export async function thereAndBack(home, { seed, end }) {
  * log.
  */
 export async function dumpOfKafka(logDirs, mayWarn = usual) {
-  // After a minute, Apache Kafka removes deleted partitions and warns about each missing index.
+  // Postpone the removal of deleted partitions. By default, Apache Kafka removes them after a minute and logs a warning
+  // for each missing index.
   const settings = [...still, 'log.segment.delete.delay.ms=3600000'];
   const kafka = await startKafka({ logDirs, settings, java: loggingJvm, log: 'pipe' });
   let seen;
@@ -90,7 +91,7 @@ export async function dumpLogIsClean(data) {
   const files = readdirSync(data, { recursive: true })
     .map((name) => join(data, String(name)))
     .filter((name) => /\/\d{20}\.(log|index|timeindex|txnindex|snapshot)$/.test(name))
-    // The tool aborts on preallocated indexes, which Apache Kafka 4.4 leaves in the metadata log.
+    // Skip the metadata log's indexes. Apache Kafka 4.4 leaves them preallocated, which makes `kafka-dump-log` abort.
     .filter((name) => !/__cluster_metadata-0\/\d+\.(index|timeindex)$/.test(name));
   const args = ['--deep-iteration', '--index-sanity-check', '--files', files.join(',')];
   const { out, errors } = await java('org.apache.kafka.tools.DumpLogSegments', args);

@@ -43,7 +43,7 @@ export async function variant(home, { lives, dirs = 1 }, seed) {
   for (const copy of ['kafka', 'samsa']) {
     cpSync(join(home, 'made'), join(home, copy), { recursive: true, preserveTimestamps: true });
   }
-  // Kafka's warnings about its own directory are irrelevant here.
+  // Allow any warning, because Apache Kafka is reading a directory that it wrote itself.
   const kafka = await dumpOfKafka(
     names.map((name) => join(home, 'kafka', name)),
     [/./],

@@ -1,7 +1,7 @@
 /**
- * Stops one broker while groups of all types have members and one group is rebalancing. The other broker, started on
- * the same directory, must report the same members, epochs and offsets, and the members must be able to continue. Then
- * the first broker takes the directory back.
+ * Stops the first broker while groups of all types have members and one group is rebalancing. The second broker,
+ * started on the same directory, must report the same members, epochs and offsets, and the members must be able to
+ * continue. Finally, the first broker is started on the directory again.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';

@@ -40,6 +40,7 @@ export async function goldenDirectory(home, release) {
   const golden = join(root, 'test', 'golden', 'data-directory');
   run('tar', ['-xzf', join(golden, `${release}.tar.gz`), '-C', home]);
   const seen = await dumpOfSamsa([join(home, 'data')]);
-  // The current dump program reports more fields than the version that recorded the expected data.
+  // Ignore extra fields, because the current dump program reports more fields than the version that recorded the
+  // expected data.
   return compare(JSON.parse(readFileSync(join(golden, `${release}.json`), 'utf8')), seen, { wantedOnly: true });
 }

@@ -67,7 +67,8 @@ async function killedWhileEnding(maker, data) {
     for (let index = 0; index < partitions; index++) await producer.send(topic, index, [producer.transactionalId]);
     all.push(producer);
   }
-  // The last four transactions stay open. The others are ended concurrently, racing with the kill.
+  // Leave the last four transactions open. End the others concurrently, so that the broker is killed while they are
+  // completing.
   const ends = all
     .slice(0, -4)
     .map(({ identity }) =>
@@ -126,7 +127,7 @@ async function endsAsMeant(request, left) {
     if (state === 'Ongoing') {
       const { transactionStates } = await request('DescribeTransactions', 0, { transactionalIds: [id] });
       assert.equal(transactionStates[0].transactionState, 'Ongoing', `${id}, which was open`);
-      // Initializing a new producer aborts the transaction.
+      // Initializing a new producer with the same transactional ID aborts the open transaction.
       await RawProducer.init(request, id);
     } else {
       const how = await settled(request, id);

@@ -1,10 +1,10 @@
 /**
- * Schedules messages of 1 KB on three brokers. Each must reach its topic once, and none early.
- *
- *   --messages N   how many (1,000,000)
- *   --rate N       how many become due per second, in random order (10,000)
- *   --slowdown N   for a busy machine: allows N times as long for scheduling, and waits N times as long between kills (1)
- *   --no-kills     does not kill brokers, and requires a p99 lateness of at most 100 ms instead
+ * Schedules 1 KB messages on a cluster of three brokers. Each message must be delivered to its topic exactly once, and
+ * never before it is due.
+ * --messages N  the number of messages (1,000,000)
+ * --rate N      how many messages become due per second, in random order (10,000)
+ * --slowdown N  for a busy machine: allows N times as long for scheduling, and waits N times as long between kills (1)
+ * --no-kills    does not kill brokers; instead, requires 99% of the messages to be at most 100 ms late
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';

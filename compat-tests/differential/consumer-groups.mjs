@@ -137,7 +137,7 @@ async function otherGroups(ask, beat, join) {
   await ask('consumer group: deleted', 'DeleteGroups', 2, { groupsNames: ['kip848', 'static', 'offsets-only'] });
 }
 
-/** Both brokers have `group.consumer.max.size=3`. */
+/** Tests a group that has reached its maximum size. Both brokers are configured with `group.consumer.max.size=3`. */
 async function fullGroup(ask, beat, join) {
   const full = { groupId: 'full' };
   const one = { ...full, instanceId: 'one' };
@@ -162,7 +162,10 @@ async function fullGroup(ask, beat, join) {
   await ask(null, 'DeleteGroups', 2, { groupsNames: ['full'] });
 }
 
-/** Patterns that are valid in Java regex but not in RE2, and vice versa. None of them matches a topic. */
+/**
+ * Subscribes with patterns that are valid in Java's regex syntax but not in RE2, or vice versa. None of the patterns
+ * matches a topic.
+ */
 async function expressions(beat, join) {
   const patterns = ['[a', 'a**', '*a', 'a{2,1}', 'a{1001}', '\\', '(a)\\1', '(?=a)a', '(?<!a)b', 'a++', '\\p{Nope}'];
   for (const [at, pattern] of [...patterns, '(?P<name>x)', '[[:alpha:]]', '\\Qx.y\\E', '(?i)x'].entries()) {

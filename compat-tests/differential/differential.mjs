@@ -115,7 +115,10 @@ async function run(address) {
   const broker = {
     address: clients,
     ask: askAt(clients),
-    /** Sends requests on a single connection, to test per-connection broker state. */
+    /**
+     * Runs `work` with all of its requests sent on a single connection, to test state that the broker keeps per
+     * connection.
+     */
     async onOneConnection(work) {
       const raw = await Raw.connect(clients);
       await work({ ask: askBy(Object.assign(() => raw, { isKept: true })) });
@@ -144,7 +147,8 @@ async function bothBrokers() {
     'group.share.assignment.interval.ms=0',
     'group.streams.max.size=3',
     'group.consumer.max.size=3',
-    // When this is set, Apache Kafka also lists it among the group configs.
+    // Set this only for the `consumerGroups` part, because Apache Kafka lists the setting among the group configs once
+    // it is set.
     ...(part === 'consumerGroups' ? ['group.consumer.assignor.offload.enable=false'] : []),
   ];
   const kafka = await startKafka({ settings });

@@ -1,6 +1,6 @@
 /**
- * Quorum voter APIs, and requests from brokers and controllers to the controller. Covers every version, mostly error
- * cases.
+ * Scenarios for the quorum voter APIs, and for the requests that brokers and other controllers send to the controller.
+ * They cover every API version and consist mostly of error cases.
  */
 
 const ZERO = 'AAAAAAAAAAAAAAAAAAAAAA';

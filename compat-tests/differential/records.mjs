@@ -60,7 +60,7 @@ async function lowerLimit(ask) {
     const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }];
     return ask(what, 'ListOffsets', 8, { replicaId: -1, topics: [{ name, partitions }] });
   };
-  // Apache Kafka responds before it applies the config to its logs.
+  // Poll until the new limit takes effect, because Apache Kafka responds before it applies the config to its logs.
   for (let tries = 0; tries < 1000; tries++) {
     const { topics } = await search(null, -3n);
     if (topics[0].partitions[0].errorCode !== 0) break;

@@ -239,7 +239,8 @@ async function produces({ ask }) {
     topicData: [{ topicId: 'AAAAAAAAAAAAAAAAAAAAZg', partitionData: [{ index: 0, records: batch(['a']) }] }],
   });
   let producerId = -1;
-  // Apache Kafka fetches its first block of producer IDs in the background.
+  // Retry until a producer ID is returned, because Apache Kafka fetches its first block of producer IDs in the
+  // background.
   while (producerId < 0)
     ({ producerId } = await ask(null, 'InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 }));
   await ask('init producer id', 'InitProducerId', 4, { transactionalId: null, transactionTimeoutMs: 1000 });

@@ -108,7 +108,8 @@ async function acls({ ask, of = '' }) {
 }
 
 /**
- * Delegation token requests. The client is unauthenticated, so all are rejected, and the error responses are compared.
+ * Sends delegation token requests. The client is unauthenticated, so every request is rejected, and only the error
+ * responses are compared.
  */
 async function tokens({ ask, of = '' }) {
   const hmac = Buffer.from('none');

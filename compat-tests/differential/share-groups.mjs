@@ -1,4 +1,7 @@
-/** Share groups (KIP-932) and their coordinator: members, offsets, and the state that partition leaders persist. */
+/**
+ * Scenarios for share groups (KIP-932) and their coordinator. They cover members, offsets, and the state that partition
+ * leaders persist.
+ */
 import { buildBatch } from '../../dist/protocol/index.js';
 import { randomFrom } from '../support/random.mjs';
 import { until } from '../support/scenarios.mjs';
@@ -234,7 +237,7 @@ async function members({ ask, note }, topicId) {
   await describe('described after its deletion');
 }
 
-/** Targets a non-empty share group with admin requests, and with requests that are meant for other group types. */
+/** Sends admin requests, and requests that are meant for other group types, for a share group that has members. */
 async function otherApis(ask, groupId) {
   const of = (what, ...request) => ask(`share group: ${what}`, ...request);
   const topics = [{ name: 'queued', partitions: [{ partitionIndex: 0, committedOffset: 1 }], partitionIndexes: [0] }];

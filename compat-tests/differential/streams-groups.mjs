@@ -1,5 +1,5 @@
 /**
- * Sends the requests of both well-behaved and misbehaving streams group members (KIP-1071). Each group has at most
+ * Sends the requests of both well-behaved and misbehaving streams group members (KIP-1071). Each group is limited to
  * three members.
  */
 import { until } from '../support/scenarios.mjs';

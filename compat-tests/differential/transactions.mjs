@@ -1,6 +1,7 @@
 /**
- * Transactions: producer IDs and epochs, clients before and after KIP-890, offsets, markers, listings and timeouts.
- * Scenarios wait for transaction markers, since brokers write them asynchronously and at different speeds.
+ * Scenarios for transactions. They cover producer IDs and epochs, clients before and after KIP-890, offsets, markers,
+ * listings and timeouts. The scenarios wait for transaction markers, because the two brokers write them asynchronously
+ * and at different speeds.
  */
 import { RawProducer, settled, transactionCoordinator } from '../support/raw-producer.mjs';
 import { until } from '../support/scenarios.mjs';

@@ -130,7 +130,7 @@ async function compareDamaged() {
     const original = candidates[random(candidates.length)];
     mkdirSync(copy);
     for (const path of filesBelow(dirname(original))) {
-      // Dumping an index reads only the index and its log segment.
+      // Copy only the files of the same segment, because dumping an index reads only that index and its log segment.
       if (basename(path).startsWith(basename(original).split('.')[0])) cpSync(path, join(copy, basename(path)));
     }
     const target = join(copy, basename(original));
@@ -231,7 +231,10 @@ async function compareCommand() {
   }
 }
 
-/** The output lines of both tools. The last line is empty unless the output ends mid-line. */
+/**
+ * Runs both tools and returns their output as lines. The last line is empty unless the output ends in the middle of a
+ * line.
+ */
 async function both(files, flags) {
   totals.runs += 1;
   const stdout = collector();
@@ -246,7 +249,8 @@ async function both(files, flags) {
       .split('\n')
       .filter((line) => line !== ''),
   };
-  // Kafka's tool runs second, because on close it truncates an index that ends with a partial entry.
+  // Run Kafka's tool after Samsa's, because it can modify the files: when it closes an index that ends with a partial
+  // entry, it truncates that index.
   const [end, out, err] = (await kafka.ask([...flags, '--files', files.join(',')].join('\t'))).split(' ');
   const theirs = { end, out: linesOf(out), err: linesOf(err).filter((line) => line !== '') };
   totals.lines += theirs.out.length;

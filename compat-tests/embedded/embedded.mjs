@@ -33,7 +33,7 @@ const tools = folder('embedded', 'node_modules');
 const ownTools = join(root, 'node_modules');
 /** The test project's dependencies other than Samsa. */
 const beside = ['@types', 'jest', 'kafkajs', 'typescript', 'undici-types'];
-/** The documented limits, in milliseconds. */
+/** The time limits that the documentation promises, in milliseconds. */
 const limits = {
   firstStartMs: 50,
   laterStartMs: 50,
@@ -111,7 +111,7 @@ try {
     'broker startup and a suite of 100 tests that each reset the broker finish within their time limits',
     timing,
   );
-  await scenario('a three-node cluster acknowledges its first record in time', clusterTiming);
+  await scenario('a three-node cluster acknowledges its first record within the time limit', clusterTiming);
 } finally {
   rmSync(project, { recursive: true, force: true });
 }
@@ -196,7 +196,7 @@ async function onOtherNode(name, binary) {
     const env = { ...environment(), PATH };
     const there = (...args) => runIn(directory, node, args, env);
     await scenario(`Node ${name}: npm install succeeds in an empty project without a compiler`, () => {
-      // The lockfile saves npm from resolving the versions again.
+      // Copy the lockfile too, so that npm does not have to resolve the dependency versions again.
       for (const name of ['package.json', 'package-lock.json', basename(tarball)]) {
         cpSync(join(project, name), join(directory, name));
       }
@@ -243,7 +243,7 @@ function nodeTest(file, binary = process.execPath) {
 function compile(moduleResolution) {
   const [module, files] = {
     node16: ['node16', ['types.mts', 'types.cts']],
-    // This mode does not support `import … = require`.
+    // `bundler` module resolution does not support `import … = require`.
     bundler: ['esnext', ['types.mts']],
     // This module resolution mode predates `exports`, but is still common in ts-jest projects.
     node10: ['commonjs', ['types.cts']],
@@ -354,7 +354,7 @@ function environment() {
   return { ...process.env, FORCE_COLOR: '0', NODE_NO_WARNINGS: '1' };
 }
 
-/** Throws with the command's output on failure. */
+/** Runs a command in `cwd`. If the command fails, throws an error that includes its output. */
 function runIn(cwd, command, args, env) {
   const done = spawnSync(command, args, { cwd, encoding: 'utf8', timeout: 120_000, env });
   if (done.error !== undefined) throw done.error;

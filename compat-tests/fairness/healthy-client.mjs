@@ -16,7 +16,7 @@ parentPort.postMessage('ready');
 let worstWaitMs = 0;
 let rounds = 0;
 let error = null;
-// The last round starts after the load has finished.
+// Run one more round after the load has finished.
 for (let isLast = false; !isLast && error === null; rounds++) {
   isLast = isStopping;
   const startedMs = performance.now();

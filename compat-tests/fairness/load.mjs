@@ -17,7 +17,10 @@ export function framed(api, version, body, clientId = 'load') {
   return Buffer.concat([size, frame]);
 }
 
-/** Resolves with the bytes of `responses` responses, and rejects if the broker closes the connection first. */
+/**
+ * Sends `bytes` and waits for the given number of responses. Resolves with the size of the responses in bytes, and
+ * rejects if the broker closes the connection first.
+ */
 export function exchange(address, bytes, responses = 1) {
   const [host, port] = address.split(':');
   return new Promise((resolve, reject) => {

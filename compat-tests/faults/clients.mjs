@@ -24,7 +24,8 @@ export class Clients {
   /** @param directory the directory to which the clients write their event logs */
   constructor(address, directory) {
     this.#directory = directory;
-    // By default, errors are logged to standard output, where they would be mixed with the responses.
+    // Send the Java client's log output to a file. By default, it goes to standard output, where it would be mixed with
+    // the responses to commands.
     const logging = [
       `-Dlog4j2.configurationFile=${folder('cluster', 'client.log4j2.properties')}`,
       `-DclientLog=${join(directory, 'java-clients.log')}`,

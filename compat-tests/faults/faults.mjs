@@ -314,7 +314,7 @@ async function stopWorkers(...workers) {
   });
 }
 
-/** Later faults must not change the topics of earlier rounds. */
+/** Checks that the topics of earlier rounds have not been changed by faults injected since then. */
 async function checkEarlierRounds() {
   const anomalies = [];
   for (const [topic, digest] of [...digests].slice(0, -2)) {

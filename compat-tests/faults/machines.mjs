@@ -47,7 +47,7 @@ export class Disk {
     run('mount', ['-t', 'ext4', '-o', 'loop,noinit_itable', this.image, this.path]);
   }
 
-  /** Replays the ext4 journal, as a reboot would. */
+  /** Unmounts and remounts the disk. This replays the ext4 journal, as a reboot would. */
   remount() {
     run('umount', [this.path]);
     this.#mount();
@@ -65,7 +65,10 @@ export class Disk {
   }
 }
 
-/** Kills the processes, and discards everything that their disks have not flushed. Remount the disks afterwards. */
+/**
+ * Simulates a power cut: kills the processes and discards all data that has not been flushed to their disks. The caller
+ * must remount the disks afterwards.
+ */
 export function cutPower(machines) {
   const args = machines.flatMap(({ pid, disk }) => [String(pid), disk.path, disk.image]);
   run(pythonWith('librdkafka'), [folder('faults', 'power-cut.py'), ...args]);
@@ -94,7 +97,7 @@ export class Clock {
   }
 
   setOffset(seconds) {
-    // The file is memory-mapped, so it must never be truncated.
+    // Overwrite the file in place. Other processes have it memory-mapped, so it must never be truncated.
     writeFileSync(this.#file, BigInt64Array.of(BigInt(seconds)), { flag: 'r+' });
   }
 }

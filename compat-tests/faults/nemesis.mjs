@@ -18,7 +18,7 @@ export class Nemesis {
   #random;
   #isDurable;
   #undo = [];
-  /** The nodes that are allowed to exit, and will be restarted, because a fault filled their disk. */
+  /** The nodes whose disk a fault has filled. These nodes are allowed to exit, and are restarted if they do. */
   #restartable = new Set();
 
   /** @param machineOf returns the `disk` and the `clock` of a node ID */
@@ -101,8 +101,8 @@ export class Nemesis {
 
   #jumpClock() {
     const node = this.pick(this.#nodes);
-    // Apache Kafka gets a smaller jump, because it expires records and producer state immediately after its clock
-    // jumps.
+    // Apache Kafka nodes get a smaller clock jump, because they expire records and producer state as soon as their
+    // clock jumps.
     const far = node.kind === 'samsa' ? 8 * DAY_SECONDS : DAY_SECONDS / 2;
     const seconds = this.pick([far, far, -far, 60, -60]);
     const { clock } = this.#machineOf(node.id);

@@ -25,7 +25,7 @@ export function installMembers(...clients) {
 export class Watch {
   /** The events as `{ member, at, kind, words }` objects, in the order in which they arrived. */
   events = [];
-  /** The partitions that each running member last reported. */
+  /** Maps each running member to the partitions that it most recently reported owning. */
   owned = new Map();
   /** How many times each record has been read, keyed by `partition:offset`. */
   reads = new Map();
@@ -56,7 +56,7 @@ export class Watch {
     return isWhole && Math.max(...sizes) - Math.min(...sizes) <= 1;
   }
 
-  /** Resolves with the time of the event that makes `condition` true. */
+  /** Waits until an event makes `condition` true, and resolves with the time of that event. */
   when(what, condition, limitMs = 120_000) {
     return new Promise((resolve, reject) => {
       if (condition()) return resolve(Date.now());

@@ -1,5 +1,6 @@
 /**
- * Groups of all types with members and offsets, created with raw requests. Their members send no background heartbeats.
+ * Uses raw requests to create sample groups of every type, with members and committed offsets. The members do not send
+ * heartbeats in the background.
  */
 import assert from 'node:assert/strict';
 import { buildBatch } from '../../dist/protocol/index.js';

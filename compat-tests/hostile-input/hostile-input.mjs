@@ -11,7 +11,7 @@ import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
 import { importBundled } from '../support/bundle.mjs';
 
 const waitLimitMs = 250;
-/** The same memory limit as for the fuzzers; see test/README.md. */
+/** This is the same memory limit that the fuzzers use; see test/README.md. */
 const memoryLimitMib = 1024;
 /**
  * The broker is restarted when its memory usage exceeds this value, so that earlier tests do not inflate the peak

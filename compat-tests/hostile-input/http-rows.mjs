@@ -1,6 +1,6 @@
 /**
- * The attacks on each HTTP route of a running broker. Valid requests come from the fuzz corpus and the OpenAPI
- * document.
+ * Defines the attacks on each HTTP route of a running broker. The attacks are derived from valid requests in the fuzz
+ * corpus and the OpenAPI document.
  */
 import { request as httpRequest } from 'node:http';
 import { WebSocket } from 'ws';
@@ -156,7 +156,7 @@ async function* attacksOf(route, operation, corpus, call) {
     ([line]) => line.startsWith(`${method} `) && matches(route, line.split(' ')[1]),
   );
   const queries = calls.map(([line]) => Object.fromEntries(new URLSearchParams(line.split('?')[1])));
-  // Without a filter, the first request would delete all ACLs.
+  // Add a filter, because an unfiltered request would delete all ACLs.
   if (url.endsWith('/acls') && queries.length === 0) queries.push({ principal: 'User:NAME' });
   const documented = (where) =>
     (operation?.parameters ?? []).filter((each) => each.in === where).map(({ name }) => name);
@@ -185,7 +185,8 @@ async function* attacksOf(route, operation, corpus, call) {
   });
 
   const seen = new Set();
-  // An optional property may conflict with the others, so prefer a body that already has it.
+  // Adding an optional property to a body may conflict with its other properties, so prefer a body that already has
+  // that property.
   const completed = bodies.map((body) => [body, { ...(content && instanceOf(content.schema)), ...body }]);
   for (const [body, complete] of [...bodies.map((each) => [each, each]), ...completed]) {
     for (const { name, bodies: make } of corpus.jsonVariants(body, complete, sizes)) {

@@ -117,7 +117,8 @@ async function exchange(port, user, frames, stopBefore) {
       if (api === stopBefore) break;
       socket.write(framed(api, version, body));
       const { value } = await responses.next();
-      // Both SASL responses start with the error code. The SaslAuthenticate header is one byte longer.
+      // In both SASL responses, the error code directly follows the header. The SaslAuthenticate header is one byte
+      // longer than the SaslHandshake header.
       if (value?.readInt16BE(3 + version) !== 0) throw new Error(`${api} failed for ${user}`);
     }
     for (const frame of frames) socket.write(frame);

@@ -50,7 +50,7 @@ export async function startTarget({ nodeArgs } = {}) {
   const stop = async () => {
     healthy?.kill('SIGKILL');
     await broker.kill();
-    // At this point stop() only removes the data, and rejects because the broker has already exited.
+    // The broker has already exited, so stop() only removes its data. It then rejects, and that error is ignored.
     await broker.stop().catch(() => {});
   };
   try {

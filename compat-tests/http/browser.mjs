@@ -61,7 +61,7 @@ try {
     throughKills('ws', openSocket),
   );
   await scenario(
-    'a binary WebSocket that starts at the latest offset resumes after the broker is killed, even if it has not received a record yet',
+    'a binary WebSocket that starts at the latest offset resumes after the broker is killed, even if no record had arrived before the kill',
     () => fromLatest('latest'),
   );
   await scenario(
@@ -98,7 +98,8 @@ async function throughKills(topic, open) {
 }
 
 /**
- * Kills the broker and writes the first record at a point when the page has received its start position but no records.
+ * Tests a page that starts at the latest offset. The broker is killed and the first new record is written after the
+ * page has received its start position, but before it has received any records.
  */
 async function fromLatest(topic) {
   await post('/topics', { name: topic, partitions: 2 });
@@ -259,7 +260,7 @@ async function slowPage(topic, open) {
 
 async function newPage() {
   const page = await browser.newPage();
-  // Any page on the broker's origin will do.
+  // The page only has to be on the broker's origin, so any URL of the broker works.
   await page.goto(`${url}/health`);
   await page.evaluate(prepare);
   return page;
@@ -336,7 +337,7 @@ function openSocket(path) {
   connect();
 }
 
-/** Uses the frame format described in docs/http.md. */
+/** Opens a binary WebSocket, which uses the frame format described in docs/http.md. */
 function openBinarySocket(path) {
   window.next = {};
   const connect = () => {

@@ -49,7 +49,7 @@ try {
 
 function run(command, args) {
   return new Promise((resolve) => {
-    // schemathesis leaves files in its working directory.
+    // Run schemathesis in a separate directory, because it leaves files in its working directory.
     const child = spawn(command, args, { cwd: place, stdio: ['ignore', 'pipe', 'pipe'] });
     const output = [];
     child.stdout.on('data', (chunk) => output.push(chunk));

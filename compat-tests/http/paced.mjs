@@ -1,6 +1,7 @@
 /**
- * Open-loop load: one request every `1000 / perSecond` ms regardless of earlier responses, each timed from its
- * scheduled start. (autocannon's `overallRate` sends each second's requests in one burst, which measures the burst.)
+ * Generates open-loop load: it sends one request every `1000 / perSecond` ms without waiting for earlier responses, and
+ * measures each latency from the time the request was scheduled. autocannon's `overallRate` is not suitable, because it
+ * sends each second's requests in one burst, so the latencies would mostly reflect that burst.
  */
 import { once } from 'node:events';
 import { connect } from 'node:net';

@@ -94,7 +94,7 @@ async function passes(directory, count, ...args) {
   const errors = log.split('\n').filter((line) => /^\[ERROR|^Caused by/.test(line));
   assert.equal(code, 0, errors.slice(0, 40).join('\n'));
   assert.match(log.match(/Tests run: .*/g).at(-1), /Failures: 0, Errors: 0, Skipped: 0$/);
-  // Surefire's summary counts the tests of nested classes several times.
+  // Count the tests in the XML reports, because Surefire's summary counts the tests of nested classes more than once.
   const reports = run('sh', ['-c', 'cat target/surefire-reports/TEST-*.xml'], { cwd: directory });
   assert.equal(new Set(reports.match(/<testcase name=".*?"/g)).size, count);
   const seconds = Array.from(log.matchAll(/Time elapsed: ([\d.]+) s -- in /g), ([, each]) => Number(each));

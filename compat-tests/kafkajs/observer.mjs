@@ -13,7 +13,7 @@ let readers = 0;
 export async function observe(address) {
   process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1';
   await registerCodecs();
-  // Retry frequently, since a broker that a test kills restarts quickly.
+  // Retry at short intervals, because a broker that is killed by a test is back up quickly.
   const retry = { initialRetryTime: 100, maxRetryTime: 500, retries: 60 };
   const kafka = new Kafka({ clientId: observers, brokers: [address], logLevel: logLevel.NOTHING, retry });
   const admin = kafka.admin();

@@ -27,8 +27,8 @@ export function scenarios(kafka, types) {
 
 /** Reads the first `count` messages of a topic, using a new group. */
 export async function readFrom(kafka, topic, count, groupId = fresh('reader'), how = {}) {
-  // A consumer cannot disconnect until its in-flight fetch returns, which by default takes 5 s when there are no
-  // records.
+  // Shorten the fetch wait. A consumer cannot disconnect until its in-flight fetch returns, which by default takes 5 s
+  // when there are no records.
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 100, ...how });
   const messages = [];
   await consumer.connect();

@@ -64,7 +64,7 @@ const commands = {
 async function producerOf(transactionalId) {
   const producer = kafka.producer({ transactionalId, idempotent: true, maxInFlightRequests: 1 });
   await producer.connect();
-  // The first transaction initializes the producer ID and epoch.
+  // Run an empty transaction, because kafkajs obtains the producer ID and epoch only when the first transaction begins.
   await (await producer.transaction()).abort();
   return producer;
 }

@@ -75,7 +75,7 @@ async function run() {
     const again = await rest(master, 'POST', '/subjects/orders-value/versions', avro(['id']));
     assert.equal(again.id, first);
   });
-  await step('compatibility is checked and enforced', async () => {
+  await step('schema compatibility is checked and enforced', async () => {
     await rest(other(), 'PUT', '/config/orders-value', { compatibility: 'BACKWARD' });
     const path = '/subjects/orders-value/versions';
     const breaking = {
@@ -124,7 +124,7 @@ async function run() {
       for (const number of [1, 2]) await has(number, id, ['late']);
     });
   }
-  await step('a subject is soft-deleted, then permanently deleted', async () => {
+  await step('a subject can be soft-deleted and then permanently deleted', async () => {
     await rest(master, 'DELETE', '/subjects/payments-value');
     await rest(master, 'DELETE', '/subjects/payments-value?permanent=true');
     const gone = async () => !(await rest(other(), 'GET', '/subjects?deleted=true')).includes('payments-value');
@@ -209,7 +209,7 @@ function rest(number, ...call) {
   return registries.get(number).rest(...call);
 }
 
-/** Waits until these instances agree on one of them as master; returns its number. */
+/** Waits until the given instances agree on which of them is the master, and returns that instance's number. */
 function oneMaster(numbers) {
   const ports = new Map([...registries].map(([number, { port }]) => [`http://127.0.0.1:${port}`, number]));
   let last;

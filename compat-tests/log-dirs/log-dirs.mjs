@@ -44,11 +44,14 @@ try {
   await scenario('Apache Kafka finds the complete replica in the log directory that Samsa moved it to', () =>
     isWholeIn(broker.address, to),
   );
-  await scenario('Apache Kafka starts moving the replica back, and is killed', async () => {
-    await begin(broker.address, to, from);
-    await broker.kill();
-    assert.deepEqual(future(from).length, 1, 'the future replica exists');
-  });
+  await scenario(
+    'Apache Kafka is killed while it is moving the replica back to the original log directory',
+    async () => {
+      await begin(broker.address, to, from);
+      await broker.kill();
+      assert.deepEqual(future(from).length, 1, 'the future replica exists');
+    },
+  );
 
   broker = await onSamsa();
   await scenario('Samsa resumes the move that Apache Kafka started', async () => {
@@ -82,7 +85,7 @@ async function fill(address) {
   ]);
 }
 
-/** Where `kafka-log-dirs` reports the current and the future replica. */
+/** Returns the log directories in which `kafka-log-dirs` reports the current replica and the future replica. */
 async function places(address) {
   const out = await runTool(tool.logDirs, ['--bootstrap-server', address, '--describe', '--topic-list', topic]);
   const { brokers } = JSON.parse(out.trim().split('\n').at(-1));

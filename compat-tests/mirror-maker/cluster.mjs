@@ -1,4 +1,4 @@
-/** kafkajs access to one of the two clusters, to write test data and inspect what MirrorMaker replicated. */
+/** Uses kafkajs to write test data to one of the two clusters, and to inspect what MirrorMaker has replicated to it. */
 import { createHash } from 'node:crypto';
 import { kafkajs, observe } from '../kafkajs/observer.mjs';
 import { recordAt } from '../support/records.mjs';

@@ -122,7 +122,7 @@ async function run() {
     }
   });
   if (withKills) await afterKills();
-  await step('MirrorMaker shuts down on request', async () => {
+  await step('MirrorMaker shuts down when it is asked to stop', async () => {
     assert.ok([0, 143].includes(await mirrorMaker.stop()));
   });
 }
@@ -163,7 +163,7 @@ async function afterKills() {
     });
     for (const { replication } of directions) await replication.hasLostNothing();
   });
-  // Apache Kafka's data directory is temporary here, so only Samsa is restarted.
+  // Skip the broker restart when running against Apache Kafka, because its data directory is temporary in this suite.
   if (!againstKafka) {
     await step('no records are lost when Samsa is killed mid-run and restarted', async () => {
       await whileProducing(async () => {

@@ -1,4 +1,4 @@
-/** Assertions for one direction of replication. */
+/** Assertions that check replication in one direction, from a source cluster to a target cluster. */
 import assert from 'node:assert/strict';
 import { until } from '../support/scenarios.mjs';
 

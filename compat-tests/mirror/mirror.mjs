@@ -1,8 +1,9 @@
 /**
- * Moves a running Kafka Streams application, a Java consumer and a librdkafka consumer from Apache Kafka to three Samsa
- * nodes with `samsa mirror`, while brokers on both sides are killed and a topic is compacted. The application supplies
- * the transactions. The mirror connects with TLS and SCRAM, and has only a consumer's ACLs.
- * `npm run test:compat -- mirror --full`; KAFKA3=3.9.1 uses that release as the source.
+ * Uses `samsa mirror` to move a running Kafka Streams application, a Java consumer and a librdkafka consumer from
+ * Apache Kafka to three Samsa nodes. Meanwhile, brokers in both clusters are killed and a topic is compacted. The
+ * transactional records come from the Streams application. The mirror connects with TLS and SCRAM, and has only the
+ * ACLs that a consumer needs.
+ * Run it with `npm run test:compat -- mirror --full`. Set KAFKA3=3.9.1 to use that release as the source.
  */
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
@@ -231,7 +232,7 @@ function untilCompacted(cluster, keys) {
   return until('compaction', compacted, 120_000);
 }
 
-/** Resolves once the mirror has the last record of `prices`. */
+/** Resolves once the mirror has copied the last record of the topic `prices`. */
 async function untilCaughtUp() {
   const last = async (cluster) => (await despiteElections(() => partitionContents(cluster, 'prices', 0))).at(-1);
   const wanted = await last(source);

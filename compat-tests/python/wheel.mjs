@@ -10,7 +10,7 @@ import { until } from '../support/scenarios.mjs';
 import { folder, pythonWith, run } from '../support/tools.mjs';
 
 export const PACKAGE = join(root, 'integrations', 'python');
-/** The test suites whose already installed Python client libraries are reused here. */
+/** The names of the test suites whose Python client libraries are reused here, since they are already installed. */
 const CLIENTS = ['librdkafka', 'kafka-python', 'aiokafka'];
 const MAX_FAILOVER_LINES = 20;
 /** This timeout only guards against hangs. */
@@ -58,7 +58,7 @@ export async function wheelScenarios(out, home, isFull) {
   await scenario('python: killing pytest -n 2 with SIGKILL leaves no broker running', () =>
     killRunner(project('killed-xdist'), 2),
   );
-  await scenario('python: measures startup and reset times', async () =>
+  await scenario('python: the broker starts and resets (the test prints how long each takes)', async () =>
     (await output(['python', folder('python', 'times.py')], { env })).trim(),
   );
   return python;
@@ -75,7 +75,10 @@ function install(out, python) {
   assert.ok(!existsSync(join(dirname(python), 'node')));
 }
 
-/** The development broker is started by the wheel's `samsa` command, and has a topic with the name that the tests use. */
+/**
+ * Checks that the tests are isolated from a development broker. That broker is started by the wheel's `samsa` command,
+ * and has a topic with the same name as the one that the tests use.
+ */
 async function isolation({ cwd, env }, plain) {
   cpSync(join(PACKAGE, 'tests', 'test_clients.py'), join(cwd, 'test_clients.py'));
   const address = `127.0.0.1:${await freePort({ from: 9092, below: 9093 }).catch(() => freePort())}`;
@@ -139,7 +142,10 @@ async function killRunner({ cwd, env }, workers) {
   return `gone after ${Date.now() - killedAt} ms`;
 }
 
-/** An exited orphan remains a zombie in a container whose init process does not reap children. */
+/**
+ * Treats a zombie process as having exited, because an orphaned process remains a zombie in a container whose init
+ * process does not reap its children.
+ */
 function isRunning(pid) {
   try {
     return !/^State:\s+Z/m.test(readFileSync(`/proc/${pid}/status`, 'utf8'));

@@ -73,7 +73,8 @@ try {
   ]);
   const isDone = () => sleep(1000).then(() => unaccepted(holdsByRecord()).length === 0);
   await until('all records to be accepted', isDone, TIMEOUT_MS).catch(() => {});
-  // If a confirmed acknowledgement had been lost, its record would be redelivered after this restart.
+  // Restart the whole cluster. If the brokers had lost an acknowledgement that they confirmed, they would redeliver its
+  // record after this restart.
   await Promise.all(cluster.nodes.map((node) => node.kill()));
   brokerKills.push(nowMs());
   await Promise.all(cluster.nodes.map((node) => node.start()));

@@ -1,4 +1,7 @@
-/** Broker-independent scenarios for a `samsa/queue` worker. Each has its own queue, so they run concurrently. */
+/**
+ * Scenarios for a `samsa/queue` worker that work with any broker. Each scenario has its own queue, so the scenarios can
+ * run concurrently.
+ */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -181,7 +184,7 @@ export function workerScenarios(kind, brokers, admin, queues) {
     async 'the lock is renewed while a handler outlasts the lock duration'() {
       const jobs = open({ lockMs: SHORT_LOCK_MS });
       await jobs.send({ value: 'slow' });
-      // If the lock expired, the worker would receive the message again, since its concurrency is 2.
+      // The concurrency is 2, so the worker has a free slot and would receive the message again if its lock expired.
       const seen = watch(jobs.process(() => pause(2.2 * SHORT_LOCK_MS), { concurrency: 2 }));
       await seen.has('completed', 1);
       assert.deepEqual([seen.values('completed'), seen.lost, seen.worker.running], [[['slow', 1]], [], 0]);

@@ -15,8 +15,8 @@ import { Raw } from '../support/raw.mjs';
 const rounds = 42;
 const measuredMs = 150;
 /**
- * The number of slower rounds that counts as a real slowdown. The chance that noise alone produces this many is below 1
- * in 2,000.
+ * A slowdown is considered real if it appears in this many rounds. The chance that noise alone makes this many rounds
+ * slower is below 1 in 2,000.
  */
 const majority = 32;
 const tolerance = 0.05;
@@ -50,7 +50,10 @@ function flood(address, clientId) {
   };
 }
 
-/** Requires a broker that has a topic named `out` and has `neighbourQuota` applied. */
+/**
+ * Checks that a throttled client does not slow down a well-behaved one. The broker must have a topic named `out`, and
+ * `neighbourQuota` must already be applied.
+ */
 export async function checkNeighbour({ address }) {
   const client = await Raw.connect(address);
   const request = produceOf(100);

@@ -126,7 +126,8 @@ try {
     for (const [i, [what, ms]] of samsa.entries()) {
       console.log(`# ${what}: ${ms} ms, Apache Kafka ${kafka[i][1]} ms`);
       assert.equal(what, kafka[i][0]);
-      // The throttle time depends on the time since the first request, which varies.
+      // Allow some tolerance, because the throttle time depends on how much time has passed since the first request,
+      // and that varies between runs.
       assert.ok(Math.abs(ms - kafka[i][1]) <= Math.min(2000, kafka[i][1] / 4), what);
     }
   });

@@ -27,7 +27,10 @@ for (const image of (await podman('images', '--format', '{{.Repository}}:{{.Tag}
 spawn('podman', ['system', 'service', '--time=0', process.env.DOCKER_HOST], { stdio: 'ignore' }).unref();
 await until("Docker's API", () => existsSync(socket));
 
-/** Builds a check from a command in `docs/recipes.md` and the output expected when its single test passes. */
+/**
+ * Returns a check that runs a command from `docs/recipes.md` and expects the output that the command prints when the
+ * recipe's test passes.
+ */
 const passes = (command, printed) => async (name) =>
   assert.match(await output(['sh', '-c', command], { cwd: join(directory, name) }), printed);
 const maven = passes('mvn --batch-mode --offline test', /Tests run: 1, Failures: 0, Errors: 0, Skipped: 0/);

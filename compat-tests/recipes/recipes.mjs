@@ -1,7 +1,7 @@
 /**
  * `npm run test:compat -- recipes`: runs a copy of each project in `docs/recipes/` with the release artefacts.
- * Dependencies are installed first, since the recipes run without a network (`isolated.mjs`). Arguments select recipes
- * by prefix: `testcontainers` runs all four.
+ * Dependencies are installed first, because the recipes run without network access (`isolated.mjs`). Arguments select
+ * recipes by name prefix; for example, `testcontainers` selects all four Testcontainers recipes.
  */
 import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
 import { delimiter, join } from 'node:path';

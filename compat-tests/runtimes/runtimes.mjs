@@ -16,7 +16,7 @@ const RUNTIMES = {
 npmInstall('runtimes');
 npmInstall('kafkajs');
 const home = mkdtempSync(join(tmpdir(), 'samsa-runtimes-'));
-// Both runtimes would otherwise write to the user's cache, and contact their servers.
+// Without these variables, Bun and Deno would write to the user's cache directory and contact their vendors' servers.
 Object.assign(process.env, { XDG_CACHE_HOME: join(home, 'cache'), DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' });
 try {
   for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(RUNTIMES)) {

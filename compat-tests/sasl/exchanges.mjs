@@ -8,7 +8,7 @@ const software = { clientSoftwareName: 'raw', clientSoftwareVersion: '1' };
 const plain = (name, password, other = '') => Buffer.from(`${other}\0${name}\0${password}`);
 const right = plain('alice', users.alice);
 
-/** A connection that records the deterministic parts of its responses in `notes`. */
+/** Opens a connection that appends the deterministic parts of each response it receives to `notes`. */
 async function speaker(address, notes) {
   const raw = await Raw.connect(address);
   const note = (what, response) => {

@@ -32,7 +32,10 @@ process.on('exit', () => {
   process.kill(broker.pid, 'SIGKILL');
   rmSync(broker.home.data, { recursive: true, force: true, maxRetries: 3 });
 });
-/** Apache Kafka acknowledges a change before its broker applies it. */
+/**
+ * Wait after each change when running against Apache Kafka, because it acknowledges a change before its broker has
+ * applied it.
+ */
 const settles = () => (isKafka ? new Promise((resolve) => setTimeout(resolve, 2000)) : undefined);
 await addScramUsers({ ...broker, settles });
 const held = await hold({ ...broker, settles });

@@ -10,7 +10,10 @@ export function avroPairs(count) {
   });
 }
 
-/** Generates the writer or the reader schema for a seed. About one in twelve random choices differs between the two. */
+/**
+ * Generates either the writer schema or the reader schema for a seed. The two schemas differ in about one of every
+ * twelve random choices.
+ */
 function schemaOf(seed, side) {
   const hash = (text) => [...text].reduce((sum, char) => Math.imul(sum ^ char.charCodeAt(0), 0x9e3779b1) >>> 3, seed);
   const choose = (place, choices) => {

@@ -22,7 +22,7 @@ await ensureBuilt();
 const { numbered, Queue, quickSettings } = await import('./queue.mjs');
 const { finishTheRest, leaveUnfinished } = await import('./handover.mjs');
 
-/** These settings trigger snapshots and the pruning of old records during the run. */
+/** These settings make the share coordinator write snapshots and prune old records during the run. */
 const settings = [
   ...quickSettings,
   'share.coordinator.snapshot.update.records.per.snapshot=7',
@@ -66,7 +66,7 @@ async function thereAndBack(data, first, second) {
   });
 }
 
-/** Starts a broker on the directory for one step, and kills it. */
+/** Starts a broker on the data directory, runs one test step against it, and then kills the broker. */
 async function during(kind, data, what, work) {
   const broker = await (kind === 'samsa'
     ? startSamsa({ home: { data, port }, settings })

@@ -1,6 +1,7 @@
 /**
- * Runs Apache Kafka's own share group integration tests, unmodified from its published jar: `npm run test:compat --
- * share-kafka-tests`. Each gets a new cluster with the configs that it declares. ONLY=TEXT selects tests.
+ * Runs Apache Kafka's own share group integration tests, unmodified, from its published jar: `npm run test:compat --
+ * share-kafka-tests`. Each test gets a new cluster with the configs that the test declares. Set ONLY=TEXT to select
+ * tests.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -22,7 +22,7 @@ export const quickSettings = [
 ];
 
 export class Queue {
-  /** @param address a broker that stays up while the queue is in use */
+  /** @param address the address of a broker that keeps running for as long as the queue is in use */
   constructor(address, topic = fresh('queue'), group = topic) {
     this.address = address;
     this.topic = topic;
@@ -92,7 +92,7 @@ export class Queue {
     return this.#succeed(api, version, body, async () => (await this.leader(partition)).address);
   }
 
-  /** Sets group configs. Resolves when the first partition's leader has applied them. */
+  /** Sets group configs, and resolves once the leader of the topic's first partition has applied them. */
   async configure(configs) {
     const resource = { resourceType: GROUP_RESOURCE, resourceName: this.group };
     await this.#succeed('IncrementalAlterConfigs', 1, { resources: [{ ...resource, configs: entries(configs) }] });
@@ -106,7 +106,7 @@ export class Queue {
     });
   }
 
-  /** Writes one batch. */
+  /** Produces the given values to a partition as a single batch. */
   async send(values, { partition = 0, timestamp = Date.now(), transactionalId = null, ...options } = {}) {
     const batch = buildBatch(
       values.map((value) => ({ timestamp, key: null, value: Buffer.from(value) })),
@@ -187,7 +187,8 @@ export class Queue {
   }
 
   /**
-   * Reads a partition's state from the share coordinator. With the current leader epoch, the read has no side effects.
+   * Reads a partition's state from the share coordinator. The read has no side effects as long as `leaderEpoch` is the
+   * current leader epoch.
    */
   async state(partition, leaderEpoch) {
     const request = {

@@ -144,7 +144,8 @@ const cases = {
     assert.equal(lostBy.size, 2);
   },
 
-  // Runs without a link delay, so that requests arrive while the broker is creating __consumer_offsets.
+  // This case adds no network delay, so that the clients' requests arrive while the broker is still creating
+  // __consumer_offsets.
   async 'the first librdkafka consumers of a broker read with assign() and a group ID'() {
     const command = commandOf('librdkafka');
     const run = async ({ address, raw }) => {
@@ -206,8 +207,8 @@ for (const [client, ...protocols] of [
   };
 }
 
-// Until its partitions are initialized, a share consumer is given a heartbeat interval shorter than the round-trip
-// time.
+// These cases matter on a slow link because, until a share consumer's partitions are initialized, the broker gives it a
+// heartbeat interval that is shorter than the round-trip time.
 for (const client of shareClients) {
   cases[`${client}: a share consumer reads every partition`] = () =>
     behindProxy(async ({ address, raw }) => {

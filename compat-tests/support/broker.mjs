@@ -35,7 +35,7 @@ export async function startSamsa({
   const data = home?.data ?? mkdtempSync(join(under, 'samsa-compat-'));
   mkdirSync(data, { recursive: true });
   const port = home?.port ?? (await freePort());
-  // The test records have 2023 timestamps, so retention would delete them during a run.
+  // Disable retention. The test records have timestamps from 2023, so retention would delete them during a run.
   const settings = [`listeners=PLAINTEXT://127.0.0.1:${port}`, `log.dirs=${data}`, 'log.retention.ms=-1', ...more];
   const main = join(checkout, 'dist', 'cli', 'main.js');
   const args = [...nodeArgs, main, 'start', ...settings.flatMap((setting) => ['--set', setting])];

@@ -13,7 +13,10 @@ export async function launchChromium({ chromium }) {
   return chromium.launch({ executablePath, args: [...args, '--no-sandbox'] });
 }
 
-/** Takes a lock, because suites run concurrently and apt fails while another install is in progress. */
+/**
+ * Installs Debian packages while holding a lock, because suites run concurrently and apt fails if another installation
+ * is in progress.
+ */
 export function aptInstall(...packages) {
   const script = 'apt-get update && apt-get install --yes --no-install-recommends "$@"';
   run('flock', [join(tmpdir(), 'samsa-apt.lock'), 'sh', '-c', script, 'sh', ...packages]);

@@ -1,6 +1,7 @@
 /**
- * Runs containers for tests, using Podman with separate storage and separate network, mount and PID namespaces. Inside
- * them, every port is available, no packets reach the outside, and no process outlives the test. Needs Linux and root.
+ * Runs containers for tests with Podman, using separate storage and new network, mount and PID namespaces. Inside these
+ * namespaces, every port is available, no packets reach the outside network, and no process outlives the test. Requires
+ * Linux and root privileges.
  */
 import { execFile, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -63,7 +64,7 @@ tmp_dir = "${home}/engine"
     process.env[variable] = join(home, `${variable}.toml`);
     writeFileSync(process.env[variable], text);
   }
-  // The tests run health checks manually, without systemd timers.
+  // Stop Podman from scheduling health checks with systemd timers. The tests run the health checks themselves.
   process.env.DISABLE_HC_SYSTEMD = 'true';
 }
 
@@ -79,7 +80,10 @@ export function runIsolated(program, args) {
   if (spawnSync('unshare', command, { stdio: 'inherit' }).status !== 0) process.exitCode = 1;
 }
 
-/** Resolves with the standard output. Rejects with an error that has the exit `code`, `stdout` and `stderr`. */
+/**
+ * Runs a Podman command and resolves with its standard output. On failure, rejects with an error that has the
+ * properties `code`, `stdout` and `stderr`.
+ */
 export async function podman(...args) {
   return (await promisify(execFile)('podman', args, { timeout: 120_000 })).stdout.trim();
 }

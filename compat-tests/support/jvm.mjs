@@ -1,4 +1,7 @@
-/** JVM options for the suites. Dozens of JVMs share two cores with brokers and tests, and most run for only seconds. */
+/**
+ * JVM options for the test suites. They are tuned for dozens of JVMs that share two CPU cores with the brokers and the
+ * tests, and that mostly run for only a few seconds.
+ */
 import { join } from 'node:path';
 import { cache, folder, kafkaRelease, once, run } from './tools.mjs';
 

@@ -18,7 +18,7 @@ export function hasNamespaces() {
 }
 
 export function namespaces() {
-  // Interface names are limited to 15 characters.
+  // Keep the bridge name short, because Linux limits network interface names to 15 characters.
   const bridge = `k${randomInt(16 ** 6).toString(16)}`;
   const network = `10.${randomInt(128, 256)}.${randomInt(0, 256)}`;
   const made = new Set();

@@ -99,8 +99,8 @@ export class Cluster {
   }
 
   /**
-   * Restarts a killed node with an empty disk. Samsa formats the disk automatically; Apache Kafka must be formatted
-   * first.
+   * Restarts a killed node with an empty data directory. Samsa formats the directory automatically, but for Apache
+   * Kafka it must be formatted before the node starts.
    */
   async replaceDisk(node) {
     rmSync(node.data, { recursive: true });
@@ -237,7 +237,10 @@ class Node {
     return existsSync(this.logFile) ? readFileSync(this.logFile, 'utf8') : '';
   }
 
-  /** Resolves when the node responds. An Apache Kafka broker responds only after joining the cluster. */
+  /**
+   * Starts the node and resolves once it responds to requests. An Apache Kafka broker responds only after it has joined
+   * the cluster.
+   */
   async start() {
     this.launch();
     const [host, port] = (this.isBroker ? this.address : this.controllerAddress).split(':');
@@ -329,14 +332,18 @@ function loopback() {
   return {
     host: (id) => `${network}.${id}`,
     command: (_id, command) => command,
-    // A paused process keeps its connections open, and the kernel still accepts new ones.
+    // Simulate an unresponsive node by pausing its process. Its connections stay open, and the kernel still accepts new
+    // ones.
     silence: (node) => node.signal('SIGSTOP'),
     restore: (node) => node.signal('SIGCONT'),
     end() {},
   };
 }
 
-/** A random ID in Kafka's format. It never starts with a hyphen, which would look like an option. */
+/**
+ * Returns a random ID in Kafka's format. The ID never starts with a hyphen, so that it cannot be mistaken for a
+ * command-line option.
+ */
 function newId() {
   for (;;) {
     const id = randomBytes(16).toString('base64url');

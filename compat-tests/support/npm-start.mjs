@@ -16,7 +16,7 @@ export async function startAndStopByNpm() {
   const settings = [`listeners=PLAINTEXT://127.0.0.1:${port}`, `http.listeners=${http}`, `log.dirs=${data}`].flatMap(
     (setting) => ['--set', setting],
   );
-  // Uses a separate process group, so that no process is left behind on failure.
+  // Start npm in its own process group, so that it can be killed together with its child processes if the test fails.
   const npm = spawn('npm', ['start', '--', ...settings], { cwd: root, stdio: 'ignore', detached: true });
   try {
     await until('the broker to respond', () => respondsToApiVersions(port));

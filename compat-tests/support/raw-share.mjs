@@ -7,7 +7,10 @@ import { until } from './scenarios.mjs';
 
 const GROUP_RESOURCE = 32;
 
-/** Sets the group's configs and initializes its state on a single broker, as its coordinator would. */
+/**
+ * Sets a share group's configs and initializes its state, as the group coordinator would. Works on a single-broker
+ * cluster.
+ */
 export async function prepareShareGroup(address, groupId, { topicId, partitions = [0], configs = {} }) {
   const raw = await Raw.connect(address, { responseTimeoutMs: 60_000 });
   const resource = { resourceType: GROUP_RESOURCE, resourceName: groupId };

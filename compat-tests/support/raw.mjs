@@ -1,6 +1,6 @@
 /**
- * A connection that encodes requests and returns the decoded responses, or 'closed' if the connection closes first.
- * Requests may be pipelined, and fail on timeout.
+ * A raw Kafka protocol connection. Each request resolves with the decoded response, or with 'closed' if the connection
+ * closes first. Requests can be pipelined, and a request fails if its response does not arrive in time.
  */
 import { connect } from 'node:net';
 import { codec, inVersions, messageNamed, Reader, Writer } from '../../dist/protocol/index.js';

@@ -4,7 +4,7 @@ import { batches, records } from '../../dist/protocol/index.js';
 const ABORT = 0;
 
 /**
- * Returns the committed values before the first open transaction.
+ * Returns the committed record values that precede the partition's first open transaction.
  * @param request sends a request, given an API name, a version and a body
  */
 export async function committedValues(request, topic, partition) {

@@ -19,7 +19,10 @@ export async function runScenarios(scenarios) {
   process.exit(failed === 0 ? 0 : 1);
 }
 
-/** Runs one of a sequence of dependent steps. Prints its result and duration, and rethrows on failure. */
+/**
+ * Runs one step of a scenario in which each step depends on the previous ones. Prints the step's result and duration,
+ * and rethrows its error if it fails.
+ */
 export async function step(what, work) {
   const startedAt = Date.now();
   try {

@@ -38,7 +38,8 @@ export function once(name, inputs, made, work) {
   mkdirSync(cache, { recursive: true });
   const lock = openSync(join(cache, `${name}.lock`), 'w');
   try {
-    // The lock is held until this process closes the file. Systems without `flock` skip locking.
+    // Lock the file. The lock is held until this process closes the file. On systems without the `flock` command, no
+    // lock is taken.
     spawnSync('flock', ['0'], { stdio: [lock, 'ignore', 'inherit'] });
     if (existsSync(made) && existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return;
     work();
@@ -190,7 +191,7 @@ export function faultsClassPath() {
   return compiledJava('java-faults', [folder('java', 'Commands.java'), folder('faults', 'Workload.java')]);
 }
 
-/** The Kafka Streams jars, plus the test application. */
+/** The class path of the Kafka Streams jars and of the test application. */
 export function streamsClassPath() {
   const sources = ['WordCount.java', 'Words.java'].map((file) => folder('transactions', file));
   return compiledJava('java-streams', sources, { libsOf: folder('transactions', 'streams.pom.xml') });
@@ -215,7 +216,7 @@ export function confluentClassPath() {
   });
 }
 
-/** Confluent's Schema Registry client with Flink, plus a job that reads and writes Avro. */
+/** The class path of Confluent's Schema Registry client, Flink, and a test job that reads and writes Avro. */
 export function flinkAvroClassPath() {
   const libsOf = folder('schemas', 'flink.pom.xml');
   return compiledJava('java-flink-avro', [folder('schemas', 'AvroJob.java')], { libsOf });

@@ -193,7 +193,8 @@ async function write(raw, turn, kind) {
 }
 
 async function checkValues(raw) {
-  // Retries, because Apache Kafka returns no records if the remote store takes more than half a second.
+  // Retry the read, because Apache Kafka returns no records if the remote store takes more than half a second to
+  // respond.
   const hasAll = async (partition) => {
     const values = await committedValues((...asked) => raw.request(...asked), TOPIC, partition);
     const wrong = values.findIndex((value, at) => value !== committed[at]);

@@ -1,9 +1,15 @@
-/** Moves segments between the layout of Aiven's plugin, which Samsa uses, and that of Kafka's LocalTieredStorage. */
+/**
+ * Converts remote segments between two storage layouts: that of Aiven's tiered storage plugin, which Samsa also uses,
+ * and that of Kafka's LocalTieredStorage.
+ */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** LocalTieredStorage's file suffixes, keyed by the plugin's index name and in the plugin's order. */
+/**
+ * Maps the index names of Aiven's plugin to the file suffixes that LocalTieredStorage uses. The entries are in the
+ * order in which the plugin stores the indexes.
+ */
 const INDEXES = {
   offset: 'index',
   timestamp: 'timeindex',

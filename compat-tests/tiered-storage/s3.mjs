@@ -164,7 +164,7 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
   judge(`the p99 of a producer with Kafka's defaults ${p99('usual')}`, besideBroker.usual <= 2 * alone.usual);
   judge(`the p99 of a producer with linger.ms=0 ${p99('eager')}`, besideBroker.eager <= 2 * alone.eager);
 
-  await step('deleting a topic deletes its remote objects, and the broker logs no credentials', async () => {
+  await step("deleting a topic deletes its remote objects, and the broker's log contains no credentials", async () => {
     const configs = [{ name: 'samsa.remote.storage.delete.grace.ms', configOperation: 0, value: '0' }];
     await raw.request('IncrementalAlterConfigs', 1, { resources: [{ resourceType: 4, resourceName: '', configs }] });
     await raw.request('DeleteTopics', 5, { topicNames: ['archive'], timeoutMs: 30_000 });
@@ -183,8 +183,8 @@ async function scenarios({ s3, broker, java, pinger, raw }) {
 }
 
 /**
- * The store's baseline throughput is measured with one connection that downloads and discards the same objects in
- * sequence.
+ * Measures throughput and latency. As a baseline for the store's throughput, a single connection downloads and discards
+ * the same objects one after another.
  */
 async function measure(s3, java, pinger, localStart) {
   const p99After = async (work) => {

@@ -1,6 +1,6 @@
 /**
- * Intentional differences between the tools' output for Samsa and for Apache Kafka. Each entry names a command and
- * describes the output expected from Samsa.
+ * Intentional differences between what the tools print when run against Samsa and against Apache Kafka. Each entry
+ * names a command and describes the output expected with Samsa.
  */
 import { readFileSync } from 'node:fs';
 import { root } from '../../scripts/bootstrap.mjs';

@@ -126,7 +126,7 @@ async function scenario(name, work, more) {
 
 function compare(name, transcript) {
   const path = new URL(`expected/${name.replace(/\W+/g, '-')}.txt`, import.meta.url);
-  // A scenario with only assertions has no transcript.
+  // There is nothing to compare if the scenario only made assertions and recorded no transcript.
   if (transcript.length === 0) return;
   if (options.record === true) {
     writeFileSync(path, `${transcript.join('\n')}\n`);

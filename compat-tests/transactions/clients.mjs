@@ -73,7 +73,8 @@ async function run(what, work) {
 async function topic() {
   const name = fresh('transactions');
   await observer.admin.createTopics({ topics: [{ topic: name, numPartitions: 2 }], waitForLeaders: false });
-  // Apache Kafka responds to CreateTopics before its broker leads the partitions.
+  // Wait until the partitions have leaders, because Apache Kafka responds to CreateTopics before its broker has become
+  // their leader.
   await observer.ends(name);
   return name;
 }

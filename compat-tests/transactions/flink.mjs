@@ -59,7 +59,7 @@ try {
     const how = await Promise.race([job.exited, late]);
     if (how !== 0) throw new Error(`the job ended with ${how}`);
   });
-  await step(`each of ${count} numbers is written exactly once`, () =>
+  await step(`each of the ${count} numbers is written to the topic exactly once`, () =>
     runTool('Numbers', ['read', broker.address, 'numbers', `${count}`], { classPath }),
   );
   await observer.close();

@@ -27,8 +27,8 @@ const waits = process.env.WAITS !== '0';
 const firstSeed = Number(process.env.SEED ?? 1);
 const kills = Number(process.env.KILLS ?? 6);
 /**
- * How long input is produced between two kills. Some kills happen while the previously killed process is still
- * restarting.
+ * How long the test produces input between two kills. The interval is short enough that some kills happen while the
+ * previously killed process is still restarting.
  */
 const roundMs = 2000;
 const GROUP = 'word-count';

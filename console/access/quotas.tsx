@@ -77,7 +77,7 @@ export function Quotas() {
 
 const THROTTLED_EVERY_MS = 3000;
 
-/** Renders nothing while no client is throttled. */
+/** Lists the clients that are currently throttled. Renders nothing if there are none. */
 function ThrottledClients() {
   const { data = [] } = useLoaded('throttled', listThrottled, THROTTLED_EVERY_MS);
   if (data.length === 0) return null;
@@ -134,7 +134,7 @@ function ownerText(quota: Quota): string {
 }
 
 interface EditQuotaProps {
-  /** The quota to edit. Its `values` are empty when creating one. */
+  /** The quota to edit. When a new quota is being created, its `values` are empty. */
   readonly quota: Quota;
   readonly onClose: () => void;
 }

@@ -58,7 +58,8 @@ type NewMessage = FromSchema<typeof record> & Partial<Record<'keySchema' | 'valu
 type Written = FromSchema<typeof writtenOffsets>['offsets'][number];
 
 /**
- * Resolves once the message is written. Checks that the topic exists first, because the broker would auto-create it.
+ * Produces a message, and resolves once it has been written. Checks first that the topic exists, because the broker
+ * would otherwise create it automatically.
  */
 export async function produce(topic: string, message: NewMessage): Promise<Written> {
   await describeTopic(topic);

@@ -7,7 +7,7 @@ export type Json<Name extends keyof typeof schemas> = FromSchema<(typeof schemas
 export type Operation = Json<'operation'>;
 export type Move = Json<'moveList'>['moves'][number];
 
-/** Returns a function that loads `/cluster/…`. */
+/** Returns a function that sends a GET request for the given path under `/cluster/`. */
 function loader<Result>(path: string) {
   return (signal: AbortSignal): Promise<Result> => get(`cluster/${path}`, { signal });
 }

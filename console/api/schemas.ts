@@ -27,7 +27,10 @@ export function listSubjects(signal: AbortSignal): Promise<string[]> {
   return get<string[]>('subjects', { signal }).catch(() => []);
 }
 
-/** The latest version of each subject with this prefix; by default, of all subjects in all contexts. */
+/**
+ * Lists the latest version of each subject whose name starts with `subjectPrefix`. By default, it covers all subjects
+ * in all contexts.
+ */
 export async function listLatest(signal?: AbortSignal, subjectPrefix = ':*:'): Promise<SchemaVersion[]> {
   try {
     return await get('schemas', { query: { latestOnly: true, subjectPrefix }, signal });

@@ -4,7 +4,7 @@ import { get, patch, post, remove } from './request.ts';
 
 type TopicList = FromSchema<typeof topicList>;
 type ListedTopic = TopicList['topics'][number];
-/** An entry of the topic list, with its optional size fields marked as present. */
+/** An entry in the topic list. The size fields, which are optional in the API, are required in this type. */
 export type Topic = { readonly [Name in keyof ListedTopic]-?: Exclude<ListedTopic[Name], undefined> };
 export type TopicDetails = FromSchema<typeof topicDetails>;
 export type Partition = TopicDetails['partitions'][number];

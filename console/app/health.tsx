@@ -34,7 +34,9 @@ export function useLoadedHealth(isWatched: boolean): Loaded<Cluster> {
   return health;
 }
 
-/** A one-line banner for urgent problems. Warnings that can last for months appear only on the Cluster page. */
+/**
+ * A one-line banner for urgent problems. Warnings, which can persist for months, are shown only on the Cluster page.
+ */
 export function Alarm() {
   const { data: cluster, failure } = useHealth();
   if (cluster === undefined || failure !== undefined) return null;

@@ -21,8 +21,8 @@ export function enter(query: Query): void {
 }
 
 /**
- * Navigates back if the previous history entry has this query. Otherwise, such as after following a deep link, updates
- * the query in place.
+ * Goes back in the browser history if the previous entry has the given query. If it does not, for example because the
+ * user arrived through a deep link, updates the query of the current entry instead.
  */
 export function leave(query: Query): void {
   if (history.state === adjusted(query)) history.back();

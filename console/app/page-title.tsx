@@ -6,7 +6,10 @@ interface PageTitleProps {
   readonly children?: ReactNode;
 }
 
-/** The page heading. It receives focus, so that screen readers and tab navigation start here. */
+/**
+ * The page heading. It receives the focus, so that screen readers and keyboard navigation start at the top of the new
+ * page.
+ */
 export function PageTitle({ title, children = title }: PageTitleProps) {
   const heading = useRef<HTMLHeadingElement>(null);
   useEffect(() => {

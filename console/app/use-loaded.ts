@@ -12,7 +12,8 @@ export interface Loaded<Data> {
 const cache = new Map<string, unknown>();
 
 /**
- * Loads on mount and when `name` changes, then polls every `everyMs` while the page is visible.
+ * Loads data when the component mounts and whenever `name` changes, and then reloads it every `everyMs` milliseconds
+ * while the page is visible.
  * @param name the cache key
  */
 export function useLoaded<Data>(

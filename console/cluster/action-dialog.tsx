@@ -1,4 +1,4 @@
-/** A two-step dialog: enter the fields and preview the change, then confirm it. */
+/** A two-step dialog. The user first fills in the fields and previews the change, and then confirms it. */
 import { Modal, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
 import { partitionName } from '../../protocol/topic-partition.ts';

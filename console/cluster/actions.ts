@@ -21,7 +21,7 @@ export interface Field {
 export type Values = Readonly<Partial<Record<string, string>>>;
 
 export interface Preview {
-  /** Describes the changes; empty if nothing would change. */
+  /** Describes the changes that the action would make. The list is empty if nothing would change. */
   readonly lines: readonly string[];
   /** Warnings about the parts of the action that cannot be carried out or that call for caution. */
   readonly warnings?: readonly string[];

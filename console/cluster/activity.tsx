@@ -34,7 +34,8 @@ async function loadHistories({ clusterId, nodes }: Cluster, signal: AbortSignal)
     all = withKept(JSON.parse(sessionStorage.getItem(key) ?? '[]'), fresh, brokers);
     sessionStorage.setItem(key, JSON.stringify(all));
   } catch {
-    // Session storage is disabled or full. The data from the running brokers can still be shown.
+    // Ignore the error if session storage is disabled or full, because the data from the running brokers can still be
+    // shown.
   }
   return all;
 }

@@ -1,4 +1,7 @@
-/** A broker holds its metric history in memory, so the console keeps a copy for when the broker dies or restarts. */
+/**
+ * A broker keeps its metric history only in memory, so the console saves a copy that it can still show after the broker
+ * dies or restarts.
+ */
 import type { Histories, History } from '../api/cluster.ts';
 import { type Figure, HOUR_S } from './timeline.ts';
 

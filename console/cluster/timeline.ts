@@ -7,7 +7,7 @@ import type { History } from '../api/cluster.ts';
 export type Figure = Exclude<keyof History, 'intervalMs' | 'seconds'>;
 
 export const HOUR_S = 3600;
-/** A sample stays valid for this many intervals, to allow for timer drift. */
+/** How many sampling intervals a sample stays valid for. It is more than one to allow for timer drift. */
 const VALID_INTERVALS = 1.5;
 
 export interface Timeline {

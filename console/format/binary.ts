@@ -1,11 +1,11 @@
 /**
- * Distinguishes binary data from text. Binary values are often valid UTF-8 by chance, but should still display as
- * binary.
+ * Distinguishes binary data from text. Binary values often happen to be valid UTF-8, but they should still be displayed
+ * as binary.
  */
 import type { Data } from '../api/messages.ts';
 import { isJsonDocument } from './json-text.ts';
 
-/** Control characters, except whitespace and the ANSI escape used in coloured logs. */
+/** Matches control characters, except for whitespace and the ANSI escape character that coloured logs use. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: matching them is the purpose
 const CONTROL = /[^\P{Cc}\t\n\r\u001b]/u;
 

@@ -1,7 +1,7 @@
 /** A line diff, based on the longest common subsequence. */
 
 export interface DiffLine {
-  /** A `skipped` line stands for a run of unchanged lines. */
+  /** A `skipped` line is a placeholder for several consecutive unchanged lines. */
   readonly kind: 'same' | 'added' | 'removed' | 'skipped';
   readonly text: string;
 }
@@ -55,7 +55,10 @@ function linesOf(kind: DiffLine['kind'], texts: readonly string[]): DiffLine[] {
   return texts.map((text) => ({ kind, text }));
 }
 
-/** Replaces each run of lines that are more than `context` lines from a change with one `skipped` line. */
+/**
+ * Collapses unchanged lines. Consecutive lines that are more than `context` lines away from any change are replaced
+ * with a single `skipped` line.
+ */
 export function folded(lines: readonly DiffLine[], context: number): DiffLine[] {
   const isFar = (at: number): boolean =>
     at < lines.length && lines.slice(Math.max(0, at - context), at + context + 1).every(({ kind }) => kind === 'same');

@@ -10,7 +10,7 @@ export function splitHidden(text: string): string[] {
   return text.split(HIDDEN);
 }
 
-/** Escapes every code point: `\u202e`, `\u{e0041}`. */
+/** Replaces every code point in the text with an escape sequence, such as `\u202e` or `\u{e0041}`. */
 export function escaped(text: string): string {
   return Array.from(text, (character) => {
     const code = character.codePointAt(0)!.toString(16);

@@ -21,7 +21,10 @@ interface Range {
   readonly latest: number | null;
 }
 
-/** The offset at which to start listing: `wanted`, or the log start offset if retention has deleted it. */
+/**
+ * Returns the offset at which the listing starts. This is `wanted`, unless retention has already deleted that offset,
+ * in which case it is the log start offset.
+ */
 export function firstOffset(wanted: number, { partition, earliest, latest }: Range): number {
   const first = Math.max(Math.trunc(wanted) || 0, earliest ?? 0);
   if (earliest === null || latest === null || first <= latest) return first;

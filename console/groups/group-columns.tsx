@@ -7,7 +7,7 @@ import { VisibleText } from '../parts/visible-text.tsx';
 import { GroupState } from './group-state.tsx';
 import { type LaggingGroup, LagTrend } from './lag.tsx';
 
-/** @param page the console section that each group's name links to */
+/** @param page the console page that the group names link to */
 export function nameColumn(title: string, page: 'groups' | 'queues'): Column<Group> {
   return {
     title,

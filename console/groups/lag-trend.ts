@@ -10,7 +10,7 @@ export type Trend = 'growing' | 'shrinking' | 'steady';
 
 const KEPT_MS = 300_000;
 const TREND_MS = 30_000;
-/** The minimum period over which a trend is computed: twice a consumer's default auto-commit interval. */
+/** The minimum period over which a lag trend is computed. It is twice a consumer's default auto-commit interval. */
 const MIN_TREND_MS = 10_000;
 const MIN_SAMPLES = 4;
 

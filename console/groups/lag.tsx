@@ -65,7 +65,10 @@ export function LagTrend({ lag, samples: recent, time }: Pick<LaggingGroup, 'lag
   );
 }
 
-/** The vertical axis starts at zero, so that a small change in a large lag looks small. */
+/**
+ * A small inline chart of recent lag. Its vertical axis starts at zero, so that a small change in a large lag is not
+ * exaggerated.
+ */
 function Sparkline({ samples: recent }: { readonly samples: readonly LagSample[] }) {
   const [startMs, endMs] = [recent[0]?.atMs ?? 0, recent.at(-1)?.atMs ?? 0];
   const highest = Math.max(1, ...recent.map(({ lag }) => lag));

@@ -61,7 +61,8 @@ export function ResetOffsets({ group: { group, members, offsets }, onClose, onDo
               setValue(next === 'earliest' || next === 'latest' ? '' : FIELDS[next].first());
             }}
             data={[
-              // No default selection, so that pressing Enter cannot accidentally rewind the group.
+              // No option is selected by default, so that pressing Enter cannot accidentally rewind the group's
+              // offsets.
               { value: '', label: 'Choose…', disabled: true },
               { value: 'earliest', label: 'The first message' },
               { value: 'latest', label: 'The end' },

@@ -8,7 +8,10 @@ interface CopyButtonProps {
   readonly what: string;
 }
 
-/** Renders nothing without the Clipboard API, which requires localhost or HTTPS. */
+/**
+ * A button that copies text to the clipboard. It is not rendered if the Clipboard API is unavailable; browsers provide
+ * that API only on localhost or over HTTPS.
+ */
 export function CopyButton({ text, what }: CopyButtonProps) {
   const { clipboard } = navigator as Partial<Navigator>;
   if (clipboard === undefined) return null;

@@ -20,11 +20,11 @@ interface DataTableProps<Row> {
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
   readonly keyOf: (row: Row) => string;
-  /** Shown instead of rows when there are none. */
+  /** The content to show when the table has no rows. */
   readonly empty?: ReactNode;
 }
 
-/** Limits the rows rendered initially, because large tables make the page slow. */
+/** The number of rows that are rendered initially. It is limited because large tables make the page slow. */
 const ROWS_AT_ONCE = 500;
 
 export function DataTable<Row>({ label, columns, rows, keyOf, empty }: DataTableProps<Row>) {

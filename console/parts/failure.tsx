@@ -12,7 +12,7 @@ export function Failure({ failure, retry }: FailureProps) {
   const isFinal = status === 403 || status === 404;
   return (
     <div className="failure" role="alert">
-      {/* The message is shown without capitalizing it, because many broker messages start with a topic name. */}
+      {/* Do not capitalize the message, because many broker messages start with a topic name. */}
       <p>{status === 403 ? `You are not authorized: ${failure.message}` : failure.message}</p>
       {retry !== undefined && !isFinal && (
         <Button variant="default" onClick={retry}>

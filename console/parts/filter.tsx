@@ -12,7 +12,7 @@ export function useFilter(): (name: string) => boolean {
   return (name) => name.toLowerCase().includes(filter);
 }
 
-/** The filter is stored in the URL, so that it is restored when the user navigates back. */
+/** A filter input whose value is stored in the URL, so that it is restored when the user navigates back. */
 export function Filter({ label }: FilterProps) {
   return (
     <TextInput

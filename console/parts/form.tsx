@@ -47,7 +47,8 @@ export function Form({ children, action, isDangerous = false, isDisabled = false
       {failure !== undefined && <Failure failure={failure} />}
       <div className="actions">
         {onClose !== undefined && (
-          // Focus Cancel unless a field has focus, so that a stray Enter cannot confirm a dangerous action.
+          // Give the Cancel button the initial focus, unless a field has it, so that pressing Enter by accident cannot
+          // confirm a dangerous action.
           <Button variant="default" data-autofocus={isDangerous || undefined} onClick={onClose}>
             Cancel
           </Button>

@@ -2,7 +2,7 @@ import { idOf } from '../api/messages.ts';
 import { href } from '../app/navigation.ts';
 import { count } from '../format/numbers.ts';
 
-/** Dims zeros so that other counts stand out. */
+/** Shows a count. Zeros are dimmed so that nonzero counts stand out. */
 export function Count({ of }: { readonly of: number | null }) {
   return of ? count(of) : <span className="muted">{of ?? '–'}</span>;
 }

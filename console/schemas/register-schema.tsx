@@ -1,4 +1,4 @@
-/** A two-step dialog: check a schema, then register it. */
+/** A two-step dialog in which the user first checks a schema's compatibility and then registers it. */
 import { Modal, NativeSelect, Textarea, TextInput } from '@mantine/core';
 import { type ChangeEvent, useState } from 'react';
 import { checkSchema, registerSchema, type SchemaVersion } from '../api/schemas.ts';

@@ -1,4 +1,4 @@
-/** Dialogs that change a topic's partitions. Each previews its effect before applying it. */
+/** Dialogs for changing a topic's partitions. Each dialog shows a preview of the change before applying it. */
 import { Modal, NativeSelect, TextInput } from '@mantine/core';
 import { useState } from 'react';
 import { electLeaders } from '../api/cluster.ts';
@@ -101,7 +101,8 @@ export function ChangeReplicas({ topic, partition: before, onClose }: ChangeRepl
     return { value: id, label, isDisabled: state !== 'up' && !old.includes(id) };
   });
   const save = async (): Promise<void> => {
-    // If the chosen leader is already the preferred leader, an election is enough.
+    // If the replica list is unchanged, the chosen leader is already the preferred leader, so a leader election is
+    // enough and no reassignment is needed.
     if (replicas.join() === old.join()) await electLeaders({ topic, partition });
     else await setReplicas(topic, partition, replicas);
     notify(`Updating partition ${partition}`);

@@ -10,7 +10,10 @@ import { Schema } from './schema.tsx';
 
 /** JSON documents with more characters than this are shown without syntax highlighting. */
 const MAX_COLOURED_CHARACTERS = 50_000;
-/** Text is split into blocks, so that the browser lays out only the visible ones. */
+/**
+ * The number of characters per block. Long text is split into blocks, so that the browser has to lay out only the
+ * visible ones.
+ */
 const BLOCK_CHARACTERS = 10_000;
 
 interface DataContentProps {

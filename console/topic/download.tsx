@@ -3,7 +3,7 @@ import type { Message } from '../api/messages.ts';
 import { csv, jsonLines } from '../format/export.ts';
 import { counted } from '../format/numbers.ts';
 
-/** How long the object URL stays valid: long enough for the browser to start the download. */
+/** How long the object URL stays valid, which must be long enough for the browser to start the download. */
 const KEPT_MS = 10_000;
 
 interface DownloadProps {

@@ -1,5 +1,6 @@
 /**
- * Streams a topic's new messages. They are passed on in batches, only a few times per second, however fast they arrive.
+ * Streams a topic's new messages. No matter how fast they arrive, they are delivered to the caller in batches, only a
+ * few times per second.
  */
 import type { Message } from '../api/messages.ts';
 import { withQuery } from '../api/request.ts';

@@ -29,7 +29,7 @@ export function MessageDetails({ message, binary, onPrevious, onNext, onSendAgai
   );
   const headers = headersOf(message);
   const closeButton = useRef<HTMLButtonElement>(null);
-  // In a narrow window the panel covers the list, so it holds focus until it is closed.
+  // In a narrow window, the panel covers the message list, so keep the keyboard focus in the panel until it is closed.
   useEffect(() => {
     const opener = document.activeElement as HTMLElement | null;
     const button = closeButton.current!;

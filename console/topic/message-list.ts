@@ -160,7 +160,7 @@ export class MessageList {
       const page = await readMessages(this.#topic, request, signal);
       if (signal.aborted) return;
       this.#next = { order, ...page.next };
-      // A live tail may have added messages in the meantime.
+      // Read the current state again, because the live tail may have added messages while the page was loading.
       const before = replacement ?? this.#state;
       replacement = undefined;
       found += page.messages.length;

@@ -71,7 +71,7 @@ interface RowProps {
   readonly onSelect: (message: Message) => void;
 }
 
-/** Memoized, because a live tail adds rows several times per second. */
+/** A table row. It is memoized because a live tail re-renders the table several times per second. */
 const Row = memo(function Row({ message, search, binary, todayMs, isSelected, onSelect }: RowProps) {
   const { timestamp, partition, offset, key, value } = message;
   const [time, fraction] = clockTime(timestamp).split(/(?=\.)/);

@@ -103,7 +103,10 @@ function columnsWith(open: (partition: Partition) => void): Column<Partition>[] 
   ];
 }
 
-/** Shows each replica as a labelled broker with its role, because a bare broker ID could be mistaken for a count. */
+/**
+ * Shows each replica as a broker label together with its role, because a broker ID on its own could be mistaken for a
+ * count.
+ */
 function Replicas({ partition: { leader, replicas, inSyncReplicas } }: { readonly partition: Partition }) {
   return (
     <span className="replicas">

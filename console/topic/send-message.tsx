@@ -26,7 +26,10 @@ function contentOf(data: Data, used: Message['valueSchema']): Content {
   return { data, schema: used && { subject: used.subject, version: used.version, message: used.message ?? '' } };
 }
 
-/** The headers to resend. Schema ID headers are excluded, because the broker adds the schema ID to the data itself. */
+/**
+ * Returns the headers to include when a message is resent. Schema ID headers are left out, because the broker embeds
+ * the schema ID in the serialized key or value.
+ */
 function ownHeaders(message: Message): Header[] {
   const { keySchema, valueSchema } = message;
   const ofSchemas = [keySchema && '__key_schema_id', valueSchema && '__value_schema_id'];

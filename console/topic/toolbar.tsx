@@ -108,7 +108,7 @@ interface TimeInputProps {
   readonly onChange: (time: string) => void;
 }
 
-/** Shows the time in the browser's time zone. */
+/** An input for a date and time, displayed in the browser's time zone. */
 function TimeInput({ label, time, onChange }: TimeInputProps) {
   const value = isoOf(time) === undefined ? '' : localInput(Date.parse(time));
   return (

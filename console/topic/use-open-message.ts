@@ -7,7 +7,10 @@ import { idOf, type Message, readMessage } from '../api/messages.ts';
 import { adjust, enter, leave, place, usePlace } from '../app/navigation.ts';
 import { notify } from '../app/notices.tsx';
 
-/** Only the first opened message adds a history entry, so one press of the back button closes the panel. */
+/**
+ * Opens a message in the details panel. A history entry is added only if the panel was closed, so that one press of the
+ * back button always closes it.
+ */
 export function openMessage(message: Message): void {
   const change = { message: idOf(message) };
   if (place().query.has('message')) adjust(change);

@@ -9,7 +9,7 @@ export interface Choice {
   readonly from: From;
   readonly partition: string;
   readonly offset: string;
-  /** The time range as ISO dates, so that a URL means the same in every time zone. */
+  /** The time range is stored as ISO dates, so that a URL refers to the same range in every time zone. */
   readonly time: string;
   readonly until: string;
   readonly search: string;

@@ -22,7 +22,7 @@ export function FirstMessage() {
   };
   // Render nothing until the broker has responded, to avoid a layout shift.
   if (broker === undefined && failure === undefined) return null;
-  // A user who cannot describe the broker may not be able to see all topics either.
+  // If the user is not authorized to describe the broker, there may also be topics that the user cannot see.
   const isLimited = failure instanceof ApiError && failure.status === 403;
   const none = isLimited ? 'There are no topics that you are authorized to see' : 'There are no topics yet';
   const address = broker?.listeners[0]?.address;

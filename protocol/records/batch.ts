@@ -68,7 +68,7 @@ export class BatchView {
   readonly start: number;
   #legacyMessages: readonly LegacyMessage[] | undefined;
 
-  /** @param start position of the base offset */
+  /** @param start the position in `buffer` at which the batch starts */
   constructor(buffer: Buffer, start = 0) {
     this.buffer = buffer;
     this.start = start;
@@ -130,7 +130,10 @@ export class BatchView {
     return baseSequence === NO_SEQUENCE ? NO_SEQUENCE : incrementSequence(baseSequence, this.lastOffsetDelta);
   }
 
-  /** The base of the records' timestamp deltas; for a legacy message, its own timestamp. */
+  /**
+   * The timestamp that the records' timestamp deltas are relative to. For a legacy message, this is the message's own
+   * timestamp.
+   */
   get baseTimestamp(): number {
     return this.magic >= 2 ? readInt64(this.buffer, this.start + BASE_TIMESTAMP) : this.maxTimestamp;
   }
@@ -176,8 +179,8 @@ export class BatchView {
   }
 
   /**
-   * The time after which compaction may remove the batch's tombstones and markers; null before the first compaction.
-   * Stored in place of the base timestamp.
+   * The time after which compaction may remove the batch's tombstones and transaction markers, or null if the batch has
+   * not been compacted yet. This value is stored in the base timestamp field.
    */
   get deleteHorizonMs(): number | null {
     return this.magic >= 2 && (this.attributes & DELETE_HORIZON_FLAG) !== 0 ? this.baseTimestamp : null;
@@ -203,7 +206,10 @@ export class BatchView {
     return this.buffer.subarray(this.start, this.start + this.sizeInBytes);
   }
 
-  /** Overwrites the base offset, which the CRC does not cover. Like all setters, requires magic 2. */
+  /**
+   * Overwrites the base offset, which the CRC does not cover. Like all setters of this class, it works only on batches
+   * with magic 2.
+   */
   setBaseOffset(offset: number): void {
     this.#requireMagic2();
     writeInt64(this.buffer, offset, this.start);

@@ -34,7 +34,7 @@ export interface BatchOptions {
   readonly compression?: CompressionType;
   /** Compression level. Defaults to the codec's default level. */
   readonly level?: number;
-  /** With LogAppendTime, `maxTimestamp` is the timestamp of every record. */
+  /** The batch's timestamp type. If it is LogAppendTime, every record has the timestamp given by `maxTimestamp`. */
   readonly timestampType?: TimestampType;
   /** The batch's maximum timestamp. Defaults to the largest timestamp among its records. */
   readonly maxTimestamp?: number | bigint;
@@ -49,8 +49,8 @@ export interface BatchOptions {
    */
   readonly deleteHorizonMs?: number | null;
   /**
-   * Defaults to the last record's offset delta. Compaction preserves the original value when it removes trailing
-   * records.
+   * The offset of the batch's last record, relative to the base offset. By default, it is taken from the last record.
+   * Compaction passes the original value when it removes records from the end of a batch.
    */
   readonly lastOffsetDelta?: number;
 }

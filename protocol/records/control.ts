@@ -1,4 +1,7 @@
-/** Control records, which the broker itself writes to a log. Their key holds a version and a type. */
+/**
+ * Reads and writes control records, which the broker itself adds to a log. The key of a control record holds a version
+ * and a type.
+ */
 import { codec, encodeWhole } from '../codec.ts';
 import { KafkaError } from '../errors.ts';
 import {

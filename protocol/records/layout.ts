@@ -1,4 +1,7 @@
-/** Batch field positions and attribute bits. All formats share the same layout up to the magic byte. */
+/**
+ * The byte positions of the batch header fields, and the bits of the attributes field. All batch formats have the same
+ * layout up to the magic byte.
+ */
 
 /** The length of the offset and size fields that precede every batch and legacy message. */
 export const LOG_OVERHEAD_BYTES = 12;

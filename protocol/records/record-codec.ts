@@ -10,7 +10,7 @@ import { incrementSequence, NO_SEQUENCE, type Record, type RecordHeader } from '
 export interface RecordBase {
   readonly offset: number;
   readonly timestamp: number;
-  /** See `Record.exactTimestamp`. */
+  /** The exact base timestamp, or null if `timestamp` is already exact. See `Record.exactTimestamp`. */
   readonly exactTimestamp: bigint | null;
   readonly sequence: number;
   /** Whether all records have the batch's timestamp, as they do with LogAppendTime. */
@@ -67,7 +67,8 @@ function readRecord(reader: Reader, base: RecordBase): Record {
   let { timestamp, exactTimestamp } = base;
   if (!base.fixedTimestamp) {
     if (typeof delta === 'number' && exactTimestamp === null) timestamp += delta;
-    // Fall back to bigint arithmetic only if precision may have been lost. A sum that is a safe integer is exact.
+    // Fall back to bigint arithmetic only if precision may have been lost. If the sum of the base timestamp and the
+    // delta is a safe integer, it is exact.
     if (typeof delta === 'bigint' || exactTimestamp !== null || !Number.isSafeInteger(timestamp)) {
       const exact = BigInt.asIntN(64, (base.exactTimestamp ?? BigInt(base.timestamp)) + BigInt(delta));
       timestamp = Number(exact);

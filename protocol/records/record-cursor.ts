@@ -53,8 +53,9 @@ export class RecordCursor {
       if (this.end !== this.#limit) throw this.#fault(`${this.#limit - this.end} bytes follow the last record`);
       return false;
     }
-    // Reading a few bytes past the end of the record is harmless, because the record's bounds are checked before its
-    // fields are used. This is the produce hot path, so the common case of a one-byte varint is handled inline.
+    // It is harmless if this code reads a few bytes past the end of the record, because the record's bounds are checked
+    // before its fields are used. This is the hot path for Produce requests, so the common case of a one-byte varint is
+    // handled inline.
     let at = this.start;
     let field = bytes[at++]!;
     if (field >= 0x80) {
@@ -83,7 +84,7 @@ export class RecordCursor {
       field = uvarint(bytes, at - 1);
       at = skipVarint(bytes, at);
     }
-    // Any negative length means that the key is null.
+    // Any negative key length means that the key is null.
     this.hasKey = !isNegative(field);
     if (this.hasKey) at += field >>> 1;
     if (at >= end) throw this.#fault('its key does not fit');
@@ -231,7 +232,7 @@ function longVarlong(bytes: Buffer, start: number): number {
   throw malformed('a varint is longer than 10 bytes');
 }
 
-/** The position just after the varint that contains the byte at `start`. */
+/** Returns the position just after the end of a varint. `start` may point to any byte of that varint. */
 function skipVarint(bytes: Buffer, start: number): number {
   if (bytes[start]! < 0x80) return start + 1;
   return bytes[start + 1]! < 0x80 ? start + 2 : skipLongVarint(bytes, start + 2);

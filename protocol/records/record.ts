@@ -23,7 +23,10 @@ export interface Record {
    * to the nearest double.
    */
   readonly timestamp: number;
-  /** The exact timestamp if it is outside ±(2^53 − 1), else null. Some clients send such timestamps. */
+  /**
+   * The exact timestamp if it is outside ±(2^53 − 1) and therefore cannot be represented exactly as a number; otherwise
+   * null. Some clients do send such timestamps.
+   */
   readonly exactTimestamp: bigint | null;
   readonly key: Buffer | null;
   readonly value: Buffer | null;

@@ -29,14 +29,18 @@ export function isCorruption(error: unknown): boolean {
 }
 
 /**
- * Like `batches`, but throws `CorruptBatchError` on reaching a batch with an invalid frame or checksum. The checksum
- * does not cover the base offset, so overlapping offsets are also an error.
- * @param fromOffset the offset that the read started at
+ * Like `batches`, but throws `CorruptBatchError` when it reaches a batch with an invalid frame or checksum. It also
+ * throws if the offsets of two batches overlap, because the checksum does not cover the base offset and so cannot show
+ * that it is corrupt.
+ * @param fromOffset the offset at which the read started
  */
 export function* verifiedBatches(bytes: Buffer, partition: string, fromOffset: number): Generator<BatchView> {
   const all = batches(bytes);
   let offset = fromOffset;
-  /** Returns the next batch, a description of its problem if it is corrupt, or undefined at the end. */
+  /**
+   * Returns the next batch. If that batch is corrupt, returns a description of the problem instead. Returns undefined
+   * if there are no more batches.
+   */
   const take = (): BatchView | string | undefined => {
     try {
       const { done, value } = all.next();

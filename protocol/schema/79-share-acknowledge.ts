@@ -26,8 +26,8 @@ export const SHARE_ACKNOWLEDGE = api({
            */
           errorMessage: string('0+', { tagged: '0+', tag: 10_000, nullable: '0+', default: null, ignorable: true }),
           /**
-           * Samsa extension. The released records were never passed to a handler, so their delivery count is not
-           * increased.
+           * Samsa extension. If true, the released records were never passed to a handler, so the broker does not
+           * increase their delivery count.
            */
           isUnused: bool('0+', { tagged: '0+', tag: 10_001, default: false, ignorable: true }),
         }),

@@ -39,8 +39,8 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
           errorCode: int16('0+'),
           errorMessage: string('0+', { nullable: '0+', default: null }),
           /**
-           * Samsa extension, returned if `asksLeader` is set. Acquisition locks exist only in the leader's memory, and
-           * Kafka has no API for them.
+           * Samsa extension, returned if `asksLeader` is set. It describes the acquisition locks, which exist only in
+           * the leader's memory and which no Kafka API exposes.
            */
           deliveries: struct(
             '0+',
@@ -54,7 +54,10 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
                 offset: int64('0+'),
                 deliveryCount: int16('0+'),
                 isAcquired: bool('0+'),
-                /** Time until the lock or the retry delay expires; −1 if there is neither. */
+                /**
+                 * The time in milliseconds until the record's lock or retry delay expires, or −1 if the record has
+                 * neither.
+                 */
                 dueMs: int32('0+'),
               }),
             },

@@ -1,6 +1,7 @@
 /**
  * Buffers up to this size are copied with a loop, because `Buffer.copy` has a fixed cost per call. That cost is many
- * times higher when the CPU caches are cold, which they already are when requests arrive one millisecond apart.
+ * times higher when the CPU caches are cold, and a gap of just one millisecond between requests is enough for them to
+ * go cold.
  */
 const MAX_LOOP_COPY_BYTES = 256;
 

@@ -11,7 +11,8 @@ export const SIZE_BYTES = 4;
  */
 const GROWTH_FACTOR = 4;
 /**
- * The minimum number of outstanding bytes for which it is worth reading from the socket directly into a frame's buffer.
+ * Reading from the socket directly into a frame's buffer is worthwhile only if at least this many bytes of the frame
+ * are still missing.
  */
 const MIN_DIRECT_READ_BYTES = 4096;
 
@@ -65,7 +66,10 @@ export class FrameSplitter {
     return this.#buffered;
   }
 
-  /** The number of bytes still needed to complete the current frame. 0 between frames and while the size is unknown. */
+  /**
+   * The number of bytes still needed to complete the current frame. It is 0 between frames, and while the frame's size
+   * prefix is incomplete.
+   */
   get missingBytes(): number {
     return this.#frame === null ? 0 : this.#frameBytes - this.#filled;
   }

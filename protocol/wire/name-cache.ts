@@ -11,8 +11,9 @@ interface Name {
 }
 
 /**
- * Caches client IDs, topic names and topic IDs, which recur in every request. Returns the same string instance each
- * time, so V8 has already computed its hash. A new name evicts the entry in its slot.
+ * Caches client IDs, topic names and topic IDs, which recur in every request. The cache returns the same string
+ * instance each time, so V8 does not have to recompute the string's hash. When a new name maps to an occupied slot, it
+ * replaces the old entry.
  */
 export class NameCache {
   readonly #strings: (Name | undefined)[] = new Array(SLOTS).fill(undefined);

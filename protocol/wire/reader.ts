@@ -10,13 +10,14 @@ const MAX_ELEMENTS = 1_000_000;
 /** Kafka's limit for one tagged field section. */
 const MAX_TAGGED_FIELDS = 10_000;
 /**
- * The number of string bytes that count as one array element. A request with many megabytes of strings is therefore
- * decoded incrementally, like one with many elements, and does not block the event loop.
+ * The number of string bytes that count as one array element toward the element limit. Counting strings this way means
+ * that a request with many megabytes of strings is decoded incrementally, like one with many elements, and does not
+ * block the event loop.
  */
 const STRING_BYTES_PER_ELEMENT = 2048;
 /**
- * These limits protect against hash collision attacks. Among the IDs below `SMALL_IDS`, at most about 500 can fall into
- * the same bucket of a map. Any number of larger IDs could, so a message may contain at most 500 distinct large IDs.
+ * These limits protect against hash collision attacks. At most about 500 of the IDs below `SMALL_IDS` can fall into the
+ * same bucket of a map. There is no such bound for larger IDs, so a message may contain at most 500 distinct large IDs.
  */
 const SMALL_IDS = 2 ** 17;
 const MAX_LARGE_IDS = 500;
@@ -178,7 +179,9 @@ export class Reader {
     return this.#names?.utf8(this.buffer, at, at + size) ?? this.buffer.toString('utf8', at, at + size);
   }
 
-  /** @internal Returns the name, and records a violation if it is too long. */
+  /**
+   * @internal Checks the length of a name, and sets `violation` if the name is too long. Returns the name unchanged.
+   */
   checkName(name: string, maxLength: number, field: string): string {
     if (name.length > maxLength) {
       this.violation ??= `${field} has ${name.length} characters, which exceeds the limit of ${maxLength}`;
@@ -187,8 +190,8 @@ export class Reader {
   }
 
   /**
-   * @internal Returns the ID, and records a violation if the message has too many large IDs. Sequential IDs starting at
-   * 0 are exempt.
+   * @internal Checks an ID, and sets `violation` if the message contains too many large IDs. IDs that count up
+   * sequentially from 0 are never treated as large. Returns the ID unchanged.
    */
   checkId<Id extends number | bigint>(id: Id, field: string): Id {
     const bound = SMALL_IDS + this.#idCount++;

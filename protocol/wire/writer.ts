@@ -14,8 +14,8 @@ const COPY_BELOW_BYTES = 1024;
  */
 const MAX_CHUNK_BYTES = 64 * 1024;
 /**
- * A value that is larger than the element count of any message, but still small enough for V8 to store as a small
- * integer (Smi).
+ * Stands for "no limit". The value is larger than the element count of any message, but still small enough for V8 to
+ * store as a small integer (Smi).
  */
 const UNLIMITED = 2 ** 30 - 1;
 /**
@@ -64,7 +64,7 @@ export class Writer {
     return inMemory(this.parts());
   }
 
-  /** Everything written, as one buffer. Do not use the writer afterwards. */
+  /** Returns everything that has been written, as a single buffer. Do not use the writer afterwards. */
   toBuffer(): Buffer {
     const buffers = this.buffers();
     return buffers.length === 1 ? buffers[0]! : Buffer.concat(buffers);
@@ -264,7 +264,7 @@ export class Writer {
     else this.int16(-1);
   }
 
-  /** Writes null in place of bytes, records or an array. */
+  /** Writes the null value for a field of type bytes, records or array. */
   nullBytes(compact: boolean): void {
     if (compact) this.uvarint(0);
     else this.int32(-1);

@@ -25,8 +25,8 @@ const IMPORT = /(\bfrom |^import |\bimport\()"([^".][^"\n]*)"/gm;
 const REQUIRE = /(__toESM\()?\b(require\d*)\("([^".][^"\n]*)"\)(, 1\))?/g;
 
 /**
- * Bundlers do not follow `createRequire`, so a relative path to a library would break in a user's bundle. This package
- * specifier still resolves from there.
+ * The package specifier through which libraries can be loaded. Bundlers do not follow `createRequire`, so a relative
+ * path to a library would break once a user bundles Samsa, whereas this specifier still resolves.
  */
 const BY_NAME = 'samsa/libraries';
 

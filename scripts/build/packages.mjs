@@ -33,7 +33,10 @@ export function licensesOf(packages) {
   return [...new Set(texts)].join(`\n${'-'.repeat(80)}\n\n`);
 }
 
-/** Reads the license files, or else the README's license section if it has the full text. Empty if neither exists. */
+/**
+ * Returns a package's license text. It is read from the license files or, if there are none, from the README's license
+ * section, provided that this contains the full text. Returns an empty string if neither is available.
+ */
 function licenseTextIn(directory) {
   const read = (pattern) =>
     readdirSync(directory)

@@ -54,7 +54,7 @@ function emit(sources, outDir) {
   execFileSync(process.execPath, [tsc, '-p', config, '--noCheck'], { stdio: ['ignore', 2, 2] });
 }
 
-/** Declarations must not import bundled packages, which users do not have installed. */
+/** Fails if the type declarations import a bundled package, because users do not have those packages installed. */
 function refuseLibraries(chunks) {
   const own = chunks.map(({ fileName }) => fileName);
   for (const { fileName, imports } of chunks) {

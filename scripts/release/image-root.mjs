@@ -22,8 +22,8 @@ import { root } from '../bootstrap.mjs';
 const CACHE = '/usr/local/lib/samsa';
 
 /**
- * Mount points that are created world-writable. A new volume inherits the permissions of its mount point, and if the
- * mount point is missing, Docker creates it writable only by root.
+ * The mount points that the image creates as world-writable directories. A new volume inherits the permissions of its
+ * mount point. If the mount point did not exist, Docker would create one that only root can write to.
  */
 const WRITABLE = [
   ...['/var/lib/samsa', '/var/lib/kafka', '/var/lib/kafka/data', '/bitnami', '/bitnami/kafka', '/bitnami/kafka/data'],
@@ -119,7 +119,8 @@ function addTestcontainers(to, binaries) {
   const programs = Object.values(TESTCONTAINERS_PROGRAMS).flatMap((names) => names.map((name) => `/bin/${name}`));
   for (const path of programs) to.copy([`/usr${path}`, path].find(existsSync), path);
   to.link('bash', '/bin/sh');
-  // The start scripts edit these files, and `sed -i` also writes to their directory.
+  // Make the scripts and their directory writable. The Testcontainers start scripts edit them with `sed -i`, which also
+  // needs to write to the directory.
   to.directory('/etc/confluent/docker', 0o777);
   for (const [path, text] of Object.entries(TESTCONTAINERS_SCRIPTS)) to.write(path, text, 0o777);
   to.link('/etc/confluent/docker/run', '/etc/confluent/docker/launch');
@@ -130,7 +131,8 @@ function addTestcontainers(to, binaries) {
 }
 
 /**
- * Copies the system files, and writes their package metadata where distroless images keep it, so that scanners find it.
+ * Copies the system files into the image. Also writes their Debian package metadata to the location that distroless
+ * images use, so that vulnerability scanners can find it.
  */
 function addSystem(to, binaries, programPackages = []) {
   const libraries = librariesOf(binaries);

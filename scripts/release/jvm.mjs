@@ -39,8 +39,8 @@ export function buildJvm(maven, out) {
 }
 
 /**
- * Writes the resource that gives the jar the download URL and checksums of the executables in `directory`. Returns the
- * names of the missing executables.
+ * Writes a resource file for the jar that lists the download URL and the checksums of the executables in `directory`.
+ * Returns the names of any executables that are missing from that directory.
  */
 export function pinExecutables(directory, url, resources) {
   const names = Object.keys(targets).map(fileNameOf);

@@ -11,7 +11,8 @@ const sea = require('node:sea');
 const { name, files } = JSON.parse(sea.getAsset('index', 'utf8'));
 
 const directory = unpacked();
-// `samsa start --brokers` and the image's `#!` lines pass a script path to this executable, as they would to Node.
+// Support being called with a script path, as Node is. Both `samsa start --brokers` and the `#!` lines of the image's
+// scripts call this executable that way.
 if (isInside(process.argv[2])) process.argv.splice(1, 1);
 else process.argv[1] = join(directory, 'dist', 'cli', 'main.js');
 // The entry script of a single executable can import only Node built-ins, so hand over to an unpacked file, which can

@@ -1,5 +1,6 @@
 /**
- * The contents of a single executable: Node, and the package with its dependencies as npm installs them on the target.
+ * Collects the contents of a single executable: the Node binary, and the Samsa package with its dependencies as npm
+ * would install them on the target platform.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';

@@ -30,7 +30,7 @@ export function systemComponents(packages) {
   });
 }
 
-/** Omits the timestamp and serial number, so that the output is reproducible. */
+/** Builds an SBOM document. It has no timestamp or serial number, so that the output is reproducible. */
 export function sbomOf(name, components) {
   const component = { type: 'application', name, version, licenses: [{ expression: 'Apache-2.0' }] };
   const unique = new Map(components.map((each) => [each.purl, { 'bom-ref': each.purl, ...each }]));

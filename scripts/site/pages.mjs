@@ -35,7 +35,8 @@ const GENERATED = new Map([
 export function collectPages() {
   const listing = execFileSync('git', ['ls-files', '-coz', '--exclude-standard'], { cwd: root, encoding: 'utf8' });
   const files = new Set(listing.split('\0'));
-  // A Set's iterator also visits entries that are added during the iteration.
+  // Linked files are added to this set while it is being iterated. That works because a Set's iterator also visits
+  // entries added during the iteration.
   const sources = new Set([...files].filter((path) => /^docs\/(adr\/)?[^/]+\.md$/.test(path)));
   sources.add('CHANGELOG.md').add('CONTRIBUTING.md');
   const pages = [];

@@ -24,7 +24,7 @@ export async function createAcls(cluster: Cluster, creations: readonly Creation[
   for (const result of results) throwIfFailed(result, 'the ACL');
 }
 
-/** Returns the ACLs that were removed. */
+/** Deletes the ACLs that match the filters, and returns the deleted ACLs. */
 export async function deleteAcls(cluster: Cluster, filters: readonly Filter[]) {
   const { filterResults } = await (await cluster.any()).send(DELETE_ACLS, { filters });
   for (const result of filterResults) throwIfFailed(result, 'ACLs');

@@ -46,7 +46,10 @@ export interface RunOptions {
   readonly onEvent: (event: RunEvent) => void;
 }
 
-/** @param sampleMs how long to sample traffic; with 0, traffic is ignored */
+/**
+ * @param sampleMs how long to measure the partitions' write rates. If it is 0, the plan does not take traffic into
+ * account.
+ */
 export async function previewBalance(
   cluster: Cluster,
   { sampleMs, bytesPerSecond, signal }: Omit<RunOptions, 'onEvent'> & { readonly sampleMs: number },

@@ -10,7 +10,7 @@ import { excludedBrokers } from './excluded-brokers.ts';
 import { describeBrokers, sizesIn } from './health/cluster-health.ts';
 import { listReassignments } from './replicas.ts';
 
-/** Reassignments keep 10% of each disk free as a reserve. This constant caps the size of that reserve. */
+/** The balancer leaves 10% of each disk free when it places replicas, but never reserves more than this many bytes. */
 const MAX_RESERVED_BYTES = 10 * 2 ** 30;
 /**
  * How long the balancer may run before it yields to the event loop. It can overrun this time by at most one planning

@@ -19,7 +19,7 @@ const TIMEOUT_MS = 2_000;
 
 /** An entry in the JSON file that `kafka-reassign-partitions` reads. */
 export interface Assignment extends TopicPartition {
-  /** The first replica is the preferred leader. */
+  /** The IDs of the brokers that should host the partition. The first one is the preferred leader. */
   readonly replicas: readonly number[];
   /** The target log directory of each replica, or `any` to let the broker choose. */
   readonly log_dirs?: readonly string[] | undefined;

@@ -13,7 +13,10 @@ const ELECTION_TYPES = { preferred: ElectionType.PREFERRED, unclean: ElectionTyp
 /** The special offset that tells DeleteRecords to delete everything up to the high watermark. */
 const HIGH_WATERMARK = -1;
 
-/** @param count the new total number of partitions */
+/**
+ * Increases the number of partitions of a topic.
+ * @param count the new total number of partitions
+ */
 export async function addPartitions(
   cluster: Cluster,
   name: string,

@@ -24,7 +24,7 @@ const POLL_MS = 250;
 const INSPECT_MS = 5_000;
 /** How long a reassignment waits for an unavailable broker, which may just be restarting. */
 const BROKER_TIMEOUT_MS = 60_000;
-/** How long a broker's metadata may lag behind the controller. */
+/** How long to wait for a broker's metadata to catch up with a change that the controller has made. */
 const METADATA_LAG_MS = 10_000;
 
 /** A replica move without the `reason` field that the balancer assigns. */
@@ -228,7 +228,7 @@ async function awaitBatch(
   const { clock } = cluster.ports;
   const dropped: Dropped[] = [];
   const left = new Set(batch);
-  /** For each move, the last time at which it was found not to be blocked. */
+  /** For each move, the time of the most recent check at which nothing was blocking it. */
   const lastUnblockedMs = new Map(batch.map((move) => [move, clock.monotonic()]));
   for (let inspectedMs = clock.monotonic(); ; await sleep(cluster.ports.clock, POLL_MS, signal)) {
     const ongoing = new Set((await cluster.retrying(() => listReassignments(cluster))).map(partitionName));
@@ -263,7 +263,8 @@ async function awaitBatch(
 async function inspect(cluster: Cluster, moves: readonly Transfer[]) {
   const { partitionOf, isLive } = await stateOf(cluster, moves);
   const receivers = new Set(moves.flatMap(addedBy).filter(isLive));
-  // Use separate connections: a hung broker would block all later requests on a shared one.
+  // Query the brokers over separate connections. On a shared connection, a request to an unresponsive broker would
+  // block all later requests.
   const apart = cluster.apart();
   const asked = queryLogDirs(apart, receivers, { timeoutMs: INSPECT_MS, withSizes: true });
   const [{ logDirs }, tiers] = await Promise.all([asked, tierReports(apart, receivers)]).finally(() => apart.close());

@@ -18,7 +18,7 @@ import type { Transfer } from './reassignments.ts';
 import { replicasFor } from './replicas.ts';
 import { matchTopics, type NamedTopic } from './topic-patterns.ts';
 
-/** How long a broker's metadata may lag behind the controller. */
+/** How long to wait for a broker's metadata to catch up with a change that the controller has made. */
 const METADATA_LAG_MS = 10_000;
 
 export interface TopicChangeRequest {
@@ -42,13 +42,19 @@ interface Change<Value> {
 export interface TopicChange {
   readonly topic: string;
   readonly partitions: Change<number> | null;
-  /** If partitions have different replica counts, `from` is the count furthest from `to`. */
+  /**
+   * The change in replication factor. If the topic's partitions have different replica counts, `from` is the count that
+   * differs most from `to`.
+   */
   readonly replicationFactor: Change<number> | null;
   /** The changes to the topic's config overrides. A null value means that the config is inherited from the broker. */
   readonly configs: (Change<string | null> & { readonly name: string })[];
 }
 
-/** The effective `min.insync.replicas` values, whether inherited or overridden. */
+/**
+ * A topic's effective `min.insync.replicas` before, during and after the reassignment. Each value may be a topic
+ * override or a broker default.
+ */
 interface MinIsr {
   readonly before: number;
   /** The `min.insync.replicas` value that applies while the reassignment is running. */
@@ -125,7 +131,8 @@ export async function changeTopics(
   let lacking: string[];
   try {
     for (const [topic, { during }] of lowered) await lowerMinIsr(cluster, topic, during).catch(unlessDeleted);
-    // If a previous command was killed, the throttles of its reassignments may still be in place.
+    // If we waited for earlier reassignments, run this even when there is nothing to move, so that it removes any
+    // throttles left behind by a command that was killed.
     if (moves.length > 0 || hasWaited) await runReassignments(cluster, moves, { ...options, mayResize: true });
     lacking = await topicsLackingReplicas(cluster, minIsrs);
     for (const { topic, partitions, configs } of topics) {
@@ -189,7 +196,10 @@ async function movesFor(cluster: Cluster, topics: readonly NamedTopic[], factor:
   }));
 }
 
-/** @param sizes the current replica counts of the partitions being reassigned */
+/**
+ * Computes a topic's config changes, including those to `min.insync.replicas`.
+ * @param sizes the current replica counts of the partitions being reassigned
+ */
 async function configsFor(cluster: Cluster, topic: string, request: TopicChangeRequest, sizes: readonly number[]) {
   const { replicationFactor: factor } = request;
   const wanted = new Map(Object.entries(request.configs));

@@ -13,7 +13,7 @@ const MAX_GLOBS = 100;
 export interface PartitionChoice {
   /** Topic names or glob patterns. An empty list selects all topics, including internal topics. */
   readonly topics: readonly string[];
-  /** Selects only this partition of each topic. */
+  /** If set, only the partition with this number is selected from each topic. */
   readonly partition?: number | undefined;
 }
 

@@ -18,7 +18,7 @@ export interface Terminal {
 export interface Started {
   readonly config: BrokerConfig;
   readonly readyMs: number;
-  /** `host:port` of each broker. */
+  /** The address of each broker, in `host:port` form. */
   readonly addresses: readonly string[];
   readonly httpUrl: string | undefined;
   /** The address that other machines pass to `--join`. */

@@ -1,6 +1,9 @@
 import type { BrokerConfig } from '../broker/config/broker-config.ts';
 
-/** The startup hint printed when the console is disabled, so that new users learn it exists. */
+/**
+ * Returns the hint that is printed at startup if the web console is disabled, so that new users find out about the
+ * console.
+ */
 export function consoleHint({ roles, httpListeners, httpConsole }: BrokerConfig): string | undefined {
   if (!roles.broker) return undefined;
   if (httpListeners.length > 0) {

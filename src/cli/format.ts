@@ -1,4 +1,7 @@
-/** `samsa format` and `samsa info`: format and inspect a node's data directories. The options match `kafka-storage`. */
+/**
+ * Implements `samsa format` and `samsa info`, which format and inspect a node's data directories. Their options match
+ * those of `kafka-storage`.
+ */
 import { randomBytes } from 'node:crypto';
 import { sameClusterId } from '../../protocol/cluster-id.ts';
 import { saltPassword, scramMechanism } from '../../protocol/sasl/scram.ts';
@@ -108,7 +111,8 @@ function formatCluster(options: StorageOptions, given: FormatArguments, brokers:
   if (storedNodes(ports.fs, config).length === 0) {
     return formatNodes(config, nodes, ports, undefined, bootstrapOf(config, given));
   }
-  // There is nothing left to format: if nodes are added to the cluster later, `samsa start` formats them.
+  // The cluster is already formatted, so there is nothing to do. If nodes are added to it later, `samsa start` formats
+  // their directories.
   if (given.ignoreFormatted) return Promise.resolve(['The cluster is already formatted.']);
   throw new DirectoryError(
     `Log directory ${config.logDirs[0]} is already formatted. Add users to an existing cluster with samsa user add.`,
@@ -172,7 +176,10 @@ async function withLockedDirectories<T>(config: StorageConfig, work: () => Promi
   }
 }
 
-/** Renames the directory before deleting it, since another process may recreate and lock the path in the meantime. */
+/**
+ * Deletes a directory. It is renamed first, because another process may recreate and lock the original path while the
+ * deletion is running.
+ */
 async function removeDirectory(path: string, fs: NodeFileSystem): Promise<void> {
   const away = `${path}.${process.pid}-delete`;
   await fs.rename(path, away);

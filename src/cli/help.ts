@@ -1,7 +1,7 @@
 /** The layout of `--help`: commands grouped by task, and examples for every command. */
 import { type Command, Help } from 'commander';
 
-/** The headings under which each command's subcommands are grouped in `--help`, in display order. */
+/** For each command, the headings under which `--help` groups its subcommands, in display order. */
 const GROUPS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': {
     'Everyday commands:': 'start topic produce consume tail group',

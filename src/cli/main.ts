@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The `samsa` command. */
+/** The entry point of the `samsa` command-line tool. */
 import { leaveClosedTerminals } from '../common/platform/closed-terminal.ts';
 import { ExitCode } from './exit-code.ts';
 import { createProgram, withDefaultCommand } from './program.ts';

@@ -63,7 +63,11 @@ export function withDefaultCommand(args: readonly string[]): string[] {
   return [...(hasCommand ? [] : args.includes('--test') ? ['start'] : DEFAULT_COMMAND), ...args];
 }
 
-/** @param args the result of `withDefaultCommand`. To keep broker startup fast, `start` loads no other commands. */
+/**
+ * Builds the command-line parser. For `samsa start`, the other commands are not loaded, which keeps broker startup
+ * fast.
+ * @param args the result of `withDefaultCommand`
+ */
 export async function createProgram(args: readonly string[]): Promise<CommandType> {
   const program = new Command('samsa')
     .description(
@@ -152,7 +156,8 @@ function addStartCommand(program: CommandType): void {
         process.exit(
           await runTestMode({
             ...common,
-            // The application under test often has its own KAFKA_* variables, such as KAFKA_HOST.
+            // Ignore the environment unless `--from-env` is given, because the application under test often has its own
+            // KAFKA_* variables, such as KAFKA_HOST.
             env: fromEnv === true ? env : {},
             parentPid: parentPid ?? parentAtStart,
             brokers,
@@ -278,8 +283,8 @@ function collect(value: string, earlier: string[] = []): string[] {
 }
 
 /**
- * Sets three V8 flags. Runs only after the broker is ready, because Node.js then recompiles its internal code, which
- * would delay startup by 15 ms.
+ * Sets V8 flags that improve latency and memory use. This runs only after the broker is ready, because changing the
+ * flags makes Node.js recompile its internal code, which would delay startup by 15 ms.
  */
 async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8');
@@ -290,7 +295,7 @@ async function tuneEngine(): Promise<void> {
   // generation, where they keep entire requests alive. The resulting full garbage collections increase a work queue's
   // p99 latency several times over.
   setFlagsFromString('--no-allocation-site-pretenuring');
-  // By default V8 lets the heap grow to four times the live data before collecting, so memory use far exceeds the
-  // configured limits.
+  // Limit heap growth to twice the size of the live data. By default, V8 lets the heap grow to four times that size
+  // before collecting garbage, so memory use would far exceed the configured limits.
   setFlagsFromString('--heap-growing-percent=100');
 }

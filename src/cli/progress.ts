@@ -6,7 +6,7 @@ import { roughly } from '../common/config/units.ts';
 import type { Clock } from '../common/platform/clock.ts';
 
 export interface Progress {
-  /** What is being done, such as `copying`. A new label starts a new bar. */
+  /** The name of the current activity, such as `copying`. Changing the label starts a new progress bar. */
   readonly label: string;
   /**
    * The amount of work done so far and the total amount, in any unit. Work done before the first update does not count

@@ -36,7 +36,7 @@ export interface StartOptions extends Pick<ConfigSources, 'port' | 'httpPort'> {
   /** Whether this node was spawned by `startNodes`. */
   readonly isSupervised?: boolean;
   readonly env: NodeJS.ProcessEnv;
-  /** Process start time on the `performance.now()` clock. */
+  /** The time at which the process started, as measured by `performance.now()`. */
   readonly startedMs: number;
   readonly stdout: Terminal;
   readonly stderr: { write(text: string): unknown };
@@ -58,7 +58,7 @@ export interface StartOptions extends Pick<ConfigSources, 'port' | 'httpPort'> {
 /** The abort reason when the user interrupts startup. */
 const STOPPED = new Error('stopped');
 
-/** Resolves to the exit code once the broker has stopped or failed to start. */
+/** Runs `samsa start`. Resolves to the exit code once the broker has stopped or has failed to start. */
 export async function start(options: StartOptions): Promise<number> {
   const {
     file,
@@ -211,7 +211,7 @@ async function runNode(
   };
 }
 
-/** `host:port` of the first client listener, in a form that local clients can connect to. */
+/** Returns the address of the first client listener, as a `host:port` string that local clients can connect to. */
 function clientAddress({ boundListeners }: RunningBroker, { controllerListenerNames }: BrokerConfig): string {
   const first = boundListeners.find(({ name }) => !controllerListenerNames.includes(name));
   const host = first?.host ?? '';
@@ -223,8 +223,8 @@ function listenerNames({ boundListeners }: RunningBroker): string[] {
 }
 
 /**
- * Waits for a shutdown signal or a fatal error; either also aborts startup. A second signal terminates the process
- * immediately.
+ * Waits for a shutdown signal or a fatal error. If either occurs during startup, startup is aborted. A second signal
+ * terminates the process immediately.
  */
 function endOf({ signals, stdout }: StartOptions, logger: Logger) {
   const { promise, resolve } = withResolvers<Error | undefined>();

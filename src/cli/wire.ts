@@ -1,7 +1,8 @@
 /**
- * `samsa wire`: converts captured bytes to JSON. Reads JSON lines `{name, version, hex}`, ignoring other properties.
- * Writes one line per input line, in order: `{name, version, json, hex}` with the value and its re-encoding, or `{name,
- * version, error}`. Holds only one line in memory.
+ * Implements `samsa wire`, which converts captured Kafka protocol messages to JSON. Each input line is a JSON object
+ * `{name, version, hex}`; other properties are ignored. For each input line, in order, it writes either `{name,
+ * version, json, hex}`, with the decoded and the re-encoded message, or `{name, version, error}`. Only one line is held
+ * in memory at a time.
  */
 import { pipeline } from 'node:stream/promises';
 import { codec } from '../../protocol/codec.ts';
@@ -149,8 +150,8 @@ const SIZE_BYTES = 4;
 const requestOfKey = new Map(apis.map(({ request }) => [request.apiKey, request]));
 
 /**
- * Converts a message body without a header. Throws if the bytes are not a valid `name` at `version`, or if there are
- * trailing bytes.
+ * Converts a message body that has no header to JSON. Throws if the bytes are not a valid message of the given type and
+ * version, or if there are trailing bytes.
  */
 function wireBody(name: string | undefined, version: number | undefined, bytes: Buffer): WireMessage {
   if (name === undefined) throw new TypeError('name is missing');
@@ -165,8 +166,8 @@ function wireBody(name: string | undefined, version: number | undefined, bytes: 
 
 /**
  * Converts a whole request or response to JSON of the form `{header, body}`, keeping its size prefix if it has one. If
- * the first bytes could be a size prefix, they are tried as one first. To convert a response, `name` and `version` are
- * required.
+ * the first four bytes look like a size prefix, decoding is first attempted on that assumption. To convert a response,
+ * `name` and `version` are required.
  */
 function wireFrame(name: string | undefined, version: number | undefined, bytes: Buffer): WireMessage {
   const hasSize = bytes.length >= SIZE_BYTES && bytes.readInt32BE() === bytes.length - SIZE_BYTES;

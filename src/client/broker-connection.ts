@@ -18,8 +18,8 @@ import type { Throttles } from './throttles.ts';
 
 const NEWEST_API_VERSIONS = 5;
 /**
- * The fraction of the session lifetime after which the client re-authenticates. Brokers allow at most one
- * re-authentication per second.
+ * The fraction of the session lifetime after which the client re-authenticates. `MIN_RENEWAL_MS` sets a lower bound,
+ * because brokers allow at most one re-authentication per second.
  */
 const RENEW_FACTOR = 0.85;
 const MIN_RENEWAL_MS = 1_000;
@@ -36,7 +36,10 @@ export interface ClientPorts {
   readonly network?: Network;
   /** Called with the last error when `Cluster.retrying` keeps failing, so that the user can be notified. */
   readonly onTrouble?: (failure: unknown) => void;
-  /** Called when a batch that was fetched from this broker is corrupt, so that it can be repaired. */
+  /**
+   * Called when a batch fetched from the given broker turns out to be corrupt, so that the broker's copy can be
+   * repaired.
+   */
   readonly onCorruption?: ((brokerId: number, partition: TopicPartition, offset: number) => void) | undefined;
   /** Decompresses fetched batches on another thread. If omitted, they are decompressed on the current thread. */
   readonly excerpt?: Excerpt;
@@ -76,14 +79,16 @@ export type ConnectionConfig = Pick<
 >;
 
 export interface SendOptions {
-  /** The highest version that the caller supports. Default: the schema's highest version. */
+  /**
+   * The highest API version that the caller supports. Defaults to the highest version that the message schema defines.
+   */
   readonly maxVersion?: number;
   /**
    * The request timeout. Set it for requests that the broker may legitimately take longer than `request.timeout.ms` to
    * respond to.
    */
   readonly timeoutMs?: number;
-  /** Aborts the wait for the response. */
+  /** A signal that makes the client stop waiting for the response. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Whether the request creates per-connection state on the broker. If it does, an in-process connection must notify
@@ -125,8 +130,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Connects, requests the broker's versions and authenticates. Rejects with a `ConnectionError`, or with a
-   * `KafkaError` (SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM).
+   * Connects to a broker, requests its supported API versions, and authenticates. Rejects with a `ConnectionError`, or
+   * with a `KafkaError` (SASL_AUTHENTICATION_FAILED or UNSUPPORTED_SASL_MECHANISM).
    */
   static async open(
     address: Address,
@@ -209,8 +214,8 @@ export class BrokerConnection {
       await this.#authenticate(this.#config.sasl!);
       for (const { send } of held) send();
     } catch (cause) {
-      // Report this as a connection error, so that the caller reconnects. If the credentials are invalid, the caller
-      // finds out at that point.
+      // Report the failed re-authentication as a connection error, so that the caller reconnects. If the credentials
+      // are invalid, the new connection will fail with an authentication error.
       const failure = new ConnectionError(`re-authentication with ${this.address.host}:${this.address.port} failed`, {
         cause,
       });

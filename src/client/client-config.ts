@@ -60,8 +60,8 @@ const MSK_PACKAGE = 'software.amazon.msk.auth.iam.';
 const MSK_REGION = /\.kafka(?:-serverless)?\.([a-z0-9-]+)\.amazonaws\.com/;
 
 /**
- * Parses Java client properties and ignores unknown keys. `readFile` returns the text of a PEM file. Throws
- * `ClientConfigError`.
+ * Parses Java client properties, ignoring unknown keys. `readFile` is called to read any PEM files that the properties
+ * refer to. Throws `ClientConfigError` if a property is invalid.
  */
 export function clientConfig(
   properties: ReadonlyMap<string, string>,
@@ -86,7 +86,10 @@ export function clientConfig(
   };
 }
 
-/** Parses `host:port,[::1]:port`. The default port is 9092. Throws `ClientConfigError`. */
+/**
+ * Parses a comma-separated list of addresses, such as `host:9092,[::1]:9093`. The default port is 9092. Throws
+ * `ClientConfigError` if the list is invalid.
+ */
 export function parseAddresses(text: string): Address[] {
   const addresses = text
     .split(',')
@@ -152,7 +155,10 @@ function pem(
   return content;
 }
 
-/** Reads `sasl.mechanism` and `sasl.jaas.config`. Throws `ClientConfigError`. */
+/**
+ * Reads the credentials from `sasl.mechanism` and `sasl.jaas.config`. Throws `ClientConfigError` if they are missing or
+ * invalid.
+ */
 export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCredentials {
   const mechanism = properties.get('sasl.mechanism');
   if (mechanism === undefined) {
@@ -188,7 +194,10 @@ export function saslCredentials(properties: ReadonlyMap<string, string>): SaslCr
   return { mechanism, username, password, ...(tokenAuth ? { tokenAuth } : {}) };
 }
 
-/** Amazon MSK accepts the same IAM identity over OAUTHBEARER as over its own mechanism, AWS_MSK_IAM. */
+/**
+ * Returns OAUTHBEARER credentials for Amazon MSK. MSK accepts the same IAM identity through OAUTHBEARER as through its
+ * own mechanism, AWS_MSK_IAM.
+ */
 function mskCredentials(properties: ReadonlyMap<string, string>, jaas: ReadonlyMap<string, string>): SaslCredentials {
   const region = properties.get('aws.region') ?? MSK_REGION.exec(properties.get('bootstrap.servers') ?? '')?.[1];
   if (region === undefined) {

@@ -129,7 +129,7 @@ export class Cluster {
     throw failures[0];
   }
 
-  /** The connection to an address. Creates it if necessary. */
+  /** Returns the connection to an address, opening it first if necessary. */
   async at(address: Address): Promise<BrokerLink> {
     const name = hostAndPort(address.host, address.port);
     const connection = await this.#connections.get(name, async () => {
@@ -181,8 +181,8 @@ export class Cluster {
   }
 
   /**
-   * A topic's metadata. Some partitions may be leaderless. Rejects with topic errors such as
-   * UNKNOWN_TOPIC_OR_PARTITION.
+   * Returns a topic's metadata, even if some of its partitions have no leader. Rejects if the broker reports a
+   * topic-level error, such as UNKNOWN_TOPIC_OR_PARTITION.
    */
   topic(name: string, allowAutoTopicCreation = false): Promise<TopicMetadata> {
     return this.retrying(async () => {

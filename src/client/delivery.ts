@@ -17,7 +17,10 @@ export interface ProduceOutcome {
    * cancellation, this field holds the number of cancelled messages instead.
    */
   readonly offset: number;
-  /** In milliseconds. If the topic uses LogAppendTime, the broker assigns it. */
+  /**
+   * The message's timestamp, in milliseconds since the Unix epoch. If the topic uses LogAppendTime, the broker assigns
+   * it.
+   */
   readonly timestamp: number;
   /** The ID of a delayed message. */
   readonly id?: string;
@@ -36,7 +39,7 @@ export interface PlacedRecord {
 export interface PartitionBatch {
   readonly partition: number;
   readonly records: readonly NewRecord[];
-  /** See `SCHEDULER_REQUEST_OFFSET`. */
+  /** Whether the batch is addressed to the broker's message scheduler. See `SCHEDULER_REQUEST_OFFSET`. */
   readonly isForScheduler?: boolean;
 }
 
@@ -150,8 +153,8 @@ export class Delivery {
         const isDoubtful = response instanceof KafkaError || (error !== null && mayBeWritten(error));
         const behind = waiting.get(partition) ?? [];
         if (error !== null && this.#splitErrors.includes(error.error) && batch.places.length > 1) {
-          // Splitting is safe: if the batch was already written, the broker rejects the halves for reusing its sequence
-          // numbers.
+          // It is safe to split the batch. If it was already written, the broker rejects both halves, because they
+          // reuse its sequence numbers.
           waiting.set(partition, [...halves(batch), ...behind]);
         } else if (error !== null && (batch.mayBeWritten === true || isDoubtful)) {
           waiting.delete(partition);

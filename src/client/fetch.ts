@@ -14,8 +14,8 @@ import { groupByLeader, type Isolation, listOffsetsOnce } from './offsets.ts';
 import { Unpacker } from './unpacker.ts';
 
 /**
- * Use Fetch version 10, because followers may also serve later versions (KIP-392). With those, a former leader that is
- * lagging could report valid offsets as out of range.
+ * The client uses Fetch version 10, because later versions may also be served by followers (KIP-392). A former leader
+ * that has fallen behind could then report valid offsets as out of range.
  */
 export const FETCH_VERSION = 10;
 /**
@@ -47,7 +47,10 @@ export interface FetchOptions {
   /** The maximum number of bytes to fetch per partition. Default: `maxBytes`. */
   readonly maxPartitionBytes?: number;
   readonly maxMessages?: number;
-  /** How long to wait for `minBytes`. Default: 0, which returns immediately with whatever is available. */
+  /**
+   * How long the broker may wait for `minBytes` of data to accumulate. Defaults to 0, in which case it responds
+   * immediately with whatever is available.
+   */
   readonly maxWaitMs?: number;
   readonly minBytes?: number;
   readonly isolation?: Isolation;
@@ -61,7 +64,10 @@ export interface FetchOptions {
 
 type FetchWait = Pick<FetchOptions, 'maxWaitMs' | 'signal'>;
 
-/** A partition's messages, in order. May be empty if only the end offset or the position has advanced. */
+/**
+ * The messages fetched from one partition, in offset order. There may be no messages if only the partition's end offset
+ * or the fetch position has advanced.
+ */
 export interface FetchedPartition extends TopicPartition {
   readonly error: KafkaError | null;
   readonly messages: readonly ConsumedMessage[];
@@ -109,7 +115,7 @@ export class Fetcher {
     const behind = fetched.filter(({ fetchOffset, endOffset }) => fetchOffset < endOffset);
     if (behind.length === 0) return false;
     const { found, failure } = await listOffsetsOnce(this.#cluster, behind, EARLIEST_LOCAL_TIMESTAMP);
-    // The leader has changed or gone down; the next fetch will report it.
+    // The partition's leader has changed or is down. Retry, because the next fetch will report that error.
     if (isTransientFailure(failure)) return true;
     return behind.some((each) => each.fetchOffset < (found.get(partitionName(each)) ?? -1));
   }
@@ -125,7 +131,8 @@ export class Fetcher {
       const send = (more: FetchWait) => fetchFrom(this.#cluster, leader, { ...request, ...more }, this.#passedOver);
       return { key: textKey(JSON.stringify([leader, request])), send };
     });
-    // Skip leaders with a pending long poll: they have no messages, and a new request would queue behind the poll.
+    // Skip any leader for which a long poll is still pending. That leader has no new messages, and another request
+    // would be queued behind the long poll.
     const free = requests.filter(({ key }) => !this.#waiting.has(key));
     const fetched = (await Promise.all(free.map(({ send }) => send({ signal })))).flat();
     for (const [position, error] of leaderless) fetched.push(withoutMessages(position, error));

@@ -28,7 +28,7 @@ interface ProducerStamp extends ProducerIdentity {
  * unknown is retried with the same sequence number.
  */
 export class IdempotentProducer {
-  /** Null for a non-transactional producer. */
+  /** The producer's transactional ID, or null if the producer is not transactional. */
   readonly transactionalId: string | null;
   #identity: ProducerIdentity;
   readonly #sequences = new Map<string, number>();

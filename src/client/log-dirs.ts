@@ -19,7 +19,10 @@ export async function describeLogDirs(
   return response.results;
 }
 
-/** The amount of disk space that Samsa reserves for recovery by default. The reserve is capped at 5% of the disk. */
+/**
+ * The default amount of disk space that Samsa keeps in reserve, so that a broker can recover when its disk fills up.
+ * The reserve is capped at 5% of the disk.
+ */
 const RESERVE_BYTES = 32 * 1024 * 1024;
 /** A broker with a full disk accepts writes again once free space reaches this multiple of the reserve. */
 const ENOUGH_RESERVES = 1.5;
@@ -31,7 +34,10 @@ export function isNearlyFull({ usableBytes, totalBytes }: Pick<LogDir, 'usableBy
   );
 }
 
-/** The on-disk sizes of the leader replicas, for the brokers that report them. */
+/**
+ * Returns the on-disk size of each partition's leader replica. A partition is omitted if its leader does not report a
+ * size.
+ */
 export async function leadersBytes(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

@@ -142,7 +142,8 @@ export function headersByKey<V>(
     if (values === undefined) byKey.set(key, [shown(value)]);
     else values.push(shown(value));
   }
-  // `Object.fromEntries` creates an own property for every key, including `__proto__`.
+  // Use `Object.fromEntries` rather than assignment, so that even a header named `__proto__` becomes an ordinary
+  // property.
   return Object.fromEntries([...byKey].map(([key, values]) => [key, values.length === 1 ? values[0]! : values]));
 }
 

@@ -27,9 +27,9 @@ const CLIENT_ASSERTION = 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer
 const latest = new WeakMap<TokenSource, { readonly token: Promise<string>; freshUntilMs: number }>();
 
 /**
- * Returns a token that is not yet due to be refreshed. All connections with the same token source share one token.
- * Rejects with SASL_AUTHENTICATION_FAILED if the identity provider rejects the client, or with a `ConnectionError` if
- * the provider does not respond.
+ * Returns a token, requesting a new one if the cached token is due to be refreshed. All connections with the same token
+ * source share one token. Rejects with SASL_AUTHENTICATION_FAILED if the identity provider rejects the client, or with
+ * a `ConnectionError` if the provider does not respond.
  */
 export function tokenOf(source: TokenSource, ports: Ports): Promise<string> {
   const nowMs = ports.clock.now();

@@ -103,7 +103,10 @@ export async function existing<T extends TopicPartition>(
   return partitions.filter((each) => found.has(partitionName(each)));
 }
 
-/** Groups partitions by leader. `leaderless` maps the remaining partitions to their errors. */
+/**
+ * Groups partitions by their leader. Partitions whose leader cannot be determined are returned in `leaderless`, each
+ * with an error.
+ */
 export async function groupByLeader<T extends TopicPartition>(
   cluster: Cluster,
   partitions: readonly T[],

@@ -18,7 +18,10 @@ export interface PartitionReaderOptions {
    * Where to resume if the offset is unknown or out of range, like Kafka's `auto.offset.reset`. `none` raises an error.
    */
   readonly offsetReset?: 'earliest' | 'latest' | 'none';
-  /** Maximum record bytes per leader. At least one batch is returned. Default: 8 MiB. */
+  /**
+   * The maximum number of bytes of records to fetch from each leader in one request. At least one batch is always
+   * returned. Default: 8 MiB.
+   */
   readonly maxBytes?: number;
   /** How long a partition may be unreadable before a poll rejects. Default: no limit. */
   readonly retryTimeoutMs?: number;
@@ -131,7 +134,10 @@ export class PartitionReader {
     return batches;
   }
 
-  /** Resolves with an error if any partition could not be read, preferring non-retriable errors. */
+  /**
+   * Fetches from the assigned partitions and adds the results to `batches`. If any partitions could not be read,
+   * resolves with one of their errors; a non-retriable error takes precedence.
+   */
   async #readInto(batches: ReadBatch[]): Promise<unknown> {
     const positions = [...this.#positions.values()];
     const failures: unknown[] = [await this.locate()].filter((failure) => failure !== undefined);

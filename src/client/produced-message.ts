@@ -3,7 +3,8 @@ import type { ProduceOutcome } from './delivery.ts';
 import { isList, type Message } from './messages.ts';
 
 /**
- * The accepted fields. They include `topic` and `offset`, so that consumed messages can be produced again unchanged.
+ * The fields that a message to be produced may have. They include `topic` and `offset`, so that a consumed message can
+ * be produced again unchanged.
  */
 const MESSAGE_FIELDS = ['key', 'value', 'headers', 'partition', 'timestamp', 'delayMs', 'at', 'topic', 'offset'];
 

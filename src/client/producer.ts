@@ -78,8 +78,8 @@ export class Producer {
       await this.#cluster.retrying(async () => {
         outcomes = await this.deliver(delivery, this.#options, identity);
         const { doubt } = delivery;
-        // The topic may have been deleted since its partition count was cached. Requesting its metadata auto-creates it
-        // again.
+        // The topic may have been deleted since its partition count was cached. Request its metadata, which recreates
+        // the topic if auto-creation is enabled.
         if (doubt?.error === 'UNKNOWN_TOPIC_OR_PARTITION' && this.#partitionCounts.delete(delivery.topic))
           await this.#cluster.topic(delivery.topic, this.#options.allowAutoTopicCreation ?? true);
         if (doubt !== null) throw doubt.cause instanceof ConnectionError ? doubt.cause : doubt;

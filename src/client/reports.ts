@@ -31,7 +31,7 @@ export async function readReport<Name extends ReportName>(cluster: Cluster, id: 
   return decodeReport(name, await describeBroker(cluster, id, [REPORT_KEYS[name]]));
 }
 
-/** Reads configs and reports of one broker in a single request. */
+/** Reads a broker's configs and status reports in a single request. */
 export function describeBroker(cluster: Cluster, id: number, keys: readonly string[]) {
   return describeConfigs(cluster, { type: ConfigResourceType.BROKER, name: String(id) }, { keys });
 }

@@ -42,7 +42,7 @@ export class ScramClient {
     return GS2_HEADER + this.#firstBare;
   }
 
-  /** Throws if the server's message is invalid or does not echo the client nonce. */
+  /** Returns the client-final message. Throws if the server's message is invalid or does not echo the client nonce. */
   final(serverFirst: string): string {
     const { r: nonce = '', s: salt = '', i: iterationsText = '' } = attributes(serverFirst);
     const iterations = Number(iterationsText);

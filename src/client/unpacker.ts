@@ -43,8 +43,9 @@ export class Unpacker {
   }
 
   /**
-   * Returns an excerpt of the batch that is cheap to read (see `Excerpt`). Resolves with a MESSAGE_TOO_LARGE error if
-   * the first requested record exceeds a limit. Any other error causes a rejection.
+   * Returns an excerpt that contains the requested records of the batch and is cheap to read (see `Excerpt`). If the
+   * first requested record exceeds a limit, the promise resolves with a MESSAGE_TOO_LARGE error. It rejects on any
+   * other error.
    */
   async part(batch: BatchView, wanted: ExcerptLimits): Promise<BatchView | KafkaError> {
     if (this.#slices?.isOver) await this.#slices.pause();

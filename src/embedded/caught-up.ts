@@ -36,8 +36,8 @@ export async function checkCaughtUp(client: EmbeddedLink, clock: Clock, groupId:
 }
 
 /**
- * Whether there are messages before `end`. Offsets alone are not enough, since transaction markers and aborted messages
- * also occupy offsets.
+ * Whether there are any messages between `start` and `end`. Comparing offsets is not enough, because transaction
+ * markers and aborted messages also occupy offsets.
  */
 async function hasMessages(client: EmbeddedLink, start: Position, end: number): Promise<boolean> {
   for (let position = start; position.offset < end; ) {

@@ -81,7 +81,7 @@ export abstract class EmbeddedClient {
   readonly #transactionalId: string;
   readonly #systemTopics: SystemTopics;
   #transactions: Transactions;
-  /** Aborted when a reset or close discards the data. */
+  /** An abort controller that is triggered when a reset or close discards the broker's data. */
   #gone = new AbortController();
   readonly #queues = new Set<Pick<Queue, 'close'>>();
 
@@ -97,11 +97,11 @@ export abstract class EmbeddedClient {
   protected abstract openLink(): EmbeddedLink;
   /** @internal Opens an additional client that is subject to faults and uses the brokers' clock. */
   protected abstract openClient(clientId: string): { readonly cluster: Cluster; close(): unknown };
-  /** @internal Returns a running broker. Its sandbox is used to encode messages that have schemas. */
+  /** @internal Returns a running broker, whose sandbox is needed to encode messages with a schema. */
   protected abstract runningBroker(): Broker;
   /** @internal */
   protected abstract readonly brokerClock: Clock;
-  /** @internal Real time, for code that waits for the brokers. */
+  /** @internal The real-time clock, used by code that waits for the brokers. */
   protected abstract readonly wallClock: Clock;
   /** @internal Calls `callback` whenever a broker's state changes. Returns an unsubscribe function. */
   protected abstract onChange(callback: () => void): () => void;
@@ -308,7 +308,7 @@ export abstract class EmbeddedClient {
         changed = new Signal();
         const outcome = await Promise.race([outcomeOf(callback), isOver]);
         if ('value' in outcome && outcome.value !== false) return outcome.value;
-        // Throws if the broker or cluster was closed in the meantime.
+        // This call throws if the broker or cluster has been closed in the meantime.
         this.openLink();
         failure =
           'failure' in outcome

@@ -107,7 +107,7 @@ export async function launchBroker(options: StartBrokerOptions & InternalOptions
   };
   try {
     const launched = await launchAt({});
-    // An in-memory broker can be replaced even after a disk failure.
+    // Only an in-memory broker can be replaced with a new one after its disk has failed.
     const relaunch = setup.isInMemory ? launchAt : null;
     return new EmbeddedBroker({
       launched,

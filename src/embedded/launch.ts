@@ -114,7 +114,8 @@ export async function launch({
       resolveFailed(failure);
     },
     intercept(intercepted) {
-      // After a broker failure, the built-in client gets the underlying cause; other clients get KAFKA_STORAGE_ERROR.
+      // After the broker has failed, report the underlying cause to the built-in client. Other clients get
+      // KAFKA_STORAGE_ERROR.
       if (failure !== undefined && intercepted.context.clientId === ownClientId)
         throw new CloseConnection(failure.message);
       return intercept(intercepted);

@@ -15,7 +15,10 @@ import type { SchemaOptions } from './schema-options.ts';
 const SCHEMA_OPTIONS = ['id', 'subject', 'version', 'message', 'schema', 'schemaType'];
 const OWNER = 'produce';
 
-/** Rejects with INVALID_REQUEST if a schema is missing, invalid or incompatible, or if a message does not match it. */
+/**
+ * Encodes the keys and values of messages with their schemas. Rejects with INVALID_REQUEST if a schema is missing,
+ * invalid or incompatible, or if a message does not match its schema.
+ */
 export async function encodeMessages(
   { settings, scheduler, sandbox }: Pick<Broker, 'settings' | 'scheduler' | 'sandbox'>,
   cluster: Cluster,

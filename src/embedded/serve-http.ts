@@ -9,7 +9,7 @@ export interface ServeHttpOptions {
   readonly config: BrokerConfig;
   /** The broker that uses this configuration. Stop the HTTP server before the broker. */
   readonly broker: Broker;
-  /** Default: the system clock. */
+  /** The clock to use. Default: the system clock. */
   readonly clock?: Clock;
 }
 

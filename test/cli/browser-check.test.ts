@@ -29,7 +29,7 @@ test.each([
   },
 );
 
-test('the host given in --control is allowed, because the startup output tells clients to use it', () => {
+test('the host name passed to --control is accepted in the Host header, because the startup output tells clients to use it', () => {
   expect(() => rejectBrowsers({ host: 'laptop.local:8083' }, 'laptop.local', '127.0.1.1')).not.toThrow();
 });
 

@@ -35,7 +35,7 @@ describe('when the pipe closes and no further record arrives', { tags: 'long' },
     },
   );
 
-  test('samsa wire exits although its input stays open', async () => {
+  test('samsa wire exits even though its standard input is still open', async () => {
     const request = { name: 'MetadataRequest', version: 0, hex: '00000000' };
     const { line, code } = await pipedToHead(['wire'], `${JSON.stringify(request)}\n`);
     expect(JSON.parse(line)).toMatchObject({ json: { topics: [] } });

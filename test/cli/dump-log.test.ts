@@ -110,7 +110,7 @@ describe('samsa dump-log output matches Kafka', () => {
     expect(ours.stdout.replaceAll(GOLDEN, '')).toBe(stdout);
   });
 
-  test('accepts a comma-separated file list and expands directories', async () => {
+  test('when given a comma-separated list of files, or a directory', async () => {
     const directory = join(GOLDEN, 'kafka-log', 'txn-0');
     const listed = await dump([], {
       files: `${join(directory, LOG)},${join(directory, '00000000000000000000.txnindex')}`,
@@ -161,7 +161,7 @@ describe('log segment validation', () => {
     expect(again.stderr).toContain('No broker uses this file.');
   });
 
-  test('reports a torn write at the end', async () => {
+  test('reports a partially written batch at the end of the segment', async () => {
     const path = join(copyOf('txn-0'), LOG);
     change(path, (bytes) => bytes.subarray(0, markerPosition + 30));
     const { exitCode, stdout, stderr } = await dump([path]);
@@ -374,7 +374,7 @@ describe('command line', () => {
     expect(stdout).toContain(' key: 255 payload: v\n');
   });
 
-  test('can omit the verdict on whether each file is valid', async () => {
+  test('can omit the line that reports whether each file is valid', async () => {
     expect((await dump([join(GOLDEN, 'kafka-log', 'txn-0')], { verdict: false })).stderr).toBe('');
   });
 

@@ -44,7 +44,7 @@ test.each([
   expect(entries()).toEqual(before);
 });
 
-test('a directory added to log.dirs must also be empty', async () => {
+test('a directory that is added to log.dirs later is also rejected if it contains unrelated files', async () => {
   const { cwd } = project(PROJECT);
   await (await startTestBroker({ 'log.dirs': `${cwd}/first` }, cwd)).broker.stop();
   await expect(startTestBroker({ 'log.dirs': `${cwd}/first,${cwd}/data` }, cwd)).rejects.toThrow(/refusing to format/);

@@ -160,7 +160,7 @@ describe('samsa format', () => {
     expect(existsSync(join(directory, 'b', 'meta.properties'))).toBe(true);
   });
 
-  it('names the directory that it cannot create, and removes the ones it did create', async () => {
+  it('reports which directory it could not create, and removes the directories that it had already created', async () => {
     symlinkSync(join(directory, 'gone', 'away'), join(directory, 'b'));
     expect(await run()).toBe(1);
     expect(err).toMatch(new RegExp(`^samsa: the log directory ${directory}/b cannot be used: E`));
@@ -235,7 +235,7 @@ describe('samsa format', () => {
     );
   });
 
-  it('accepts initial controllers that do not include the node, as kafka-storage does', async () => {
+  it('accepts a list of initial controllers that does not include this node, as kafka-storage does', async () => {
     expect(await run({ initialControllers: `2@host2:9093:${DIRECTORY}` })).toBe(0);
     expect(controls()[2]).toMatchObject({ voters: [{ voterId: 2, voterDirectoryId: DIRECTORY }] });
     expect(readMetaProperties(new NodeFileSystem(), join(directory, 'a'))!.directoryId).not.toBe(DIRECTORY);

@@ -54,13 +54,13 @@ test('the help lists every command under a heading, with the everyday commands f
   expect(subcommandsIn(help).slice(0, 4)).toEqual(['start', 'topic', 'produce', 'consume']);
 });
 
-test('samsa start --help has examples, although samsa start does not load the other commands', async () => {
+test('samsa start --help shows examples, even though samsa start does not load the code of the other commands', async () => {
   const { commands } = await createProgram(['start', '--help']);
   expect(commands.map((each) => each.name())).not.toContain('topic');
   expect(helpOf(commands[0]!)).toContain('\nExamples:\n  samsa start ');
 });
 
-test('the commands in docs/cli.md parse', async () => {
+test('all example commands in docs/cli.md are accepted by the CLI parser', async () => {
   const page = readFileSync(join(import.meta.dirname, '../../docs/cli.md'), 'utf8');
   const blocks = [...page.matchAll(/```sh\n(.*?)```/gs)].map(([, block]) => block!);
   const lines = blocks.flatMap((block) => block.split('\n')).filter((line) => /(^| )samsa( |$)/.test(line));

@@ -52,7 +52,7 @@ async function listen(server: Server): Promise<string> {
 const problemsOf = async (port: number, mirror: string): Promise<string[]> =>
   JSON.parse(await samsa(port, `samsa mirror status ${mirror} --json`)).problems;
 
-it('mirroring works with mutual TLS, PLAIN, SCRAM and OAuth, and requires only the ACLs of a consumer', async () => {
+it('mirroring works with mutual TLS, PLAIN, SCRAM and OAuth, and requires only the ACLs that a consumer would need', async () => {
   const [{ directory, write }, provider] = [await files(), await startIdentityProvider()];
   onTestFinished(provider.close);
   const ca = authority();

@@ -12,7 +12,7 @@ import { cli } from './commands/support.ts';
 const guide = readFileSync(new URL('../../docs/cluster-recovery.md', import.meta.url), 'utf8');
 const [dryRun, recover, startSurvivor, startSecond, startThird, replicate, check] = guide.match(/(?<=^ +)samsa .*$/gm)!;
 
-it('the runbook restores records, group offsets and three replicas after two of three nodes are lost', async () => {
+it('after two of three nodes are lost, following the runbook restores the records, the group offsets and a replication factor of 3', async () => {
   const root = mkdtempSync(join(tmpdir(), 'samsa-test-'));
   const running: Broker[] = [];
   const stopAll = () => Promise.all(running.splice(0).map((broker) => broker.stop()));

@@ -130,7 +130,7 @@ describe('samsa start', () => {
     ]);
   });
 
-  test('logs settings that have no effect', async () => {
+  test('logs which of the configured settings have no effect', async () => {
     const { lines, signals, exitCode, isReady } = harness({ env: { KAFKA_NUM_PARTITONS: '3' } });
     await isReady;
     signals.emit('SIGINT');

@@ -68,7 +68,7 @@ describe('test mode with a single broker', () => {
   const produce = (...records: object[]) => samsa.call('POST /topics/orders/records', { records });
   const HELLO = { topic: 'greetings', value: 'Hello' };
 
-  test('prints a startup line that lists free loopback addresses, which accept Kafka clients', async () => {
+  test('prints a startup line with the loopback addresses that it chose, and Kafka clients can connect to them', async () => {
     const url = expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+$/);
     const { bootstrapServers } = samsa.ready;
     const urls = { httpUrl: url, schemaRegistryUrl: url };
@@ -120,7 +120,7 @@ describe('test mode with a single broker', () => {
     expect((await samsa.call('GET /topics/orders')).body.error).toBe('UNKNOWN_TOPIC_OR_PARTITION');
   });
 
-  test('responds to a wait request with the records, or with an explanation if it times out', async () => {
+  test('responds to a request to wait for records with those records, or with an explanation if the wait times out', async () => {
     const waiting = samsa.call('POST /topics/orders/wait', { count: 2, ...LONG });
     await produce({ value: 'tea' });
     await produce({ value: 'milk' });
@@ -148,7 +148,7 @@ describe('test mode with a single broker', () => {
     expect(valuesOf(all)).toEqual(['aborted', 'committed']);
   });
 
-  test("fails a request to wait for a queue while the queue still has a message, and returns the queue's counts once it is empty", async () => {
+  test("a request to wait for a queue to drain fails while a message remains, and returns the queue's counts once the queue is empty", async () => {
     await produce({ value: 'tea' });
     const { body } = await samsa.http('POST /queues/orders/receive?wait=30000');
     expect((await samsa.call('POST /queues/orders/wait', { timeoutMs: 1 })).body.error).toBe('REQUEST_TIMED_OUT');
@@ -302,7 +302,7 @@ describe('the test mode process', () => {
   });
 });
 
-test('docs/test-mode.md lists exactly the routes and their fields', async () => {
+test('docs/test-mode.md lists every control route and its fields, and no others', async () => {
   await using target = await startBroker();
   const rows = readFileSync(join(ROOT, 'docs', 'test-mode.md'), 'utf8').matchAll(/^\| `([A-Z]+ \/.*?)` \|(.*?)\|/gm);
   const documented = new Map(

@@ -78,7 +78,7 @@ describe('samsa wire', () => {
     },
   );
 
-  test('outputs the value in Kafka’s JSON format with full 64-bit precision', async () => {
+  test('outputs the decoded message in Kafka’s JSON format, without losing precision in 64-bit integers', async () => {
     const line = { name: 'InitProducerIdResponse', version: 0, hex: '00000001002a7fffffffffffffff0003' };
     expect(await askOne(line)).toEqual({
       name: 'InitProducerIdResponse',
@@ -95,7 +95,7 @@ describe('samsa wire', () => {
     expect(response).toMatchObject({ json: apiVersionsJson.body, hex });
   });
 
-  test('writes one result per line in order, including for invalid lines', async () => {
+  test('writes one result for each input line, in input order, even for invalid lines', async () => {
     const given = await ask([
       { name: 'HeartbeatResponse', version: 0, hex: '0000' },
       'not json',
@@ -181,7 +181,7 @@ describe('samsa wire --frame', () => {
   test.each([
     ['with a size prefix', sized(apiVersionsFrame)],
     ['without a size prefix', apiVersionsFrame],
-  ])('decodes and identifies a request %s', async (_, hex) => {
+  ])('identifies the API of a request and decodes the request %s', async (_, hex) => {
     expect(await askOne({ hex }, true)).toEqual({
       name: 'ApiVersionsRequest',
       version: 3,

@@ -30,7 +30,7 @@ describe('client configuration', () => {
     expect(config.sasl).toEqual({ mechanism: 'SCRAM-SHA-512', username: 'al ice', password: 'se"cret;' });
   });
 
-  test('recognizes a delegation token by the tokenauth option', () => {
+  test('treats the credentials as a delegation token if the tokenauth option is set', () => {
     const jaas = 'any.Module required username="id" password="hmac==" tokenauth="TRUE";';
     const properties = { 'security.protocol': 'SASL_SSL', 'sasl.mechanism': 'SCRAM-SHA-256', 'sasl.jaas.config': jaas };
     expect(of(properties).sasl).toEqual({

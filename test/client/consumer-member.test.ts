@@ -47,7 +47,7 @@ async function rebalance(each: GroupMember): Promise<number[]> {
   return (await each.join()).map(({ partition }) => partition);
 }
 
-test('a partition is reassigned only after its owner has stopped consuming it', async () => {
+test('a partition is assigned to another member only after its current owner has stopped consuming it', async () => {
   const { newMember, watched } = await twoPartitions();
   let beats = 0;
   const [first, second] = [
@@ -181,7 +181,7 @@ test('a member does not change the protocol of a group with active classic membe
   expect(await findGroup(client.cluster, 'g')).toMatchObject({ type: 'classic', assignor: 'range' });
 });
 
-test('group.protocol=consumer converts a classic group, and fails if the broker does not support that protocol', async () => {
+test('a consumer with group.protocol=consumer converts a classic group to the consumer protocol, and fails if the broker does not support that protocol', async () => {
   const { client, newMember, withProtocol } = await twoPartitions();
   await rebalance(newMember(withProtocol('classic')));
   await rebalance(newMember(withProtocol('consumer')));

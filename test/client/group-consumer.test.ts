@@ -28,44 +28,50 @@ test.each(PROTOCOLS)('%s: a consumer closed during a rebalance leaves the group 
   cluster.close();
 });
 
-test.each(PROTOCOLS)('%s: an unavailable coordinator is reported once, and consumption continues', async (protocol) => {
-  let isAway = false;
-  const { consumer, cluster, clock, client, onTrouble } = await member(protocol, (request) =>
-    isAway && request === 'FindCoordinatorRequest'
-      ? Promise.resolve({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage: null })
-      : undefined,
-  );
-  isAway = true;
-  const after = vi.spyOn(clock, 'after');
-  for (const troubles of [0, 1, 1]) {
-    clock.skippedMs += 6000;
-    await client.produce('t', [{ value: 'b' }]);
-    expect(await read(consumer)).toHaveLength(1);
-    expect(onTrouble).toHaveBeenCalledTimes(troubles);
-  }
-  // Check that no retry was scheduled. A retry would set a 50 ms backoff timer, whereas heartbeat timers are longer.
-  expect(after.mock.calls.filter(([delayMs]) => delayMs < 100)).toEqual([]);
-  isAway = false;
-  await consumer.close();
-  cluster.close();
-});
+test.each(PROTOCOLS)(
+  '%s: the consumer reports an unavailable coordinator only once, and keeps consuming',
+  async (protocol) => {
+    let isAway = false;
+    const { consumer, cluster, clock, client, onTrouble } = await member(protocol, (request) =>
+      isAway && request === 'FindCoordinatorRequest'
+        ? Promise.resolve({ errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, errorMessage: null })
+        : undefined,
+    );
+    isAway = true;
+    const after = vi.spyOn(clock, 'after');
+    for (const troubles of [0, 1, 1]) {
+      clock.skippedMs += 6000;
+      await client.produce('t', [{ value: 'b' }]);
+      expect(await read(consumer)).toHaveLength(1);
+      expect(onTrouble).toHaveBeenCalledTimes(troubles);
+    }
+    // Check that no retry was scheduled. A retry would set a 50 ms backoff timer, whereas heartbeat timers are longer.
+    expect(after.mock.calls.filter(([delayMs]) => delayMs < 100)).toEqual([]);
+    isAway = false;
+    await consumer.close();
+    cluster.close();
+  },
+);
 
-test.each(PROTOCOLS)('%s: a commit that fails permanently is reported, and consumption continues', async (protocol) => {
-  let refusals = 0;
-  const { consumer, cluster, clock, client } = await member(protocol, (request) => {
-    if (request !== 'OffsetCommitRequest' || refusals-- <= 0) return undefined;
-    const partitions = [{ partitionIndex: 0, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED }];
-    return Promise.resolve({ topics: [{ name: 't', partitions }] });
-  });
-  refusals = 2;
-  clock.skippedMs = 6000;
-  await client.produce('t', [{ value: 'b' }]);
-  await expect(consumer.poll()).rejects.toThrow(expect.objectContaining({ error: 'GROUP_AUTHORIZATION_FAILED' }));
-  expect(await read(consumer)).toHaveLength(1);
-  refusals = 0;
-  await consumer.close();
-  cluster.close();
-});
+test.each(PROTOCOLS)(
+  '%s: the consumer reports a commit that fails permanently, and keeps consuming',
+  async (protocol) => {
+    let refusals = 0;
+    const { consumer, cluster, clock, client } = await member(protocol, (request) => {
+      if (request !== 'OffsetCommitRequest' || refusals-- <= 0) return undefined;
+      const partitions = [{ partitionIndex: 0, errorCode: ErrorCode.GROUP_AUTHORIZATION_FAILED }];
+      return Promise.resolve({ topics: [{ name: 't', partitions }] });
+    });
+    refusals = 2;
+    clock.skippedMs = 6000;
+    await client.produce('t', [{ value: 'b' }]);
+    await expect(consumer.poll()).rejects.toThrow(expect.objectContaining({ error: 'GROUP_AUTHORIZATION_FAILED' }));
+    expect(await read(consumer)).toHaveLength(1);
+    refusals = 0;
+    await consumer.close();
+    cluster.close();
+  },
+);
 
 test('classic: a member that starts at the latest offset gets records written between its join and its next poll', async () => {
   let response: ((nothing: undefined) => void) | undefined;
@@ -90,29 +96,32 @@ test('classic: a member that starts at the latest offset gets records written be
   cluster.close();
 });
 
-test.each(PROTOCOLS)('%s: a deleted topic does not prevent consuming and committing other topics', async (protocol) => {
-  const requests: string[] = [];
-  const { consumer, cluster, clock, client } = await newcomer(protocol, (request) => void requests.push(request), [
-    'gone',
-    't',
-  ]);
-  await client.produce('gone', [{ value: 'a' }]);
-  const seen = new Set<string>();
-  while (seen.size < 2) for (const { topic } of await read(consumer)) seen.add(topic);
-  await client.deleteTopics(['gone']);
-  for (const value of ['b', 'c']) {
-    clock.skippedMs += 6000;
-    await client.produce('t', [{ value }]);
-    expect((await read(consumer)).map((message) => String(message.value))).toEqual([value]);
-  }
-  requests.length = 0;
-  await consumer.close();
-  // The commit is not retried for the deleted topic.
-  expect(requests.filter((request) => request === 'OffsetCommitRequest')).toHaveLength(1);
-  const committed = await committedOffsets(cluster, 'g', null);
-  expect(committed.get('t-0')?.offset).toBe(3);
-  cluster.close();
-});
+test.each(PROTOCOLS)(
+  '%s: a deleted topic does not prevent the consumer from reading other topics and committing their offsets',
+  async (protocol) => {
+    const requests: string[] = [];
+    const { consumer, cluster, clock, client } = await newcomer(protocol, (request) => void requests.push(request), [
+      'gone',
+      't',
+    ]);
+    await client.produce('gone', [{ value: 'a' }]);
+    const seen = new Set<string>();
+    while (seen.size < 2) for (const { topic } of await read(consumer)) seen.add(topic);
+    await client.deleteTopics(['gone']);
+    for (const value of ['b', 'c']) {
+      clock.skippedMs += 6000;
+      await client.produce('t', [{ value }]);
+      expect((await read(consumer)).map((message) => String(message.value))).toEqual([value]);
+    }
+    requests.length = 0;
+    await consumer.close();
+    // The commit is not retried for the deleted topic.
+    expect(requests.filter((request) => request === 'OffsetCommitRequest')).toHaveLength(1);
+    const committed = await committedOffsets(cluster, 'g', null);
+    expect(committed.get('t-0')?.offset).toBe(3);
+    cluster.close();
+  },
+);
 
 test.each(PROTOCOLS)(
   '%s: a leaderless partition does not delay other partitions, and is read from the correct offset once it has a leader',
@@ -155,7 +164,7 @@ test.each(PROTOCOLS)(
   },
 );
 
-test('classic: partitions assigned in the previous generation are neither fetched nor committed after a rebalance', async () => {
+test('classic: after a rebalance, the consumer neither fetches from nor commits offsets for partitions from its previous assignment', async () => {
   const requests: string[] = [];
   let isRebalancing = false;
   const { consumer, cluster } = await member('classic', (request) => {

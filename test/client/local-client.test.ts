@@ -58,7 +58,7 @@ describe('local client', () => {
     },
   );
 
-  test('preserves partition order for any number of messages, and returns results in input order', async () => {
+  test('keeps the order of messages within each partition, however many are sent, and returns results in input order', async () => {
     const { broker } = await startTestBroker({ 'num.partitions': '3' });
     const client = broker.localClient();
     const messages = Array.from({ length: 5_000 }, (_, i) => ({ value: `${i}-`.padEnd(1_000, 'x'), partition: i % 3 }));

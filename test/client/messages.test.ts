@@ -7,7 +7,7 @@ import { runToEnd } from '../../src/common/platform/workers/executor.ts';
 const NOW_MS = 1_700_000_000_000;
 
 describe('converting messages to records', () => {
-  test('encodes strings as UTF-8, maps missing fields to null, and defaults the timestamp to now', () => {
+  test('encodes strings as UTF-8, maps missing fields to null, and uses the current time as the default timestamp', () => {
     expect(toRecord({ value: 'żółw' }, NOW_MS)).toEqual({
       timestamp: NOW_MS,
       key: null,
@@ -94,7 +94,7 @@ describe('converting records to messages', () => {
     expect(read(1)).toEqual({ values: ['1b', '2aborted', '3c', '5d'], nextOffset: 8 });
   });
 
-  test('stops at the requested count and resumes at the next record', () => {
+  test('stops after the requested number of messages, and resumes at the next record', () => {
     expect(read(0, 1)).toEqual({ values: ['0a'], nextOffset: 1 });
     expect(read(0, 0)).toEqual({ values: [], nextOffset: 0 });
   });

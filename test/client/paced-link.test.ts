@@ -6,7 +6,7 @@ import { Throttles } from '../../src/client/throttles.ts';
 import * as api from '../support/apis.ts';
 import { SimulatedClock } from '../support/simulated-clock.ts';
 
-it('closing the client fails a request that is still throttled after its connection was lost', async () => {
+it('closing the client rejects a request that is still waiting out a throttle delay, even if the connection has already been lost', async () => {
   const clock = new SimulatedClock(0);
   const throttles = new Throttles(clock);
   throttles.add(api.metadata[0].name, 20_000);

@@ -25,7 +25,7 @@ describe('SCRAM client', () => {
     expect(() => client.verify('e=other-error')).toThrow('rejected the authentication: other-error');
   });
 
-  test('names with commas and equals signs are escaped', () => {
+  test('escapes commas and equals signs in usernames', () => {
     expect(new ScramClient('SCRAM-SHA-512', 'a=b,c', 'x', 'n').first()).toBe('n,,n=a=3Db=2Cc,r=n');
   });
 });

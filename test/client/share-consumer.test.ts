@@ -15,7 +15,7 @@ test('a record lock is considered lost as soon as the connection closes, rather 
     consumer.abandon();
   }));
 
-test('a new queue waits until all brokers have applied its offset reset config, even if another worker was the one that set it', () =>
+test('a new queue waits until all brokers have applied its offset reset config, even if another worker set that config', () =>
   Scene.of({ broker: { 'offsets.topic.num.partitions': '1' } }, async (scene) => {
     await scene.configure({ 'share.isolation.level': 'read_committed' });
     const { send } = PacedLink.prototype;

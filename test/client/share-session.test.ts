@@ -82,7 +82,7 @@ test('all locks are lost when the broker is no longer the leader', async () => {
   expect([session.lockCount, locks[2]!.refusal?.message]).toEqual([0, expect.stringContaining('no longer leads')]);
 });
 
-test('a renewal confirmed after the lock has expired does not restore it', async () => {
+test('a lock renewal that is confirmed after the lock has expired does not restore the lock', async () => {
   const { locks, results, clock } = await holdingThree(() => {
     // The process stalls, then reads the response before running its timers.
     vi.spyOn(clock, 'monotonic').mockReturnValue(clock.monotonic() + 31_000);

@@ -9,7 +9,10 @@ import { startTestBroker } from '../support/test-broker.ts';
 const settings = { 'transaction.state.log.num.partitions': '1', 'offsets.topic.num.partitions': '1' };
 const ORDERS = 20;
 
-/** Makes the client lose a fraction (`share`) of its responses after the broker has processed the requests. */
+/**
+ * Makes the client lose some responses after the broker has processed the requests. `share` is the fraction of
+ * responses to lose.
+ */
 function loseResponses(client: LocalClient, share: number): { lost: number } {
   const random = seededRandom(7);
   const count = { lost: 0 };

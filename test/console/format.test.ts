@@ -107,7 +107,7 @@ test('rejects an offset past the end and reports the valid range', () => {
   expect(from(300)).toThrow('Partition 1 has no offset 1,000,000 yet. It is empty.');
 });
 
-test('an excerpt highlights the match in the searched field', () => {
+test('an excerpt highlights the search term in the field that was searched', () => {
   expect(excerpt('{"a":"error","level":"error"}', '-a level:error')).toMatchObject({ found: 'error', after: '"}' });
 });
 

@@ -27,7 +27,7 @@ test('both texts can be reconstructed from their diff, even if they are too larg
   check('ab'.repeat(1500), 'ba'.repeat(1500));
 });
 
-test('unchanged lines far from a change are folded', () => {
+test('a diff collapses unchanged lines that are far from any change', () => {
   expect(marked(folded(diffOf('abcdefg', 'abcdXfg'), 1))).toEqual(['@3 unchanged lines', ' d', '-e', '+X', ' f', ' g']);
 });
 
@@ -38,29 +38,32 @@ test('the topic name is derived from the subject name, and formatted schema refe
   expect(() => parseReferences('address')).toThrow('found address');
 });
 
-test.each(['orders-value', 'a/b', '.'])('subject %j can be checked, registered and configured', async (subject) => {
-  const { url } = await startHttp();
-  const { fetch } = globalThis;
-  vi.stubGlobal('fetch', (path: string, init: RequestInit) => fetch(new URL(path, `${url}/`), init));
-  onTestFinished(() => void vi.unstubAllGlobals());
-  const record = (...names: string[]) => ({
-    schema: JSON.stringify({ type: 'record', name: 'Order', fields: names.map((name) => ({ name, type: 'int' })) }),
-  });
+test.each(['orders-value', 'a/b', '.'])(
+  'the schema subject %j can be checked for compatibility, registered and configured',
+  async (subject) => {
+    const { url } = await startHttp();
+    const { fetch } = globalThis;
+    vi.stubGlobal('fetch', (path: string, init: RequestInit) => fetch(new URL(path, `${url}/`), init));
+    onTestFinished(() => void vi.unstubAllGlobals());
+    const record = (...names: string[]) => ({
+      schema: JSON.stringify({ type: 'record', name: 'Order', fields: names.map((name) => ({ name, type: 'int' })) }),
+    });
 
-  expect(await registry.checkSchema(subject, record('id'))).toEqual([]);
-  expect(await registry.checkSchema(subject, { schema: '{' })).toEqual([expect.stringMatching(/^Invalid schema/)]);
-  expect(await registry.registerSchema(subject, record('id'))).toMatchObject({ version: 1 });
-  expect(reasonsOf(await registry.checkSchema(subject, record('id', 'total')))).toEqual([
-    expect.stringMatching(/^Version 1: [^{]*total[^}]*$/),
-  ]);
-  await expect(registry.registerSchema(subject, record('id', 'total'))).rejects.toThrow(/incompatible/);
+    expect(await registry.checkSchema(subject, record('id'))).toEqual([]);
+    expect(await registry.checkSchema(subject, { schema: '{' })).toEqual([expect.stringMatching(/^Invalid schema/)]);
+    expect(await registry.registerSchema(subject, record('id'))).toMatchObject({ version: 1 });
+    expect(reasonsOf(await registry.checkSchema(subject, record('id', 'total')))).toEqual([
+      expect.stringMatching(/^Version 1: [^{]*total[^}]*$/),
+    ]);
+    await expect(registry.registerSchema(subject, record('id', 'total'))).rejects.toThrow(/incompatible/);
 
-  await registry.setCompatibility(subject, 'NONE');
-  expect([await registry.readCompatibility(subject), await registry.readCompatibility('other')]).toEqual([
-    'NONE',
-    'BACKWARD',
-  ]);
-  await registry.registerSchema(subject, record('id', 'total'));
-  expect(await registry.listVersions(subject)).toEqual([1, 2]);
-  expect(await registry.listLatest()).toContainEqual(expect.objectContaining({ subject, version: 2 }));
-});
+    await registry.setCompatibility(subject, 'NONE');
+    expect([await registry.readCompatibility(subject), await registry.readCompatibility('other')]).toEqual([
+      'NONE',
+      'BACKWARD',
+    ]);
+    await registry.registerSchema(subject, record('id', 'total'));
+    expect(await registry.listVersions(subject)).toEqual([1, 2]);
+    expect(await registry.listLatest()).toContainEqual(expect.objectContaining({ subject, version: 2 }));
+  },
+);

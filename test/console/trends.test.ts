@@ -32,7 +32,7 @@ test('lag samples are kept for five minutes', () => {
   expect(watch(900, () => 1)).toHaveLength(100);
 });
 
-test('lag is described as a duration, which is marked as a lower bound if the lag of a partition is unknown', () => {
+test('lag is expressed as a duration, which is marked as a lower bound if the lag of any partition is unknown', () => {
   const of = (...times: (number | null)[]) => timeLagOf(times.map((timeLagMs) => ({ timeLagMs })));
   expect(lagSentence(9, of(0, 250_000, 1000), 'growing')).toBe('4 minutes behind, growing');
   expect(lagSentence(9, of(90_000, null), undefined)).toBe('at least 90 seconds behind');
@@ -45,7 +45,7 @@ function history(...seconds: number[]): History {
   return { intervalMs: 10_000, seconds, ...figures, residentBytes: seconds, cpu: seconds };
 }
 
-test('the metric history of a broker that dies or restarts is kept until the broker is removed or an hour has passed', () => {
+test('the metric history of a broker is kept after it crashes or restarts, until the broker is removed or an hour has passed', () => {
   const before = [1, 2, 3, 4].map((id) => ({ id, history: history(10, 20) }));
   const now = [
     { id: 1, history: history(10, 20, 30, 40) },

@@ -40,7 +40,7 @@ describe('faults', () => {
     expect(await broker.records('t')).toHaveLength(1);
   });
 
-  test('a fault applies only to its API, client and topic, even if requests use the topic ID', async () => {
+  test('a fault affects only requests that match its API, client and topic, even if they identify the topic by ID', async () => {
     const broker = await started();
     const client = await connected(broker);
     const fault = broker.faults.inject({ topic: 'u', clientId: 'struck', error: 'KAFKA_STORAGE_ERROR' });
@@ -155,7 +155,7 @@ describe('faults', () => {
     expect(await held).toContain('connection closed');
   });
 
-  test('the built-in client still works after a reset has aborted its requests', async () => {
+  test("the built-in client still works after a reset has aborted the client's pending requests", async () => {
     const broker = await started();
     const barrier = broker.faults.inject({ clientId: 'samsa-embedded', api: 'Produce', barrier: true });
     const held = broker.produce('t', { value: 'before' }).catch(String);

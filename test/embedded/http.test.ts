@@ -62,7 +62,7 @@ describe('an embedded broker with http.listeners', () => {
     await expect(fetch(httpUrl)).rejects.toThrow();
   });
 
-  test('httpUrl throws with a hint if HTTP is disabled, and startup fails if the HTTP port is in use', async () => {
+  test('reading httpUrl throws an error with a hint if HTTP is disabled, and startup fails if the HTTP port is in use', async () => {
     const broker = await started({});
     expect(() => broker.httpUrl).toThrow("start with the option configs: { 'http.listeners'");
     const { httpUrl } = await started();

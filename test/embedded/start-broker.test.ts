@@ -131,7 +131,7 @@ describe('embedded broker', () => {
     expect(await broker.records('t')).toHaveLength(total);
   });
 
-  test('reports the advertised address of its first client listener', async () => {
+  test('reports the advertised address of its first client listener as its own address', async () => {
     const protocols = { 'listener.security.protocol.map': 'CONTROLLER:PLAINTEXT,A:PLAINTEXT,B:PLAINTEXT' };
     const both = await started({
       configs: {
@@ -319,7 +319,7 @@ describe('embedded broker', () => {
     expect(copy).toEqual({ ...(await broker.records('t'))[0], topic: 'copy' });
   });
 
-  test('logs to console and console-like loggers', async () => {
+  test('can log to the console, or to any logger with the same interface', async () => {
     const lines: [level: string, message: string, fields: unknown][] = [];
     const write = (level: string) => (message: string, fields?: object) => void lines.push([level, message, fields]);
     const logger = { debug: write('debug'), log: write('log'), warn: write('warn'), error: write('error') };
@@ -604,7 +604,7 @@ describe('embedded broker', () => {
     await broker.produce('t', { value: 'a' });
   });
 
-  test('a consumer that keeps running across a reset must rediscover its coordinator before fetching offsets', async () => {
+  test('a consumer that keeps running during a reset must rediscover its coordinator before it can fetch committed offsets', async () => {
     const broker = await started();
     const client = await connected(broker);
     await client.request(findCoordinator, 4, { coordinatorKeys: ['g'] });
@@ -613,7 +613,7 @@ describe('embedded broker', () => {
     expect(errorCode).toBe(ErrorCode.NOT_COORDINATOR);
   });
 
-  test('a producer that keeps running across a reset recreates its topic by sending a record', async () => {
+  test('a producer that keeps running during a reset recreates its topic when it next sends a record', async () => {
     const broker = await started();
     const client = await connected(broker);
     const records = buildBatch([{ timestamp: 1, key: null, value: Buffer.from('x') }]);

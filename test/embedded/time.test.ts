@@ -88,7 +88,7 @@ describe('the broker clock', () => {
     expect(deadlines).toEqual([5_000, 12_000]);
   });
 
-  test('advancing the clock fires the same timers regardless of elapsed real time', async () => {
+  test('advancing the clock fires the same timers no matter how much real time passes meanwhile', async () => {
     const firedWith = async (realMsPerTimer: number): Promise<number[]> => {
       const inner = new SimulatedClock();
       const clock = new AdjustableClock(inner);
@@ -109,7 +109,7 @@ describe('the broker clock', () => {
     expect([await firedWith(0), await firedWith(2)]).toEqual([[50], [50]]);
   });
 
-  test('advancing the clock by a week takes few event loop turns and runs all due tasks', async () => {
+  test('advancing the clock by a week runs all tasks that become due, and needs only a small number of event loop turns', async () => {
     const warnings: unknown[] = [];
     const note = (...about: unknown[]): void => void warnings.push(about);
     const quiet = (): void => {};

@@ -30,7 +30,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('audit'))).toEqual(['a', 'b']);
   });
 
-  test('is invisible to consumers if its callback throws', async () => {
+  test('keeps its messages invisible to consumers if its callback throws', async () => {
     const reason = new Error('no');
     const failing = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
@@ -54,7 +54,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['14']);
   });
 
-  test('includes calls that were not awaited, in order, but not calls made after it has completed', async () => {
+  test('includes, in order, the calls that its callback did not await, but excludes calls that are made after it has completed', async () => {
     let late: Transaction | undefined;
     await broker.transaction((tx) => {
       late = tx;
@@ -137,7 +137,7 @@ describe('a transaction', () => {
     expect(text(await broker.records('bills'))).toEqual(['13']);
   });
 
-  test('is aborted after a minute, and its commit then fails', async () => {
+  test('is aborted if it stays open for a minute, and a later attempt to commit it fails', async () => {
     const late = broker.transaction(async (tx) => {
       await tx.send('bills', { value: '12' });
       await broker.clock.advance(80_000);

@@ -18,7 +18,9 @@ export interface Known {
   readonly byName: Values;
   /** Values for fields that are never fuzzed, because they set a wait time or could legitimately stop the broker. */
   readonly fixed?: Values;
-  /** How rare invalid values are: on average, one field in every `oddness` gets one. */
+  /**
+   * Controls how often invalid values are generated: on average, one in every `oddness` fields gets an invalid value.
+   */
   readonly oddness: number;
   /** Additional candidate numbers, strings and UUIDs, which may be used for any field of the matching type. */
   readonly numbers: readonly number[];

@@ -19,7 +19,10 @@ import { type FuzzRandom, fuzz, goldenVectors, timeoutMs } from './support.ts';
 const requests = new Map(apis.map(({ request }) => [request.apiKey, request]));
 const responses = new Map(apis.map(({ response }) => [response.apiKey, response]));
 const vectors = goldenVectors().filter(({ message }) => requests.get(message.apiKey) === message);
-/** An ApiVersions v0 request without a client ID, and its response header (the correlation ID). */
+/**
+ * An ApiVersions v0 request without a client ID, and the expected response header, which contains only the correlation
+ * ID.
+ */
 const healthy = Buffer.from('0012000000000007ffff', 'hex');
 const healthyResponse = '00000007';
 

@@ -2,8 +2,8 @@ import { JSON_TEXTS, NUMBERS, STRINGS } from './corpus/values.ts';
 import type { FuzzRandom } from './support.ts';
 
 /**
- * Serializes `value` as JSON, but replaces, omits or repeats one of its values on average. JSON nested inside a string
- * is corrupted too.
+ * Serializes `value` as JSON with random corruption: on average, one nested value is replaced, omitted or repeated.
+ * JSON that is nested inside a string is corrupted too.
  */
 export function damagedJson(random: FuzzRandom, value: unknown): string {
   const odds = 1 + JSON.stringify(value).split(/[,:]/).length;

@@ -19,7 +19,10 @@ export interface Sizes {
   readonly jsonBytes: number;
 }
 
-/** Sizes for fuzzing: enough names to trigger `collision-watch.mjs`, but small enough to run many rounds. */
+/**
+ * The sizes used for fuzzing. They produce enough long names for `collision-watch.mjs` to detect hash collisions, but
+ * are small enough to allow many rounds.
+ */
 export const FUZZ_SIZES: Sizes = { longNames: 20, requests: 20, entries: 100, jsonBytes: 300_000 };
 
 export interface Variant<Body> {

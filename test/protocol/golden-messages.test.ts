@@ -26,14 +26,17 @@ function vectors(file: string): Vector[] {
 describe.each(['messages.jsonl.gz', 'messages-wide.jsonl.gz'])('Kafka’s golden vectors in %s', (file) => {
   const byName = groupByName(vectors(file));
 
-  it.each([...byName])('%s round-trips, and fails cleanly when truncated', (name, cases) => {
-    const message = messageNamed(name)!;
-    for (const vector of cases) {
-      decodesAndEncodes(message, vector);
-      decodesWithNumbers(message, vector);
-    }
-    failsWhenCutShort(message, cases.at(-1)!);
-  });
+  it.each([...byName])(
+    '%s is unchanged after decoding and re-encoding, and is rejected with a decoding error if it is truncated',
+    (name, cases) => {
+      const message = messageNamed(name)!;
+      for (const vector of cases) {
+        decodesAndEncodes(message, vector);
+        decodesWithNumbers(message, vector);
+      }
+      failsWhenCutShort(message, cases.at(-1)!);
+    },
+  );
 
   it.each([...byName])('%s can be decoded and encoded incrementally', { tags: 'long' }, (name, cases) => {
     for (const vector of cases) decodesInSteps(messageNamed(name)!, vector);

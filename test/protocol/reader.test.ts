@@ -26,7 +26,7 @@ function taggedFields(count: number): Buffer {
   return Buffer.concat([Buffer.from(length), Buffer.alloc(2 * count, Buffer.from([127, 0]))]);
 }
 
-it('rejects more than 10,000 tagged fields in a header or body before allocating them', () => {
+it('rejects a header or body with more than 10,000 tagged fields before allocating memory for them', () => {
   // Wraps the tagged fields in the header of a Heartbeat v4 request with correlation ID 1 and no client ID.
   const inHeader = (fields: Buffer) => Buffer.concat([Buffer.from('000c000400000001ffff', 'hex'), fields]);
   // Wraps the tagged fields in a Heartbeat body with empty group and member IDs, generation 0 and no instance ID.

@@ -184,7 +184,7 @@ describe('with three nodes', () => {
     expect(await world.read('copy')).toEqual(['0:a']);
   });
 
-  it('records that were replaced after an unclean election are backed up again', async () => {
+  it('records that were replaced after an unclean election are included in the next backup', async () => {
     const world = await Backups.start([1, 2, 3]);
     await world.deleteTopic('orders');
     const configs = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
@@ -278,7 +278,7 @@ describe('between two backups', () => {
 });
 
 describe('a restore', () => {
-  it('serves no records until all of them have been copied, and its topic cannot be promoted like a mirror topic', async () => {
+  it('serves no records until all of them have been copied, and the topic being restored cannot be promoted the way a mirror topic can', async () => {
     const world = await Backups.start([1], 6);
     const messages = [0, 5].map((partition) => ({ partition, value: 'a' }));
     await world.finish(new TransactionalProducer('shop').run(world.client, (tx) => tx.send('orders', messages)));
@@ -354,7 +354,7 @@ describe('a restore', () => {
 });
 
 describe('an archive', () => {
-  it('stays intact, and keeps unrelated objects, if a backup or a prune operation is killed at any step', async () => {
+  it('stays intact if a backup or prune operation is killed at any step, and unrelated objects in the bucket are left untouched', async () => {
     const world = await Backups.start([1], 2);
     await world.produce('a', { partition: 1, value: 'b' });
     await world.backUp();
@@ -393,7 +393,7 @@ describe('an archive', () => {
     expect(await world.read('copy')).toEqual(['0:a']);
   });
 
-  it('rejects the second cluster’s backup if two clusters race to use the same empty location', async () => {
+  it('accepts only one cluster’s backup if two clusters race to back up to the same empty location', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     const claim = () => new Archive(world.bucket).writeIndex({ clusterId: 'other', backups: [] });
@@ -402,7 +402,7 @@ describe('an archive', () => {
     expect(await world.finish(listBackups(world.bucket))).toEqual([]);
   });
 
-  it('contains no damaged backup if a slow incremental backup commits at any point during pruning', async () => {
+  it('contains no damaged backup, even if a slow incremental backup commits while the archive is being pruned', async () => {
     const world = await Backups.start([1]);
     await world.produce('a');
     await world.backUp();

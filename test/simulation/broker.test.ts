@@ -11,7 +11,7 @@ async function startBroker(seed: number): Promise<OneBroker> {
   return world;
 }
 
-it('a broker keeps a topic after a power failure, and behaves deterministically for a given seed', async () => {
+it('a topic survives a power failure of its broker, and the simulation is deterministic for a given seed', async () => {
   const run = async (): Promise<number> => {
     const world = await startBroker(1);
     const client = world.newClient();

@@ -61,7 +61,7 @@ it('a new grace period starts if the clock jumps again after being partly correc
   expect(logStart()).toBe(0);
 });
 
-it('the grace period continues after a restart', async () => {
+it('the grace period after a clock jump continues across a broker restart', async () => {
   const { world, machine, logStart } = await started();
   machine.clockSkewMs = 8 * DAY_MS;
   await world.run(3.5 * MINUTE_MS);
@@ -72,7 +72,7 @@ it('the grace period continues after a restart', async () => {
   expect(logStart()).toBe(3);
 });
 
-it('a broker that starts after 8 days of downtime waits for the grace period, which the operator can end early', async () => {
+it('a broker that starts after 8 days of downtime deletes nothing until the grace period ends, and the operator can end that period early', async () => {
   const { world, machine, logStart } = await started();
   await world.run(12 * MINUTE_MS);
   machine.kill();

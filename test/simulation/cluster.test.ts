@@ -57,7 +57,7 @@ it('a node can run without the controller role', async () => {
   expect(await world.finish(broker.send(api.initProducerId, request))).toMatchObject({ errorCode: 0, producerId: 0 });
 });
 
-it('a broker validates changes to its own configs, which the controller cannot do', async () => {
+it('a broker validates changes to its own configs, because the controller cannot validate them', async () => {
   const world = new BrokerCluster(7);
   await world.boot([1, 4], [1]);
   const broker = await world.finish(world.newClient().broker(4));

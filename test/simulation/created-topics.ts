@@ -15,7 +15,7 @@ export interface CreatedTopicsRun {
   readonly story: readonly string[];
 }
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs the topic creation simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runCreatedTopics(seed: number): Promise<CreatedTopicsRun> {
   const world = new BrokerCluster(seed, [1, 20_000]);
   await world.boot(IDS);

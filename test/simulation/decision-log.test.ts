@@ -4,7 +4,7 @@ import { deleteRecords } from '../../src/admin/partitions.ts';
 import * as api from '../support/apis.ts';
 import { ObservedCluster, ORDERS } from './observed-cluster.ts';
 
-it('an unclean election is logged along with how long the partition had no leader and the new log end offset', async () => {
+it('an unclean election is logged with the new log end offset and the length of time for which the partition had no leader', async () => {
   const settings = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' };
   const world = await ObservedCluster.start([2, 3], settings);
   await world.electUncleanly(0);

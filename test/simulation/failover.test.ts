@@ -13,7 +13,7 @@ const BOTH = SEEDS.flatMap((seed) => [true, false].map((isController) => ({ seed
 /** The time that a process supervisor takes to restart a killed process. */
 const RESTART_MS = 300;
 
-/** A cluster with one topic, in which each broker leads a partition. */
+/** Starts a cluster with one topic. Each broker leads one of its partitions. */
 async function cluster(seed: number): Promise<BrokerCluster> {
   const world = new BrokerCluster(seed);
   await world.boot(IDS);
@@ -48,7 +48,7 @@ it.each(SEEDS)('the partitions of a killed broker fail over immediately (seed %i
 });
 
 it.each(SEEDS)(
-  'when the active controller is killed, both the controller role and its partitions fail over immediately (seed %i)',
+  'when the active controller is killed, the controller role and the partitions that the node led fail over immediately (seed %i)',
   { tags: 'both' },
   async (seed) => {
     const world = await cluster(seed);

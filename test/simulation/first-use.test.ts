@@ -12,7 +12,7 @@ it.each([[[1]], [[1, 2, 3]]])('OffsetFetch succeeds right after FindCoordinator,
   const cluster = new BrokerCluster(1);
   await cluster.boot(ids, [1], { 'offsets.topic.num.partitions': '6' });
   const client = cluster.newClient();
-  // Make the new logs slow to open, and delay the metadata on its way to the third broker.
+  // Make the new logs slow to open, and delay the delivery of metadata to the third broker.
   for (const machine of cluster.machines) machine.diskSlowness = 20;
   cluster.network.slowDown('node1', 'node3', 200);
   const fetchOffsets = async (index: number) => {

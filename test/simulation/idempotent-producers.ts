@@ -30,7 +30,7 @@ interface Acknowledged {
   readonly offset: number;
 }
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs the idempotent producer simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runIdempotentProducers(seed: number): Promise<IdempotentProducersRun> {
   const world = new BrokerCluster(seed, [1, 20_000]);
   await world.boot(IDS);

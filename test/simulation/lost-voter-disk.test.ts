@@ -87,7 +87,7 @@ describe('a static voter that lost its disk', () => {
     },
   );
 
-  it('votes again once it has caught up', async () => {
+  it('is allowed to vote again once it has caught up with the leader', async () => {
     const nodes = await StaticVoters.afterLoss(3);
     await nodes.expectTopicEverywhere();
     for (const machine of nodes.machines) machine.losePower();
@@ -102,7 +102,7 @@ describe('a static voter that lost its disk', () => {
     await nodes.expectTopicEverywhere();
   });
 
-  it('votes again after the operator deletes the file that its warning message refers to', async () => {
+  it('is allowed to vote again after the operator deletes the file that is named in the warning message', async () => {
     const nodes = await StaticVoters.afterLoss(5);
     nodes.start(nodes.node(3));
     await nodes.run(ELECTIONS_MS);

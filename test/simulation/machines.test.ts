@@ -198,7 +198,7 @@ test('a machine that cannot join the cluster reports how to fix the problem', as
   expect(await join({})).toEqual([201]);
 });
 
-test('a machine can join by using the inter-node credentials, and brokers with security enabled cannot start if their controllers have none', async () => {
+test('a machine can join by using the inter-node credentials, and brokers with security enabled cannot start if security is disabled on their controllers', async () => {
   const world = new Machines(5);
   const secured = (host: string, password: string, controller = `,CONTROLLER://${host}:9093`) => [
     `listeners=CLIENT://${host}:9092${controller}`,

@@ -7,7 +7,7 @@ const SOON_MS = 30_000;
 const NO_QUORUM = [expect.stringMatching(/^this node cannot reach an active controller/)];
 
 test.each(['leader', 'follower'])(
-  'a surviving quorum %s and a broker both report degraded health until the quorum is restored',
+  'after the quorum is lost, a surviving quorum %s and a broker both report degraded health until it is restored',
   async (role) => {
     const nodes = new NewNodes(1);
     for (const id of [1, 2, 3]) nodes.boot(id, [VOTERS]);

@@ -223,7 +223,7 @@ test('recovery changes nothing if a peer node is reachable, if it is a dry run, 
   expect((await world.recover('a', { yes: true }, fs)).stderr).toContain('is damaged');
 });
 
-test('recovery reports its progress, and leaves files that Samsa did not create in the metadata log directory', async () => {
+test('recovery reports its progress, and does not touch files in the metadata log directory that Samsa did not create', async () => {
   const world = await threeNodes(VOTERS);
   for (const name of ['a', 'b', 'c']) world.machine(name).kill();
   const fs = world.diskOf('a');

@@ -18,7 +18,7 @@ export interface QuorumRun {
   readonly story: readonly string[];
 }
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs the quorum simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runQuorum(seed: number): Promise<QuorumRun> {
   const world = new World(seed);
   const safety = new Safety();

@@ -109,7 +109,8 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   world.network.cut(machine.name, follower.machine.name);
   const startMs = world.time.monotonic();
   await world.time.finish(produce('b', -1, index), 60_000);
-  // The leader removes the follower from the ISR after replica.lag.time.max.ms, and runs that check twice per interval.
+  // The leader removes the follower from the ISR after replica.lag.time.max.ms. It checks for lagging followers twice
+  // in each such period.
   expect(world.time.monotonic() - startMs).toBeGreaterThan(29_000);
   expect(registration(index).isr).not.toContain(follower.id);
   expect(registration(index).leader).toBe(id);
@@ -117,7 +118,7 @@ it('a follower that cannot reach the leader leaves the ISR, and rejoins when it 
   await world.until('the follower is in sync again', () => registration(index).isr.length === 3, 2 * SOON_MS);
 });
 
-it('batches that follow a rejected batch get a retriable error, because librdkafka duplicates records after a sequence error', async () => {
+it('batches that follow a rejected batch get a retriable error rather than a sequence error, which would make librdkafka write duplicates', async () => {
   const { world, client, registration, leader, fill } = await withSmallDisks(5);
   const index = [0, 1, 2].find((each) => leader(each) === world.controller)!;
   const { id, machine } = leader(index);
@@ -214,7 +215,7 @@ it('a broker with a new disk re-replicates its partitions, even after all broker
   for (const log of logs) expect(log.toString('latin1')).toContain('kept');
 });
 
-it('a broker that lost the last in-sync replica replicates from the new leader after an unclean election', {
+it('a broker that lost the data of the last in-sync replica copies the partition from the new leader after an unclean election', {
   tags: 'long',
 }, async () => {
   const { world, produce, client } = await replicated(9);

@@ -37,8 +37,8 @@ export async function overSeeds<T>(usual: Usual, run: (seed: number) => Promise<
 }
 
 /**
- * Searches for a seed that exposes a planted bug. Resolves with the first seed that violates the invariant, and the
- * violation message. Other failures, such as timeouts, do not count.
+ * Searches for a seed that exposes a deliberately injected bug. Resolves with the first seed that violates the
+ * invariant, and the violation message. Other failures, such as timeouts, do not count.
  */
 export async function findViolation(
   usual: Usual,

@@ -22,7 +22,7 @@ import { plantedTierBugs, runTieredCluster } from './tier/run-tiered-cluster.ts'
 import type { LostRecord } from './transactions/history.ts';
 import { runPowerCuts, runTransactions } from './transactions/run-transactions.ts';
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs one simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 type Simulation = (seed: number) => Promise<unknown>;
 
 const simulations: Readonly<Record<string, Simulation>> = {
@@ -55,7 +55,7 @@ if (kind === 'planted') {
   });
 } else await simulate(simulations[kind]!);
 await new Promise((resolve) => process.send?.(counts, resolve) ?? resolve(null));
-// Killed brokers may still have pending work that keeps the process alive.
+// Exit explicitly, because killed brokers may still have pending work that would keep the process alive.
 process.exit();
 
 async function simulate(run: Simulation): Promise<void> {

@@ -69,7 +69,7 @@ it('the records saved during truncation are kept even after their topic is delet
   expect(world.logged(/^warn keeping the directory of a deleted log.*acknowledged/)).toHaveLength(1);
 });
 
-it('the unreplicated records of a crashed leader are saved until they expire, but are not reported as a problem', async () => {
+it('the unreplicated records of a crashed leader are saved to a file that later expires, and are not reported as a problem', async () => {
   const world = await ObservedCluster.start([2, 3], { 'log.retention.ms': '60000' });
   await world.produce('common');
   world.network.cut('node2', 'node3');

@@ -62,7 +62,7 @@ it('an in-sync replica replaces a leader that is cut off from its followers', as
   await world.until('the preferred replica leads again', () => leaders()[0] === 1, 2 * SOON_MS);
 });
 
-it('a broker that can fetch but does not accept connections regains leadership only once it accepts them again', async () => {
+it('a broker that can fetch from other brokers but cannot accept connections regains leadership only once it accepts connections again', async () => {
   const { world, partitions, leaders, epochs, block } = await cluster([1, 2, 3]);
   const rules = [block(2, 1), block(3, 1)];
   await world.until('another broker leads', () => leaders()[0] !== 1, FAILOVER_MS);

@@ -10,8 +10,8 @@ export interface Issued {
 
 export interface Authority extends Issued {
   /**
-   * Issues a certificate for `subject` (attributes in the given order). It is valid for `localhost` unless `names` is
-   * given.
+   * Issues a certificate for `subject`, keeping its attributes in the given order. The certificate is valid for
+   * `localhost` unless `names` is given.
    */
   issue(subject: Readonly<Record<string, string>>, names?: readonly string[], strength?: Strength): Issued;
 }

@@ -31,8 +31,8 @@ const SETTINGS = {
 };
 
 /**
- * Builds two disks: one as left by a clean shutdown, and one as left by a killed broker. Both hold compacted and
- * uncompacted topics, batches in every compression codec, transactions, groups and snapshots.
+ * Builds two disk images: one from a broker that shut down cleanly, and one from a broker that was killed. Both hold
+ * compacted and uncompacted topics, batches in every compression codec, transactions, groups and snapshots.
  */
 export async function usedDisks(): Promise<{ readonly stopped: Disk; readonly killed: Disk }> {
   const fs = await machineWith(new Map([[PLACE, new Map()]]));
@@ -85,7 +85,7 @@ async function lostOffsets(client: LocalClient): Promise<string[]> {
 
 async function committedOffset(client: LocalClient, groupId: string): Promise<number | undefined> {
   const places = [{ topic: 'orders', partition: 0 }];
-  // The coordinator cannot load a partition with a corrupt batch.
+  // This request may fail, because the group coordinator cannot load a partition that contains a corrupt batch.
   const offsets = await committedOffsets(client.cluster, groupId, places).catch(() => undefined);
   return offsets?.get('orders-0')?.offset;
 }

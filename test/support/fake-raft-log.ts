@@ -1,6 +1,6 @@
 /**
- * An in-memory metadata log for testing the layers above it. It appends immediately, counts flushes and fails on
- * demand.
+ * An in-memory metadata log, for testing the code that uses the log. It completes appends immediately, counts its
+ * flushes, and can be made to fail.
  */
 import { BatchView, batches } from '../../protocol/records/batch.ts';
 import type { RaftLog } from '../../src/broker/raft/raft-log.ts';

@@ -11,8 +11,8 @@ const SAMPLE =
   /^(?<name>[a-zA-Z_:][a-zA-Z0-9_:]*)(?<labels>\{(?:[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*",?)*\})? (?<value>[-+0-9.eE]+|[Nn]a[Nn]|[+-]Inf)$/;
 
 /**
- * Returns the metrics by family. Throws on a malformed line, a duplicate family or series, or a sample without a
- * family.
+ * Parses the text and returns the metrics, keyed by metric family name. Throws on a malformed line, a duplicate family
+ * or series, or a sample without a family.
  */
 export function parsePrometheus(text: string): ReadonlyMap<string, Scraped> {
   const families = new Map<string, { type: string; help: string; samples: Map<string, number> }>();

@@ -131,7 +131,7 @@ export class QuorumNode {
     return this.#isRunning && this.raft.isLeader;
   }
 
-  /** Stops sending requests and responding to them, but leaves the listener open. */
+  /** Makes the node stop sending and responding to requests, but leaves its listener open. */
   kill(): void {
     this.#isRunning = false;
     this.raft.kill();
@@ -146,7 +146,10 @@ export class QuorumNode {
     await this.#server.stop(0);
   }
 
-  /** Snapshots the committed state, given as `records`, and trims the log up to the snapshot. */
+  /**
+   * Writes a snapshot that contains `records` as the committed state, and deletes the part of the log that the snapshot
+   * covers.
+   */
   async snapshot(records: readonly string[]): Promise<void> {
     const id = { endOffset: this.raft.highWatermark!, epoch: this.raft.epoch };
     const partial = await this.snapshots.create(id);

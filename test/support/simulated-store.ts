@@ -45,8 +45,8 @@ export class SimulatedStore {
   }
 
   /**
-   * Returns a connection to the store for one machine. Its operations run on that machine's clock, so they stop when
-   * the clock stops.
+   * Returns a connection to the store for one machine. The connection's operations are timed by that machine's clock,
+   * so they stop when the clock stops.
    */
   connect(clock: Clock): Store {
     const { objects } = this;

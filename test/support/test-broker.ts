@@ -42,8 +42,8 @@ export const WITH_CONTROLLER = {
 };
 
 /**
- * Starts a broker on a free port with a temporary directory, and cleans both up when the test ends. Its log messages
- * are appended to `lines`.
+ * Starts a broker on a free port with a temporary directory. When the test ends, the broker is stopped and the
+ * directory is removed. The broker's log messages are appended to `lines`.
  */
 export async function startTestBroker(
   settings: Record<string, string> = {},

@@ -5,12 +5,15 @@ import { isLong } from './long.ts';
 export const TEST_TIMEOUT_MS = isLong ? 600_000 : 240_000;
 
 /**
- * The timeout for polling a condition. It is shorter than the test timeout, so that a failure shows the unmet
- * condition.
+ * The timeout for polling until a condition holds. It is shorter than the test timeout, so that a failing test reports
+ * the unmet condition instead of a generic timeout.
  */
 export const POLL_TIMEOUT_MS = 200_000;
 
-/** A timeout or delay that cannot expire during a test. Code that wrongly waits for it makes the test time out. */
+/**
+ * A duration so long that it never elapses during a test. If the code under test wrongly waits for it, the test times
+ * out.
+ */
 export const NEVER_MS = 1_200_000;
 
 /**

@@ -59,8 +59,8 @@ export class VirtualTime implements Clock {
   }
 
   /**
-   * Runs events until `isTrue` returns true; it is checked after each event. Resolves with false if `withinMs` elapses
-   * first, and rejects if time stops advancing.
+   * Runs events until `isTrue` returns true, calling it after each event. Resolves to false if `withinMs` elapses
+   * first, and rejects if virtual time stops advancing.
    */
   async until(isTrue: () => boolean, withinMs: number): Promise<boolean> {
     const endMs = this.#elapsedMs + withinMs;

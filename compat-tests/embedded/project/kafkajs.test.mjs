@@ -48,7 +48,7 @@ test('kafkajs reconnects and retries after a disconnect', async () => {
   assert.deepEqual(await values('t'), ['first', 'second']);
 });
 
-test('a lost acknowledgement makes kafkajs write the message twice, unless it is idempotent', async () => {
+test('a lost acknowledgement makes kafkajs write the message twice, unless the producer is idempotent', async () => {
   await broker.createTopic('t');
   for (const [idempotent, copies] of [
     [false, 2],
@@ -124,7 +124,7 @@ test('a consumer disconnects without waiting for its pending fetch, even after a
     await end();
     const startedAt = performance.now();
     await consumer.disconnect();
-    // The consumer's maxWaitTimeInMs is 5 s.
+    // Disconnecting must take much less time than the consumer's `maxWaitTimeInMs` of 5 s.
     assert.ok(performance.now() - startedAt < 2_500, `${performance.now() - startedAt} ms`);
   }
 });

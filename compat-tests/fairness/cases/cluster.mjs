@@ -1,4 +1,7 @@
-/** The active controller's node receives expensive requests while another broker sends it heartbeats. */
+/**
+ * A test case in which the node that runs the active controller receives expensive requests while another broker sends
+ * it heartbeats.
+ */
 import assert from 'node:assert/strict';
 import { startSamsa } from '../../support/broker.mjs';
 import { freePort } from '../../support/ports.mjs';
@@ -36,7 +39,7 @@ export default {
     } finally {
       await other.stop();
     }
-    // As a control, check that a broker that really misses its heartbeats is detected.
+    // To validate the test itself, check that the controller does detect a broker that really misses its heartbeats.
     const silent = await startSamsa({
       settings: ['process.roles=broker', 'node.id=3', `controller.quorum.bootstrap.servers=${controller}`],
     });

@@ -77,7 +77,7 @@ function openLogs(pid) {
     try {
       return readlinkSync(`${folder}/${name}`).endsWith('.log');
     } catch {
-      // The descriptor was closed after the directory was listed.
+      // The broker closed this file descriptor after its descriptors were listed, so it is not counted.
       return false;
     }
   }).length;

@@ -1,4 +1,7 @@
-/** Batches that are expensive to validate. Most expand from 0.15 MB to 150 MB when decompressed. */
+/**
+ * Test cases with batches that are expensive to validate. Most of the batches expand from 0.15 MB to 150 MB when
+ * decompressed.
+ */
 import { gzipSync } from 'node:zlib';
 import { Raw } from '../../support/raw.mjs';
 import { GZIP, rawBatch, varint } from '../../support/raw-batch.mjs';

@@ -113,7 +113,7 @@ async function overWebSocket(url, protocol, permit) {
   });
   await once(socket, 'open');
   socket.send(permit);
-  // A queue worker receives nothing if all records are too large.
+  // Tolerate a timeout, because a queue worker receives no messages if all the records are too large.
   await until('a message', () => bytes > 100, 5000).catch(() => {});
   await new Promise((resolve) => setTimeout(resolve, streamMs));
   socket.terminate();

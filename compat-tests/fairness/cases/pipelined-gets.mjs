@@ -1,4 +1,4 @@
-/** HTTP clients that pipeline thousands of requests and then disconnect. */
+/** A test case in which HTTP clients pipeline thousands of requests and then disconnect. */
 import { readFileSync } from 'node:fs';
 import { connect } from 'node:net';
 

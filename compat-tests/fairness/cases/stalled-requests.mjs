@@ -1,4 +1,7 @@
-/** Clients that send only part of a large request, tying up request memory. */
+/**
+ * A test case in which clients send only part of a large request and then stall, which ties up the broker's request
+ * memory.
+ */
 import { connect } from 'node:net';
 
 const connections = 3;

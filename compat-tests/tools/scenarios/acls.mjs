@@ -10,7 +10,8 @@ const asSet = { isSorted: true, hides: [[/^\s+/g, '']] };
 export default {
   async 'kafka-acls: add, list, remove'({ run }) {
     const alice = '--allow-principal User:alice';
-    // Once the cluster has an ACL, the broker itself needs permission for cluster actions.
+    // Allow cluster operations first, because once the cluster resource has an ACL, the broker itself needs permission
+    // to perform cluster actions.
     await run('kafka-acls --add --allow-principal User:ANONYMOUS --operation All --cluster', asSet);
     await run(`kafka-acls --add ${alice} --operation Read --operation Describe --topic ledger`, asSet);
     await run(

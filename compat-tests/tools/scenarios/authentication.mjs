@@ -1,6 +1,6 @@
 /**
- * Scenarios in which the tools authenticate with PLAIN, SCRAM and delegation tokens, and which check the permissions
- * that they get as a result.
+ * Scenarios in which the tools authenticate with PLAIN, SCRAM and delegation tokens. The scenarios also check which
+ * permissions each authenticated user gets.
  */
 import assert from 'node:assert/strict';
 

@@ -1,4 +1,4 @@
-/** Every option of kafka-consumer-groups and kafka-groups, on a dedicated broker with groups of all types. */
+/** Tests every option of kafka-consumer-groups and kafka-groups, on a dedicated broker that has groups of all types. */
 import { Raw } from '../../support/raw.mjs';
 
 /** Masks classic member IDs, and the column padding that depends on their width. */

@@ -29,7 +29,7 @@ export default {
       const { out } = await run(`kafka-dump-log --cluster-metadata-decoder --files ${path}`, { isPrivate: true });
       for (const [, type] of out.matchAll(/"type":"([A-Z_]+)"/g)) types.add(type);
     }
-    // Samsa writes no NO_OP records while it has no followers.
+    // Ignore NO_OP records in the comparison, because Samsa does not write them while it has no followers.
     types.delete('NO_OP_RECORD');
     say([...types].sort());
   },

@@ -140,7 +140,8 @@ export default {
 };
 
 /**
- * Strips partition placement from the kafka-log-dirs output, since neither broker specifies how it picks a directory.
+ * Removes from the kafka-log-dirs output which directory holds each partition, because neither broker guarantees which
+ * directory it picks.
  */
 function inNoDir(json) {
   const { brokers, ...rest } = JSON.parse(json);

@@ -108,7 +108,10 @@ export default {
     await run(`kafka-storage info -c ${properties}`, asSet);
   },
 
-  /** Follows Kafka's upgrade guide, starting from a cluster created before voters were stored in the metadata log. */
+  /**
+   * Follows the steps in Kafka's upgrade guide, starting from a cluster with a static quorum, whose voters are not
+   * stored in the metadata log.
+   */
   async 'kafka-features: a quorum of static voters is upgraded and downgraded by release'({ run, directory, startOn }) {
     const { properties, dirs } = directory('static-voters', { hasStaticVoters: true });
     const formatted = await run(`kafka-storage format -t ${clusterId} -c ${properties} --release-version 3.7-IV4`, {

@@ -1,6 +1,8 @@
 /** Tests every option of kafka-streams-groups, and how kafka-groups lists streams groups. */
 
-/** Disables Apache Kafka's default delays. */
+/**
+ * Group configs that disable Apache Kafka's default rebalance and assignment delays, and request one standby replica.
+ */
 const CONFIGS = 'streams.initial.rebalance.delay.ms=0,streams.assignment.interval.ms=0,streams.num.standby.replicas=1';
 
 export default {

@@ -1,4 +1,4 @@
-/** kafka-transactions. Uses raw producers, so that transactions can stay open or hang. */
+/** Tests kafka-transactions. The producers use raw requests, so that they can leave transactions open or hanging. */
 
 /** Masks producer IDs and durations, including their padding. The patterns locate them by the preceding columns. */
 const hides = [

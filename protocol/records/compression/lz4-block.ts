@@ -1,4 +1,7 @@
-/** Copies shorter than this many bytes use a JavaScript loop, which is faster than a native call at these sizes. */
+/**
+ * The length from which a copy uses a native call. Shorter copies use a JavaScript loop, which is faster for small
+ * sizes.
+ */
 const LONG_COPY_BYTES = 256;
 /**
  * The number of bytes copied per loop iteration. The loop may write up to seven bytes too many, which the next LZ4
@@ -69,8 +72,8 @@ export function decompressLz4Block(
     } else if (distance >= STEP_BYTES) {
       copyWords(targetWords, from, targetWords, to, length);
     } else {
-      // The match starts less than one 8-byte word back, so copy the first bytes one at a time, and then repeat that
-      // pattern a word at a time.
+      // The match starts less than 8 bytes before the output position. Copy the first bytes one at a time, and then
+      // repeat that pattern 8 bytes at a time.
       const period = Math.min(Math.ceil(STEP_BYTES / distance) * distance, length);
       for (let i = 0; i < period; i++) target[to + i] = target[from + i]!;
       copyWords(targetWords, to, targetWords, to + period, length - period);

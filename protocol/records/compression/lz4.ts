@@ -31,7 +31,10 @@ const UNSUPPORTED_FLAGS = 0x03;
 
 const STORED_FLAG = 0x80000000;
 
-/** Set `brokenChecksum` for magic 0 messages, whose header checksum incorrectly includes the frame's magic number. */
+/**
+ * Compresses data into an LZ4 frame. Set `brokenChecksum` for magic 0 messages, whose header checksum incorrectly
+ * includes the frame's magic number.
+ */
 export function compressLz4(data: Buffer, brokenChecksum = false): Buffer {
   library ??= loadNative<Lz4>('lz4-napi');
   const frame = library.compressFrameSync(data);

@@ -24,8 +24,8 @@ const MAGIC_BYTES = 8;
 /** The block size of snappy-java. */
 const BLOCK_BYTES = 32 * 1024;
 /**
- * The highest compression ratio that snappy can reach: at best, it encodes 64 bytes in 3. A block that claims a higher
- * ratio is invalid.
+ * The highest compression ratio that snappy can reach: at best, it compresses 64 bytes into 3 bytes. A block whose
+ * declared size implies a higher ratio is invalid.
  */
 const MAX_RATIO = 22;
 

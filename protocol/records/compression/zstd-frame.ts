@@ -1,6 +1,6 @@
 /**
- * Finds where each zstd frame (RFC 8878) ends and how large its content can be, without decoding it. The format does
- * not require a frame header to declare either value.
+ * Determines where each zstd frame (RFC 8878) ends and how large its decompressed content can be, without decompressing
+ * it. A frame header is not required to declare either value.
  */
 import { corrupt } from './failures.ts';
 

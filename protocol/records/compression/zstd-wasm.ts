@@ -20,7 +20,10 @@ export interface Zstd {
   decompress(data: Buffer, maxBytes: number): Buffer;
 }
 
-/** Minimal typings. The full definitions are in the DOM library, which this project does not include. */
+/**
+ * Minimal type definitions for the WebAssembly API. The full definitions are part of TypeScript's DOM library, which
+ * this project does not include.
+ */
 declare const WebAssembly: {
   readonly Module: new (code: Uint8Array) => object;
   readonly Instance: new (module: object, imports: object) => { readonly exports: object };

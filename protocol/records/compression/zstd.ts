@@ -72,7 +72,7 @@ export function nodeZstd(): Zstd | undefined {
       for (const { start, end, bound } of zstdFrames(data)) {
         try {
           const maxOutputLength = Math.max(left, 1);
-          // A chunk large enough for the whole output avoids a copy.
+          // Make the chunk large enough for the whole output, so that zlib does not have to copy the result.
           const chunkSize = Math.max(Math.min(bound, left) + 1, MIN_CHUNK_BYTES);
           const part = zlib.zstdDecompressSync(data.subarray(start, end), { maxOutputLength, chunkSize });
           parts.push(part);

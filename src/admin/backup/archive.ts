@@ -21,7 +21,7 @@ import type { Quota } from '../quotas.ts';
 
 export interface ArchivedSegment {
   readonly id: string;
-  /** The segment has all batches in `[startOffset, nextOffset)`. */
+  /** The segment contains all batches in the offset range `[startOffset, nextOffset)`. */
   readonly startOffset: number;
   readonly nextOffset: number;
   readonly sizeBytes: number;
@@ -97,7 +97,10 @@ interface Index {
 export interface Contents {
   /** The backup IDs, oldest first. Includes backups that the index lists but whose object is missing from the store. */
   readonly ids: readonly string[];
-  /** Undefined if the index is unreadable, or if this is not an archive. */
+  /**
+   * The ID of the cluster that the archive belongs to. It is undefined if the index is unreadable, or if the location
+   * is not a backup archive.
+   */
   readonly clusterId: string | undefined;
   readonly damagedIndex: DamagedObject | undefined;
 }
@@ -134,7 +137,10 @@ const SEGMENT_KEY = /^segments\/[^/]+\/\d+\/\d{20}-([\w-]{22})\.log$/;
 const TIME_BYTES = 6;
 const UUID_BYTES = 16;
 
-/** A backup's ID is its time in ISO 8601 basic format, so IDs sort by age. */
+/**
+ * Returns the ID for a backup taken at the given time. The ID is that time in ISO 8601 basic format, so IDs sort
+ * chronologically.
+ */
 export function backupId(timeMs: number): string {
   return new Date(timeMs).toISOString().replace(/[-:]/g, '');
 }
@@ -175,7 +181,7 @@ export async function readObject(store: Store, ...[key, ...rest]: Parameters<Sto
   }
 }
 
-/** A `catch` handler that returns a `DamagedObject`, and rethrows all other errors. */
+/** A `catch` handler that returns the error if it is a `DamagedObject`, and rethrows any other error. */
 export function damage(failure: unknown): DamagedObject {
   if (failure instanceof DamagedObject) return failure;
   throw failure;
@@ -223,8 +229,8 @@ export class Archive {
   }
 
   /**
-   * Returns undefined if the checkpoint is missing or corrupt. That is harmless, because the backup then just copies
-   * more data.
+   * Reads the checkpoint of an unfinished backup. Returns undefined if the checkpoint is missing or corrupt, which is
+   * harmless: the backup just has to copy more data.
    */
   async readCheckpoint(): Promise<Checkpoint | undefined> {
     const checkpoint = await this.#read<Checkpoint>(CHECKPOINT_KEY).catch(damage);

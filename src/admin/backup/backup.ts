@@ -121,7 +121,8 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   // Writing the index reserves this location for this cluster's backups.
   if (ids.length === 0) await archive.writeIndex({ clusterId, backups: [] });
   const { copiedBytes, unreadable } = await copyLogs(cluster, archive, jobs, checkpoint, options, warn);
-  // Fetch requests identify topics by name, so the records may be from a topic that was recreated during the backup.
+  // Check the topic IDs again. Fetch requests identify topics by name, so if a topic was deleted and recreated during
+  // the backup, the copied records may belong to the new topic.
   const topicIds = await currentTopicIds(cluster);
   for (const { name, topicId } of topics) if (!topicIds.has(topicId)) warn(`${name} was deleted during the backup`);
   const included = topics.filter((topic) => topicIds.has(topic.topicId) && !unreadable.has(topic));
@@ -249,7 +250,8 @@ async function captureOffsets(cluster: Cluster, topics: readonly Topic[]): Promi
   const cuts = await listOffsets(cluster, all, LATEST_TIMESTAMP);
   await awaitCommitMarkers(cluster);
   const ends = await listOffsets(cluster, all, LATEST_TIMESTAMP);
-  // Transaction state and schemas describe the other records, so their end offsets are read last.
+  // Read the end offsets of the transaction state and schema topics last, so that the backup includes the transaction
+  // states and schemas for all of the other archived records.
   const last = all.filter(
     ({ topic, definition }) => topic === TRANSACTION_STATE_TOPIC || definition.role === 'schemas',
   );

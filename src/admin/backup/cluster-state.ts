@@ -38,7 +38,10 @@ export async function readClusterState(
   };
 }
 
-/** Retries transient failures. If the cluster refuses the request, warns and returns undefined. */
+/**
+ * Runs `work`, retrying transient failures. If the cluster refuses the request, reports a warning and returns
+ * undefined.
+ */
 export function unlessRefused<T>(cluster: Cluster, effect: string, warn: Warn, work: () => Promise<T>) {
   return cluster.retrying(work).catch((failure: unknown) => {
     if (!(failure instanceof KafkaError) || isTransientFailure(failure)) throw failure;

@@ -29,15 +29,19 @@ export interface CopyPorts {
 const DEFAULT_DELETE_RETENTION_MS = 86_400_000;
 
 /**
- * Whether compaction may have removed tombstones or transaction markers that were written in the last `ageMs`. A
- * restore would then resurrect older archived records.
+ * Whether compaction may already have removed tombstones or transaction markers written in the last `ageMs`
+ * milliseconds. If the backup missed those, a restore would bring back older archived records that should no longer
+ * exist.
  */
 export function mayMissTombstones(configs: Readonly<Record<string, string>>, ageMs: number): boolean {
   const isCompacted = configs['cleanup.policy']?.includes('compact') === true;
   return isCompacted && ageMs >= Number(configs['delete.retention.ms'] ?? DEFAULT_DELETE_RETENTION_MS);
 }
 
-/** Whether archived records were truncated from the leader's log, such as by an unclean leader election. */
+/**
+ * Whether records that are already archived have since been truncated from the leader's log, for example after an
+ * unclean leader election.
+ */
 export async function hasDiverged(cluster: Cluster, range: LogRange, log: ArchivedLog): Promise<boolean> {
   if (log.endOffset > range.endOffset) return true;
   if (log.leaderEpoch < 0 || log.endOffset <= range.startOffset) return false;

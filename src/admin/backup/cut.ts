@@ -24,7 +24,7 @@ export interface Cut {
   readonly warnings: readonly string[];
 }
 
-/** The time after which a partition may have records that were not uploaded. */
+/** The time up to which a partition is known to be fully uploaded. Records written after this time may be missing. */
 interface Limit {
   readonly timeMs: number;
   readonly partition: SourcePartition;

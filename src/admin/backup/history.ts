@@ -17,10 +17,9 @@ import { type TransferOptions, transferEach } from './transfer.ts';
 const DECIDED_STATES = [2, 3];
 
 /**
- * Returns, for each producer, a time that separates its transactions into two sets. The markers of transactions that
- * were committed or aborted by the producer's time in `timesMs` come before it, and the markers of all later
- * transactions come after it. A producer is omitted if compaction has removed the records needed to determine this
- * time.
+ * Returns a boundary time for each producer. Consider the producer's time in `timesMs`: transactions that were
+ * committed or aborted by then have their markers before the boundary, and all later transactions have their markers
+ * after it. A producer is omitted if compaction has removed the records needed to determine its boundary.
  */
 export async function transactionEnds(
   log: readonly SourcePartition[],
@@ -31,7 +30,8 @@ export async function transactionEnds(
   if (timesMs.size === 0) return ends;
   await replay(log, 'reading transaction history', options, () => {
     /**
-     * The producers with a commit or abort decision before their cut time, and no compaction gap since that decision.
+     * The producers that committed or aborted a transaction before their cut time. The set is cleared whenever the scan
+     * reaches a gap left by compaction.
      */
     const followed = new Set<number>();
     const add = (batch: BatchView, isAfterGap: boolean): void => {
@@ -60,7 +60,7 @@ export async function transactionEnds(
 }
 
 export interface OffsetHistory {
-  /** Keyed by `offsetKey`. The value is null if the offset was deleted. */
+  /** The groups' committed offsets, keyed by `offsetKey`. A value is null if the offset was deleted. */
   readonly offsets: ReadonlyMap<string, GroupOffset | null>;
   /**
    * True if compaction has not removed any records. In that case, a missing offset means that the group had not

@@ -183,10 +183,10 @@ export async function prune(store: Store, options: PruneOptions): Promise<Pruned
     for (const id of remaining.filter((each) => !kept.includes(each))) {
       for (const key of segmentsOf(await archive.readBackup(id)).keys()) unneeded.delete(key);
     }
-    // Newer backups are not added to the index, because they may still be rolled back.
+    // Do not add backups that appeared while pruning was running to the index, because they may still be rolled back.
     await archive.writeIndex({ clusterId, backups: remaining.filter((id) => kept.includes(id)) });
     for (const id of deleted) await archive.deleteBackup(id);
-    // A concurrent backup may have added the deleted backups to the index again.
+    // Check the index again, because a concurrent backup may have written the IDs of the deleted backups back into it.
     const indexed = (await archive.contents()).ids;
     const existing = indexed.filter((id) => !deleted.includes(id));
     if (existing.length < indexed.length) await archive.writeIndex({ clusterId, backups: existing });

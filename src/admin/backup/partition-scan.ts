@@ -41,7 +41,7 @@ export class PartitionScan {
   /** The largest timestamp of the first batch. */
   firstTimestampMs: number | undefined;
   readonly #timeMs: (producerId?: number) => number;
-  /** Non-transactional records are restored below this offset. */
+  /** Non-transactional records are restored only if their offset is below this one. */
   #plainEnd = 0;
   #lastPlainEnd = 0;
   #isPast = false;
@@ -57,7 +57,7 @@ export class PartitionScan {
     this.#timeMs = timeMs;
   }
 
-  /** Call this for each batch, in order. */
+  /** Adds a batch to the scan. It must be called for every batch of the partition, in offset order. */
   add(batch: BatchView): void {
     if (isEmpty(batch)) return;
     this.firstTimestampMs ??= batch.maxTimestamp;
@@ -130,7 +130,10 @@ export class PartitionScan {
   }
 }
 
-/** Compaction leaves empty batches, whose timestamps and markers must be ignored. */
+/**
+ * Whether a batch has no records. Compaction leaves such batches behind, and the scan must ignore their timestamps and
+ * not treat them as transaction markers.
+ */
 function isEmpty(batch: BatchView): boolean {
   return batch.magic >= 2 && batch.count === 0;
 }

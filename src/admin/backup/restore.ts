@@ -52,7 +52,7 @@ export interface RestoreOptions extends TransferOptions {
   /** Topic configs that override the archived ones. */
   readonly configs?: ReadonlyMap<string, string>;
   readonly replicationFactor?: number | undefined;
-  /** If null, schemas are not restored. */
+  /** The name of the schema registry's topic. If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
   /** Restores transactions from a tiered storage bucket even if some of their partitions were not uploaded. */
   readonly partialTransactions?: boolean | undefined;
@@ -272,7 +272,8 @@ async function planRestore(
   }));
 
   const existingAcls = await readAcls(cluster);
-  // A rebuilt cluster may reuse the cluster ID, so only topic IDs show that this is still the original one.
+  // A rebuilt cluster may reuse the cluster ID, so compare topic IDs to tell whether the destination is still the
+  // cluster that was backed up.
   const topicIds = new Set(current.topics.map(({ topicId }) => topicId));
   const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
   const acls = aclsToRestore(source.state.acls, existingAcls ?? [], names, surviving, isWhole && surviving.size === 0);

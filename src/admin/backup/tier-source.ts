@@ -18,7 +18,7 @@ const CHUNK_BYTES = 4 * 1024 ** 2;
 const PARALLEL_READS = 16;
 
 interface Found extends TopicIdPartition {
-  /** The key of the segment's objects, without a suffix. */
+  /** The object key prefix that all of the segment's objects share. Each object adds its own suffix, such as `.log`. */
   readonly stem: string;
   readonly startOffset: number;
   hasManifest: boolean;

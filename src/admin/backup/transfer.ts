@@ -1,4 +1,4 @@
-/** Concurrency and progress reporting for operations that move many bytes. */
+/** Runs large data transfers concurrently and reports their progress. */
 import { setMaxListeners } from 'node:events';
 import { inParallel } from '../../common/async/in-parallel.ts';
 

@@ -28,7 +28,10 @@ export interface PartitionLayout extends TopicPartition {
   readonly traffic: number;
   /** Whether the partition is being reassigned. If so, `replicas` is the target assignment. */
   readonly isMoving: boolean;
-  /** Whether the partition was reassigned recently. If so, it is only moved to drain a leaving broker. */
+  /**
+   * Whether the partition was reassigned recently. If so, the balancer moves it again only if that is necessary to
+   * drain a broker that is leaving the cluster.
+   */
   readonly isResting?: boolean;
 }
 
@@ -58,7 +61,7 @@ export interface Move extends TopicPartition {
   readonly to: readonly number[];
   /** Total bytes that the new replicas must copy. */
   readonly bytes: number;
-  /** The first balancing goal that required this move. */
+  /** The reason for the move. If several balancing goals required it, this is the first of them. */
   readonly reason: Reason;
 }
 
@@ -71,7 +74,7 @@ export type Search<T = Plan> = Generator<void, T>;
 export interface Plan {
   /** The planned moves. A plan contains at most one move per partition. */
   readonly moves: readonly Move[];
-  /** Partitions that cannot be fully moved off leaving brokers. */
+  /** The partitions whose replicas cannot all be moved off the brokers that are leaving the cluster. */
   readonly stuck: readonly {
     readonly topic: string;
     readonly partition: number;

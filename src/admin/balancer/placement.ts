@@ -28,7 +28,7 @@ export interface Load {
 
 export class Placement {
   readonly partitions: readonly Placed[];
-  /** The load of each broker, keyed by broker ID. */
+  /** The load of each broker that is up and accepts new replicas, keyed by broker ID. */
   readonly loads = new Map<number, Load>();
   readonly #brokers: ReadonlyMap<number, BrokerLayout>;
 
@@ -70,7 +70,10 @@ export class Placement {
     return Number(isShared(from)) - Number(isShared(to));
   }
 
-  /** The partitions that can move between two brokers without reducing rack diversity. */
+  /**
+   * Returns the partitions whose replica can move from broker `from` to broker `to` without reducing the number of
+   * racks that the partition spans.
+   */
   movable(from: Load, to: Load): Placed[] {
     return [...from.partitions].filter(
       (placed) =>

@@ -57,7 +57,8 @@ function movesOf(partitions: readonly Placed[]): Move[] {
  */
 function* emptyLeaving(placement: Placement): Search<Plan['stuck']> {
   const stuck: Plan['stuck'][number][] = [];
-  // Place the largest partitions first, so that small ones fill the gaps.
+  // Place the largest partitions first, so that the small ones can then even out the remaining differences between
+  // brokers.
   for (const placed of [...placement.partitions].sort((a, b) => b.before.bytes - a.before.bytes)) {
     const { topic, partition, replicas, leader, isMoving } = placed.before;
     if (!replicas.some((id) => placement.isLeaving(id))) continue;

@@ -1,4 +1,4 @@
-/** Reads the positions of all groups in one cluster, and writes them to another. */
+/** Reads the committed offsets of all groups from one cluster, and writes them to another cluster. */
 import { KafkaError } from '../../../protocol/errors.ts';
 import { groupByTopic, type TopicPartition } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';

@@ -68,7 +68,7 @@ export function readTopics(
         .slice(at, at + TOPICS_PER_REQUEST)
         .map(({ name }) => ({ resourceType: ConfigResourceType.TOPIC, resourceName: name, configurationKeys: null }));
       for (const result of (await (await cluster.any()).send(DESCRIBE_CONFIGS, { resources })).results) {
-        // The topic has just been deleted.
+        // The topic was deleted after it was listed, so skip it.
         if (result.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) continue;
         throwIfFailed({ errorCode: result.errorCode }, `DescribeConfigs for topic ${result.resourceName}`);
         const copied = result.configs.filter(
@@ -105,7 +105,10 @@ function isCopied({ name, value, configSource }: DescribedConfig): boolean {
   return configSource !== ConfigSource.DEFAULT_CONFIG || value !== findTopicKey(name)?.default;
 }
 
-/** Omits sensitive configs, whose values brokers never return. */
+/**
+ * Converts described configs to an object of values by config name. Sensitive configs are omitted, because brokers
+ * never return their values.
+ */
 export function valuesOf(configs: readonly DescribedConfig[]): Record<string, string> {
   return Object.fromEntries(configs.flatMap(({ name, value }) => (value === null ? [] : [[name, value]])));
 }

@@ -29,7 +29,7 @@ const FIRST_VERSION_WITH_FENCED = 2;
 export interface NodeHealth {
   readonly id: number;
   readonly roles: readonly ('broker' | 'controller')[];
-  /** The address for clients, as last registered. Null if the node is not a broker. */
+  /** The client-facing address from the broker's most recent registration. Null if the node is not a broker. */
   readonly endpoint: { readonly host: string; readonly port: number } | null;
   readonly rack: string | null;
   /** An `unreachable` broker does not respond, although the controller has not fenced it. */
@@ -41,9 +41,11 @@ export interface NodeHealth {
   readonly replicas: number;
   /** The number of out-of-sync replicas. */
   readonly behind: number;
-  /** Total lag of the out-of-sync replicas in bytes. Null if the broker does not report its sizes. */
+  /**
+   * The total lag of the out-of-sync replicas, in bytes. Null if the broker does not report the sizes of its replicas.
+   */
   readonly behindBytes: number | null;
-  /** Empty if the broker does not report its log directories. */
+  /** The broker's log directories. The list is empty if the broker does not report them. */
   readonly logDirs: readonly LogDir[];
 }
 

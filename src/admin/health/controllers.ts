@@ -18,11 +18,13 @@ type QuorumState = QuorumResponse['topics'][number]['partitions'][number];
 interface Quorum extends QuorumState {
   /** Each voter's listener host, by node ID. Empty before DescribeQuorum v2. */
   readonly voterHosts: ReadonlyMap<number, string>;
-  /** The voters' listeners. */
+  /** The listener endpoints of each voter in the controller quorum. */
   readonly nodes: QuorumResponse['nodes'];
 }
 
-/** The quorum state, or a finding that explains why it is unavailable. */
+/**
+ * Returns the state of the controller quorum, or a health finding that explains why the state could not be retrieved.
+ */
 export async function quorumOrReason(
   cluster: Cluster,
   brokers: Brokers,

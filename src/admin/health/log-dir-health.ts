@@ -38,7 +38,10 @@ export function logDirFindings(dirs: readonly LogDirSpace[]): Finding[] {
   });
 }
 
-/** @param logDirs keyed by broker ID */
+/**
+ * Returns the status and disk space of every broker's log directories as a single list.
+ * @param logDirs the log directories of each broker, keyed by broker ID
+ */
 export function logDirSpaces(logDirs: ReadonlyMap<number, readonly LogDir[]>): LogDirSpace[] {
   return [...logDirs].flatMap(([broker, dirs]) =>
     dirs.map(({ logDir: path, usableBytes, totalBytes, ...dir }) => ({

@@ -37,7 +37,7 @@ export interface Brokers {
 export interface Controllers {
   /** Whether there is an active controller. Without one, the cluster metadata cannot be changed. */
   readonly isActive: boolean;
-  /** Voters that cannot leave the quorum. */
+  /** The IDs of the voters that cannot be removed from the controller quorum. */
   readonly staticVoters: ReadonlySet<number>;
 }
 
@@ -53,7 +53,8 @@ export function partitionFindings(
   controllers?: Controllers,
 ): Finding[] {
   const all = partitionsOf(topics, minIsrs);
-  // In client metadata, brokers that are down appear only in replica lists.
+  // Also collect broker IDs from the replica lists, because a Metadata response omits brokers that are down from its
+  // broker list.
   const known = [...new Set([...registered, ...all.flatMap(({ replicaNodes }) => replicaNodes)])].sort((a, b) => a - b);
   const down = known.filter((id) => !live.has(id));
   const isActive = controllers?.isActive !== false;
@@ -130,7 +131,10 @@ function withoutLeader(offline: readonly Partition[], live: ReadonlySet<number>,
   ];
 }
 
-/** Recommends bringing back the last known ISR members, since they have every acknowledged message. */
+/**
+ * Returns advice for partitions without a leader. It recommends restarting the last known ISR members, because they
+ * have every acknowledged message.
+ */
 function leaderAdvice(offline: readonly Partition[], live: ReadonlySet<number>, isActive: boolean): string {
   const down = new Set<number>();
   const withoutLog = new Set<number>();

@@ -23,8 +23,8 @@ export interface QuorumHealth {
   /** Brokers that have stopped fetching metadata but are not yet fenced by the controller. */
   readonly hanging: readonly number[];
   /**
-   * The brokers that are down. A voter that has failed appears here sooner than the quorum state shows it as
-   * unresponsive.
+   * The IDs of the brokers that are down. When a node that is also a voter fails, it appears in this set before the
+   * quorum state shows it as unresponsive.
    */
   readonly down: ReadonlySet<number>;
   readonly nodeCount: number;

@@ -19,7 +19,7 @@ export class AclSync {
   readonly #source: Cluster;
   readonly #destination: Cluster;
   readonly #scope: MirrorDefinition['acls'];
-  /** The source's ACLs as of the last `read`. Null if there are none to sync. */
+  /** The source cluster's ACLs as of the last call to `read()`. Null if there are no ACLs to copy. */
   #sourceAcls: readonly Acl[] | null = null;
   /** The copied ACLs that still existed in the source cluster when `copy` was last called, keyed by resource type. */
   readonly #copies = new Map<number, readonly Acl[]>();

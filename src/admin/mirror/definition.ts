@@ -22,7 +22,9 @@ export interface MirrorDefinition {
   readonly acls: 'none' | 'mirrored' | 'all';
   /** The source's schema registry topic; null if schemas are not copied. */
   readonly schemasTopic: string | null;
-  /** The maximum fetch rate of each broker; null for no limit. */
+  /**
+   * The maximum rate at which each broker fetches from the source cluster, in bytes per second. Null means no limit.
+   */
   readonly bytesPerSecond: number | null;
 }
 

@@ -1,4 +1,7 @@
-/** Delayed messages are not in their topic until they are due, so a mirror cannot copy them before then (ADR 0103). */
+/**
+ * Counts the source cluster's pending delayed messages and warns about them. A delayed message is not written to its
+ * topic until it is due, so a mirror cannot copy it before then (ADR 0103).
+ */
 import { listOffsetsRequest } from '../../../protocol/schema/02-list-offsets.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { scheduledCount } from '../../client/scheduling.ts';
@@ -10,7 +13,10 @@ import { count } from '../health/finding.ts';
  */
 const FIRST_STRICT_LIST_OFFSETS_VERSION = 9;
 
-/** Like `scheduledCount`, for a cluster that may run any release of Apache Kafka. */
+/**
+ * Counts the pending delayed messages for these topics. Unlike `scheduledCount`, it is safe to call on a cluster that
+ * runs any release of Apache Kafka.
+ */
 export async function delayedMessageCount(source: Cluster, topics: readonly string[]): Promise<number> {
   const version = (await source.any()).versionOf(listOffsetsRequest) ?? 0;
   return version < FIRST_STRICT_LIST_OFFSETS_VERSION ? 0 : scheduledCount(source, topics);

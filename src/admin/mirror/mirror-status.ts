@@ -15,9 +15,12 @@ export interface MirrorTopicStatus {
   readonly topic: string;
   readonly partitions: number;
   readonly state: 'mirroring' | 'paused' | 'stopping' | 'failed';
-  /** The number of source offsets that are not yet committed in this cluster. Null if unknown. */
+  /**
+   * The mirror's lag: how many of the source's offsets have not yet been copied to this cluster and committed. Null if
+   * the lag is unknown.
+   */
   readonly lag: number | null;
-  /** Why the topic has failed, or is making no progress. */
+  /** The reason why mirroring of this topic has failed or is making no progress. Null if there is no problem. */
   readonly problem: string | null;
 }
 

@@ -17,7 +17,10 @@ import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/c
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
 
-/** Configs that describe the source's brokers and storage rather than the topic. */
+/**
+ * Matches the topic configs that depend on the source cluster's brokers and storage, and so must not be copied to
+ * another cluster.
+ */
 const CLUSTER_SPECIFIC =
   /^(?:min\.insync\.replicas$|unclean\.leader\.|(?:leader|follower)\.replication\.|remote\.|local\.retention\.)/;
 
@@ -27,7 +30,7 @@ export interface NewMirrorTopic {
   /** The configs of the source topic. Configs that are specific to the source cluster are omitted. */
   readonly configs: ReadonlyMap<string, string>;
   readonly mirror: string;
-  /** Identifies what is being copied, such as the source's topic ID. */
+  /** An identifier for the data that this topic is a copy of, such as the ID of the source topic. */
   readonly source: string;
   /** The replication factor. Defaults to the cluster's default replication factor. */
   readonly replicationFactor?: number | undefined;

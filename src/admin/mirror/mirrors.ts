@@ -124,12 +124,18 @@ export async function stopMirror(cluster: Cluster, name: string, { dryRun = fals
 }
 
 export interface PromoteOptions {
-  /** Promotes what has been copied so far, without contacting the source. */
+  /**
+   * If true, promotes the topics with the records copied so far, without contacting the source cluster or waiting to
+   * catch up.
+   */
   readonly force?: boolean | undefined;
   readonly dryRun?: boolean | undefined;
   /** Aborting this signal cancels the promotion, unless the mirror has already caught up. */
   readonly signal?: AbortSignal | undefined;
-  /** Called before anything changes, and then while the promotion waits. */
+  /**
+   * Called with the mirror's status once before anything is changed, and then repeatedly while the promotion waits for
+   * the mirror to catch up.
+   */
   readonly onProgress?: (status: MirrorStatus) => void;
 }
 
@@ -154,7 +160,8 @@ export async function promoteMirror(cluster: Cluster, name: string, options: Pro
   try {
     await untilRemoved(cluster, name, topics, options);
   } catch (failure) {
-    // Cancel the request. Otherwise the promotion could take effect unexpectedly, whenever the source is next idle.
+    // Cancel the promotion request. If it stayed in place, the topics could be promoted unexpectedly the next time the
+    // source is idle and the mirror catches up.
     await setMirrorFields(cluster, name, { promoting: null });
     throw failure;
   }

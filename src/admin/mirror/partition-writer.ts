@@ -55,7 +55,8 @@ export class MirrorPartitionWriter {
     await this.#cluster.retrying(() =>
       deleteRecords(this.#cluster, [this.#partition], offset).catch((failure) => {
         this.#cluster.forgetLeader(this.#partition.topic, this.#partition.partition);
-        // The offset is committed, but a new leader's high watermark may not have reached it yet.
+        // Make the error retriable. The offset is already committed, but a newly elected leader's high watermark may
+        // not have reached it yet.
         if (isOutOfRange(failure)) throw new KafkaError('OFFSET_NOT_AVAILABLE', failure.message, { cause: failure });
         throw failure;
       }),

@@ -13,7 +13,7 @@ import { quorumOf, quorumOrReason, replicaOf } from '../health/controllers.ts';
 import { isSilent } from '../health/quorum-health.ts';
 import { checkQuorum, choosesVoters, joinsByItself, membershipOf, removeVoter } from './membership.ts';
 
-/** How long to wait for the quorum when listing controllers. */
+/** How long to wait for the DescribeQuorum response when listing the controllers. */
 const TIMEOUT_MS = 5_000;
 const BY_HAND = 'To manage them manually, restart all controllers with samsa.auto.voters=false.';
 const ANY_HOST = ['', '0.0.0.0', '::'];

@@ -32,7 +32,7 @@ export interface FeatureRequest {
    * downgrade skips any feature whose current level is lower.
    */
   readonly release?: ReadonlyMap<string, number> | undefined;
-  /** Levels of individual features. These override `release`. */
+  /** The target levels of individual features, by feature name. They take precedence over the levels in `release`. */
   readonly levels: ReadonlyMap<string, number>;
   readonly dryRun: boolean;
 }

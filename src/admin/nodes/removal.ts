@@ -67,7 +67,7 @@ export async function removeNode(
     onEvent({ type: 'step', text: 'waiting for the node to stop' });
     do {
       await sleep(cluster.ports.clock, POLL_MS, signal);
-      // While the broker is running, new topics can still be assigned to it.
+      // Check for replicas again, because new topics can be assigned to the broker for as long as it is running.
       if (await hasReplicas(cluster, id)) await empty(cluster, id, options);
     } while (await isRunning());
   }
@@ -85,7 +85,7 @@ export async function removeNode(
   return 'removed';
 }
 
-/** Formats the first few distinct names as a list. */
+/** Joins the first `MAX_NAMES` distinct names into a list for use in a message. */
 export function someOf(names: readonly string[]): string {
   const all = [...new Set(names)];
   return all.slice(0, MAX_NAMES).join(', ') + (all.length > MAX_NAMES ? ` and ${all.length - MAX_NAMES} more` : '');
@@ -156,7 +156,7 @@ async function hasReplicas(cluster: Cluster, id: number): Promise<boolean> {
 async function leaveQuorum(cluster: Cluster, id: number, { onEvent }: RunOptions): Promise<void> {
   const node = await membershipOf(cluster, id);
   if (node.vote === null) return;
-  // Check the quorum again: draining may have taken hours.
+  // Check again that the node can safely leave the quorum, because moving its replicas may have taken hours.
   checkQuorum(id, node, false);
   await removeVoter(cluster, id, node.vote.directoryId);
   onEvent({ type: 'step', text: `node ${id} has left the quorum` });

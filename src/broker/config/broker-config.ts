@@ -61,8 +61,9 @@ export interface StructuredFields extends QuorumConfig {
   /** The name of the listener used for traffic between brokers. Empty on a controller-only node. */
   readonly interBrokerListenerName: string;
   /**
-   * The endpoints at which other nodes reach this controller, in `controller.listener.names` order. Empty without a
-   * controller listener. Port 0 stands for the bound port.
+   * The endpoints that other nodes use to connect to this controller, in the order of `controller.listener.names`. The
+   * list is empty if the node has no controller listener. Port 0 is a placeholder for the port that the listener
+   * actually binds to.
    */
   readonly controllerEndpoints: readonly Endpoint[];
   /** The addresses on which the node listens for HTTP requests. */
@@ -88,7 +89,7 @@ export interface StructuredFields extends QuorumConfig {
 export interface BrokerConfig extends PlainFields, StructuredFields {
   /** Returns the value of a key in the config catalogue, or undefined if the key is unknown. */
   get(key: string): ConfigValue | undefined;
-  /** The raw value supplied by the user; undefined if unset. */
+  /** Returns the unparsed value that the user supplied for a key, or undefined if the key is not set. */
   original(key: string): string | undefined;
   readonly settings: Settings;
 }

@@ -121,7 +121,8 @@ function checkTimes(settings: Settings): void {
       throw new ConfigError(`${key}=${settings.text(key)} is not allowed. It must be at least 1${unlimited}.`);
     }
   }
-  // These keys provide the defaults for topic configs, so they are subject to the same limits as those configs.
+  // These broker configs must not be negative, because they provide the defaults for topic configs that have the same
+  // lower bound.
   for (const key of ['log.roll.jitter.ms', 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms']) {
     const value = settings.value(key);
     if (typeof value === 'number' && value < 0) {
@@ -130,7 +131,10 @@ function checkTimes(settings: Settings): void {
   }
 }
 
-/** Broker-level share group defaults must be within the range allowed for group overrides. */
+/**
+ * Checks that the broker's default for each share group config lies within the range that the broker allows for
+ * per-group overrides.
+ */
 function checkShareLimits(settings: Settings): void {
   for (const name of ['delivery.count.limit', 'partition.max.record.locks', 'record.lock.duration.ms']) {
     const keys = [`group.share.min.${name}`, `group.share.${name}`, `group.share.max.${name}`];

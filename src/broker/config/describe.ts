@@ -133,7 +133,10 @@ export function describeClientMetricsConfigs(overrides: ReadonlyMap<string, stri
   });
 }
 
-/** The broker's loggers and their levels. Levels are reset by a restart. */
+/**
+ * Describes the broker's loggers and their log levels as config entries. Changes to the levels do not survive a
+ * restart.
+ */
 export function describeLoggers(levels: ReadonlyMap<string, string>): ConfigEntry[] {
   return Array.from(levels, ([name, value]) => ({
     name,
@@ -149,7 +152,10 @@ export function describeLoggers(levels: ReadonlyMap<string, string>): ConfigEntr
   }));
 }
 
-/** Wraps a broker report in a read-only config entry. */
+/**
+ * Wraps a status value that the broker reports about itself in a read-only config entry, so that DescribeConfigs can
+ * return it.
+ */
 export function describeReport(name: string, value: string): ConfigEntry {
   return entry(name, { type: 'STRING', importance: 'LOW' }, value, [], true);
 }

@@ -61,8 +61,8 @@ function refuse(reason: string, names: readonly string[]): void {
 }
 
 /**
- * Like `validateDynamicConfigs`, but also rejects excessive thread count changes and Java classes that would have to be
- * loaded.
+ * Like `validateDynamicConfigs`, but also rejects a change that would more than double or halve a thread count, and any
+ * value that names a Java class that Samsa would have to load.
  */
 export function validateBrokerConfigs(current: Settings, brokerId: string, configs: ReadonlyMap<string, string>): void {
   validateDynamicConfigs(brokerId, configs);

@@ -66,14 +66,20 @@ export function groupDefault(settings: Settings, name: string): string | null {
   return (synonym === undefined ? undefined : settings.text(synonym)) ?? catalogue.get(name)?.default ?? null;
 }
 
-/** The effective value for a group: its override clamped to the broker's limits, or the broker default. */
+/**
+ * Returns the effective value of a numeric group config. This is the group's override, clamped to the broker's limits,
+ * or the broker's default if the group has no override.
+ */
 export function groupNumber(settings: Settings, configs: ReadonlyMap<string, string>, name: string): number {
   const value = Number(configs.get(name) ?? groupDefault(settings, name));
   const least = Math.max(value, limit(settings, name, 'min') ?? value);
   return Math.min(least, limit(settings, name, 'max') ?? least);
 }
 
-/** The client tags that streams group members must provide: the group override or the broker default. */
+/**
+ * Returns the client tags that members of a streams group must provide for rack-aware assignment. The group's override
+ * takes precedence over the broker's default.
+ */
 export function rackAwareTags(settings: Settings, configs: ReadonlyMap<string, string>): string[] {
   return splitList(configs.get(RACK_TAGS) ?? groupDefault(settings, RACK_TAGS) ?? '');
 }

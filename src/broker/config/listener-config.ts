@@ -37,7 +37,8 @@ export function buildListeners(
   const endpoints = parseEndpoints('listeners', splitList(settings.text('listeners') ?? ''));
   checkDistinctPorts('listeners', endpoints);
   const securityProtocols = protocols(settings, controllerNames, endpoints);
-  // A standalone broker without a controller listener calls its controller in-process.
+  // Select the controller listeners that this node actually uses. A standalone broker may have none, in which case it
+  // calls its controller in-process.
   const used = controllerNames.filter((name, at) =>
     roles.controller ? endpoints.some((each) => each.name === name) : at === 0,
   );

@@ -92,7 +92,7 @@ function load(sources: ConfigSources, authenticates: boolean): LoadedConfig {
   if (given.has('broker.id') && !given.has('node.id')) {
     warnings.push('broker.id is deprecated and will be removed in Apache Kafka 5.0. Use node.id instead.');
   }
-  // As in Kafka, `node.id` and `broker.id` report the same value.
+  // As in Kafka, `node.id` and `broker.id` are aliases, so setting either one sets both.
   const nodeId = given.get('node.id') ?? given.get('broker.id');
   if (nodeId !== undefined) for (const key of ['node.id', 'broker.id']) if (!given.has(key)) given.set(key, nodeId);
   const settings = new Settings(given);
@@ -137,8 +137,8 @@ function readFile(file: string): Buffer {
 }
 
 /**
- * The previous default log directory. It was replaced by `./samsa-data` because many projects have an unrelated
- * `./data` directory (ADR 0068).
+ * The default log directory of earlier Samsa versions. The default was changed to `./samsa-data` because many projects
+ * have an unrelated `./data` directory (ADR 0068).
  */
 
 const EARLIER_LOG_DIR = './data';

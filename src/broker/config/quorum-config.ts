@@ -26,14 +26,17 @@ export interface QuorumConfig {
    * metadata log.
    */
   readonly quorumVoters: readonly StaticVoter[];
-  /** `controller.quorum.bootstrap.servers`. May include this node. */
+  /** The addresses listed in `controller.quorum.bootstrap.servers`. The list may include this node's own address. */
   readonly quorumBootstrapServers: readonly ControllerAddress[];
 }
 
 const VOTERS = 'controller.quorum.voters';
 const BOOTSTRAP_SERVERS = 'controller.quorum.bootstrap.servers';
 
-/** Throws `ConfigError` if the roles and voters are inconsistent. */
+/**
+ * Reads the node's roles and the controller addresses from the settings. Throws `ConfigError` if they contradict each
+ * other.
+ */
 export function quorumConfig(settings: Settings): QuorumConfig {
   const names = splitList(settings.text('process.roles') ?? '');
   const roles = { broker: names.includes('broker'), controller: names.includes('controller') };

@@ -5,7 +5,8 @@ import type { Settings } from '../../common/config/settings.ts';
 import { groupDefault, groupNumber } from './group-config.ts';
 
 /**
- * Each delay varies by plus or minus this fraction, so that records that failed together are not redelivered together.
+ * Each redelivery delay is randomly lengthened or shortened by up to this fraction, so that records that failed
+ * together are not redelivered together.
  */
 const JITTER = 0.2;
 const UNIT_MS: Readonly<Record<string, number>> = { D: 86_400_000, H: 3_600_000, M: 60_000, S: 1000 };

@@ -17,7 +17,7 @@ export const REMOTE_STORAGE_ENABLE = 'remote.storage.enable';
  */
 export const TIERED_BY_DEFAULT = 'tRuE';
 
-/** Whether a stored topic config represents a broker default. */
+/** Whether a stored topic config value was filled in from the broker's default, as opposed to being set by the user. */
 export function isStoredDefault(name: string, value: string | undefined): boolean {
   return name === REMOTE_STORAGE_ENABLE && value === TIERED_BY_DEFAULT;
 }
@@ -30,7 +30,9 @@ const NO_LIMIT = -1;
 const UNITS = ['bytes', 'ms'] as const;
 const SYSTEM_ENABLE = 'remote.log.storage.system.enable';
 
-/** Internal topics are never tiered. */
+/**
+ * Whether the topic is an internal topic, whose data always stays on local disk and is never moved to remote storage.
+ */
 export function staysLocal(topic: string): boolean {
   return isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC;
 }
@@ -45,8 +47,8 @@ export function hasRemoteStorage(config: BrokerConfig): boolean {
 }
 
 /**
- * Whether topics may be tiered. A controller-only node needs no remote storage, only
- * `remote.log.storage.system.enable`.
+ * Whether this node allows topics to enable tiered storage. A controller-only node does not need remote storage to be
+ * configured; it is enough to set `remote.log.storage.system.enable`.
  */
 export function allowsTieredTopics(config: BrokerConfig): boolean {
   return hasRemoteStorage(config) || (config.remoteLogStorageSystemEnable && !config.roles.broker);

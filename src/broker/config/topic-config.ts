@@ -25,7 +25,10 @@ type TopicKey = keyof typeof topicKeys;
 
 const synonyms: ReadonlyMap<string, readonly string[]> = new Map(Object.entries(topicSynonyms));
 
-/** The effective value for a topic with `overrides`. Throws `InvalidValueError` for an invalid override. */
+/**
+ * Returns the effective value of a topic config: the topic's override if there is one, and otherwise the broker's
+ * default. Throws `InvalidValueError` if the override is invalid.
+ */
 export function topicValue(settings: Settings, overrides: ReadonlyMap<string, string>, name: TopicKey): ParsedValue {
   const key = topicKeys[name];
   const override = overrides.get(name);
@@ -143,7 +146,8 @@ export function newTopicOverrides(
     return tiered;
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error;
-    // If the user set tiering limits, keep tiering enabled so that validation reports why they are invalid.
+    // If the user set `local.retention.*` or `remote.copy.*` configs, leave tiering enabled, so that the later
+    // validation fails with the reason instead of silently creating an untiered topic.
     return [...wanted.keys()].some((name) => /^(local\.retention|remote\.copy)\./.test(name)) ? tiered : wanted;
   }
 }

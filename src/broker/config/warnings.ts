@@ -55,7 +55,10 @@ const AIVEN_KEYS: Readonly<Record<string, string>> = {
 /** The maximum number of characters of an unknown key to include in a message. */
 const MAX_SHOWN = 60;
 
-/** Keys that can be set per listener, and keys that can be set per listener and mechanism. */
+/**
+ * Patterns for the config keys that accept a listener prefix, and for those that accept both a listener prefix and a
+ * SASL mechanism prefix.
+ */
 const PER_LISTENER_KEYS =
   /^ssl\.|^sasl\.oauthbearer\.|^sasl\.(?:enabled\.mechanisms|server\.max\.receive\.size)$|^connections\.max\.reauth\.ms$/;
 const PER_MECHANISM_KEYS = /^sasl\.(?:jaas\.config$|oauthbearer\.)|^connections\.max\.reauth\.ms$/;

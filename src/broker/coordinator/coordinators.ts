@@ -84,7 +84,8 @@ export class Coordinators {
   /** Loads a coordinator's partition in the background after this broker becomes its leader. */
   elect({ topic, coordinator }: RegisteredCoordinator, partition: number, leaderEpoch: number): void {
     const election = coordinator.elect(partition, leaderEpoch).catch((err: unknown) => {
-      // The broker is shutting down or no longer leads the partition.
+      // NOT_COORDINATOR is expected and is not logged. It means that the broker is shutting down or no longer leads the
+      // partition.
       if (err instanceof KafkaError && err.error === 'NOT_COORDINATOR') return;
       this.#logger.error({ err, topic: topic.name, partition }, 'a coordinator failed to load its partition');
     });

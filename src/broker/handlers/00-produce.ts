@@ -129,7 +129,10 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
    * response.
    */
   #closing: CloseConnection | undefined;
-  /** Removes the request from the purgatory. Set once any append waits for followers. */
+  /**
+   * A callback that removes the request from the purgatory. It is set as soon as one of the request's appends starts
+   * waiting for followers.
+   */
   #stopWaiting: (() => void) | undefined;
   /** The error that ended the wait for followers (timeout or shutdown). */
   #abortError: KafkaError | undefined;
@@ -159,7 +162,7 @@ class RunningProduce extends SyncPromise<Encodable<typeof produceResponse> | nul
     return this;
   }
 
-  /** Makes the append wait for followers, up to the request timeout. */
+  /** Waits for the followers to replicate an append, for at most the request's timeout. */
   awaitFollowers(waiting: PartitionProduce): void {
     if (this.#abortError !== undefined) waiting.abortWait(this.#abortError);
     this.#stopWaiting ??= this.broker.parked.park({
@@ -416,7 +419,10 @@ class PartitionProduce implements AppendListener, UncommittedAppend {
   }
 }
 
-/** Request-level batch validation. The log validates the rest of the batch. */
+/**
+ * Performs the batch checks that depend on the rules of the Produce API. All other validation happens when the batch is
+ * appended to the log.
+ */
 function checkBatch(records: Buffer, apiVersion: number): void {
   if (records.length < BATCH_HEADER_BYTES)
     throw new KafkaError('INVALID_RECORD', 'the records are not a valid record batch');

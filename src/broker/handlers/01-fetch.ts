@@ -91,7 +91,9 @@ export const fetch = handler({
   },
 });
 
-/** The size of the records plus the estimated response overhead of each non-empty partition. */
+/**
+ * Estimates the response size in bytes: the size of the records, plus an overhead for each partition that returns any.
+ */
 function bytesOf(reads: readonly PartitionRead[]): number {
   return reads.reduce((sum, { recordsBytes }) => sum + (recordsBytes === 0 ? 0 : recordsBytes + PARTITION_BYTES), 0);
 }

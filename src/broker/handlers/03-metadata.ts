@@ -18,8 +18,8 @@ type TopicResponse = NonNullable<Encodable<typeof metadataResponse>['topics']>[n
 type Wanted = NonNullable<Decoded<typeof metadataRequest>['topics']>[number];
 
 /**
- * Topic descriptions are shared between responses, because thousands of clients may request thousands of topics
- * concurrently.
+ * Caches topic descriptions so that responses can share them, because thousands of clients may request thousands of
+ * topics at the same time.
  */
 const descriptions = new WeakMap<MetadataImage, Map<TopicImage, TopicResponse>>();
 
@@ -30,8 +30,8 @@ export const metadata = handler({
     {
       entries: ['topics'],
       responses: ['topics'],
-      // Disable auto-creation for very large requests. No legitimate client needs to create thousands of topics in one
-      // request.
+      // Disable automatic topic creation for very large requests, because no legitimate client needs to create
+      // thousands of topics in one request.
       prepare: (request) => ({ ...request, allowAutoTopicCreation: false }),
     },
   ],

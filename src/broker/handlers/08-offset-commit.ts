@@ -1,4 +1,4 @@
-/** OffsetCommit (KIP-211 retention, KIP-848 topic IDs). */
+/** OffsetCommit: stores a group's committed offsets. Supports retention times (KIP-211) and topic IDs (KIP-848). */
 
 import type { ErrorName } from '../../../protocol/errors.ts';
 import { OFFSET_COMMIT } from '../../../protocol/schema/08-offset-commit.ts';

@@ -24,7 +24,8 @@ export const findCoordinator = handler({
   async handle(request, context, broker) {
     const isInterBroker = request.keyType === CoordinatorType.SHARE && context.apiVersion >= FIRST_SHARE_VERSION;
     if (isInterBroker && !mayActAsNode(broker, context)) throw clusterForbidden();
-    // Wait for earlier requests on the connection, so that the response is not stale.
+    // Wait until the earlier requests on this connection have been responded to before looking up the coordinator, so
+    // that the result is not stale when it is sent.
     if (!(await context.responseTurn())) return null;
     if (context.apiVersion < FIRST_BATCHED_VERSION) {
       // In the single-key versions, Kafka sets the error message to "NONE" on success.

@@ -1,4 +1,7 @@
-/** JoinGroup (KIP-62, KIP-345 static members, KIP-394 member IDs, KIP-559, KIP-800 reasons). */
+/**
+ * JoinGroup: adds a member to a classic group. Supports rebalance timeouts (KIP-62), static members (KIP-345), required
+ * member IDs (KIP-394), the protocol type in responses (KIP-559) and join reasons (KIP-800).
+ */
 
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { JOIN_GROUP } from '../../../protocol/schema/11-join-group.ts';

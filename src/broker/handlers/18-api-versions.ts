@@ -1,6 +1,7 @@
 /**
- * ApiVersions (KIP-35, KIP-511 client software, KIP-584 features, KIP-1242 misrouted connections): lists the APIs
- * served on this listener. Telemetry APIs are listed only if configured.
+ * ApiVersions (KIP-35): lists the APIs that this listener serves. The telemetry APIs are listed only if telemetry is
+ * configured. Also supports client software names (KIP-511), feature levels (KIP-584) and the detection of misrouted
+ * connections (KIP-1242).
  */
 import { sameClusterId } from '../../../protocol/cluster-id.ts';
 import { ErrorCode } from '../../../protocol/errors.ts';

@@ -1,6 +1,6 @@
 /**
- * CreateTopics (KIP-464 defaults, KIP-525 configs in the response). The new topics are ready for use by the time the
- * response is sent.
+ * CreateTopics: creates topics, which are ready for use by the time the response is sent. Supports default partition
+ * counts and replication factors (KIP-464), and returns the topic configs in the response (KIP-525).
  */
 
 import { AclOperation, clusterForbidden } from '../../../protocol/acls.ts';

@@ -80,7 +80,10 @@ export const deleteTopics = handler({
     }
     const wanted = references(request, apiVersion);
     const mayDeleteAll = mayDoToCluster(broker, context, AclOperation.DELETE);
-    /** Keyed by name or ID, so that each topic appears once in the response. */
+    /**
+     * The results for the rejected topics. They are keyed by topic name or ID, so that each topic appears only once in
+     * the response.
+     */
     const refused = new Map<string, ReturnType<typeof topicResult>>();
     const allowed: Reference[] = [];
     for (const reference of wanted) {

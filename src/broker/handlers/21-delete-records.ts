@@ -74,8 +74,8 @@ function begin(
 ): Deletion {
   try {
     checkTopicAccess(broker, context, AclOperation.DELETE, topic);
-    // Also protect the remote log metadata topic. Apache Kafka allows its records to be deleted, which makes it lose
-    // track of remote segments.
+    // Reject deletions from the remote log metadata topic as well as from internal topics. Apache Kafka allows them,
+    // but then loses track of its remote segments.
     if (isInternalTopic(topic) || topic === REMOTE_METADATA_TOPIC) {
       throw new KafkaError('INVALID_TOPIC_EXCEPTION', `records of internal topic ${topic} cannot be deleted`);
     }

@@ -1,4 +1,4 @@
-/** DescribeAcls (KIP-140, KIP-290). */
+/** DescribeAcls (KIP-140, KIP-290): returns the ACLs that match a filter. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DESCRIBE_ACLS } from '../../../protocol/schema/29-describe-acls.ts';
 import { describeAcls as matching } from '../metadata/control/acl-control.ts';

@@ -1,4 +1,7 @@
-/** DescribeConfigs (KIP-133, KIP-226 synonyms, KIP-412 loggers, KIP-714 client metrics, KIP-848 groups). */
+/**
+ * DescribeConfigs (KIP-133): returns the configs of topics, brokers, loggers (KIP-412), client metrics subscriptions
+ * (KIP-714) and groups (KIP-848), optionally with their synonyms (KIP-226).
+ */
 
 import { AclOperation } from '../../../protocol/acls.ts';
 import { ConfigResourceType } from '../../../protocol/constants.ts';

@@ -1,4 +1,7 @@
-/** CreateDelegationToken (KIP-48, KIP-373 tokens for other users). */
+/**
+ * CreateDelegationToken (KIP-48): creates a token for the requesting user or, if authorized, for another user
+ * (KIP-373).
+ */
 
 import { AclOperation, ResourceType } from '../../../protocol/acls.ts';
 import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';

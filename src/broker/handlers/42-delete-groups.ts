@@ -1,4 +1,4 @@
-/** DeleteGroups (KIP-229). Each group succeeds or fails separately. */
+/** DeleteGroups (KIP-229): deletes empty groups. A failure to delete one group does not affect the others. */
 
 import { AclOperation, groupForbidden } from '../../../protocol/acls.ts';
 import { ErrorCode, toKafkaError } from '../../../protocol/errors.ts';

@@ -1,4 +1,7 @@
-/** IncrementalAlterConfigs (KIP-339): SET, DELETE, APPEND and SUBTRACT. Loggers (KIP-412) support SET and DELETE. */
+/**
+ * IncrementalAlterConfigs (KIP-339): changes individual configs with the SET, DELETE, APPEND and SUBTRACT operations.
+ * Log levels (KIP-412) can be changed only with SET and DELETE.
+ */
 import { AlterConfigOp } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { INCREMENTAL_ALTER_CONFIGS } from '../../../protocol/schema/44-incremental-alter-configs.ts';

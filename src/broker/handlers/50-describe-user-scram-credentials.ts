@@ -1,4 +1,7 @@
-/** DescribeUserScramCredentials (KIP-554): returns mechanisms and iteration counts, but never keys. */
+/**
+ * DescribeUserScramCredentials (KIP-554): returns each user's SCRAM mechanisms and iteration counts. The stored
+ * credentials themselves are never returned.
+ */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { DESCRIBE_USER_SCRAM_CREDENTIALS } from '../../../protocol/schema/50-describe-user-scram-credentials.ts';
 import { describeScramUsers } from '../metadata/image/scram-credentials.ts';

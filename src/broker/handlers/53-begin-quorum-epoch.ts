@@ -1,4 +1,4 @@
-/** BeginQuorumEpoch (KIP-595): a leader announces its epoch. */
+/** BeginQuorumEpoch (KIP-595): a newly elected leader of the controller quorum announces itself to the other voters. */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { BEGIN_QUORUM_EPOCH } from '../../../protocol/schema/53-begin-quorum-epoch.ts';
 import { handler } from './handler.ts';

@@ -1,4 +1,7 @@
-/** BrokerHeartbeat (KIP-631, KIP-858 failed directories, KIP-1066 cordoned directories). */
+/**
+ * BrokerHeartbeat (KIP-631): a broker tells the controller that it is still alive. It also reports its failed (KIP-858)
+ * and cordoned (KIP-1066) log directories.
+ */
 import { ErrorCode } from '../../../protocol/errors.ts';
 import { BROKER_HEARTBEAT } from '../../../protocol/schema/63-broker-heartbeat.ts';
 import { decodeLogEnds } from '../metadata/log-ends.ts';

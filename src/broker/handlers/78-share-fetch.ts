@@ -36,7 +36,10 @@ const EMPTY = Buffer.alloc(0);
 type Request = Decoded<typeof shareFetchRequest>;
 type HandlerResponse = Encodable<typeof shareFetchResponse>;
 type PartitionResponse = NonNullable<NonNullable<HandlerResponse['responses']>[number]['partitions']>[number];
-/** The fetch result for each session partition that returned records or an error. */
+/**
+ * The fetch results, keyed by the partitions of the share session. Only partitions that returned records or an error
+ * are included.
+ */
 type Fetched = Map<SessionPartition, Acquisition | KafkaError>;
 
 export const shareFetch = handler({
@@ -174,7 +177,7 @@ async function fetchAll(
   const endWait = (): void => running.endWait();
   session.endWait = endWait;
   const result = await running.start();
-  // Drop the callback, which would otherwise keep the records in memory.
+  // Clear the `endWait` callback, because its closure would otherwise keep the fetched records in memory.
   if (session.endWait === endWait) session.endWait = undefined;
   for (const [share, each] of wanted) {
     const { traffic } = share.partition;
@@ -208,7 +211,8 @@ function responseOf(
 ): HandlerResponse {
   const responses = new Map<string, readonly [topicId: string, response: PartitionResponse]>();
   if (fetched !== undefined) {
-    // A later request may have removed a partition from the session after its records were acquired.
+    // Also include fetched partitions that are no longer in the session, because a later request may have removed a
+    // partition after its records were acquired.
     for (const each of new Set([...session.partitions.values(), ...fetched.keys()])) {
       const found = fetched.get(each);
       if (found === undefined && !each.mustRespond) continue;

@@ -46,7 +46,8 @@ export const streamsGroupHeartbeat = handler({
         ? { ...each, statusDetail: shortened(`${each.statusDetail}; ${obstacle}.`) }
         : each,
     );
-    // The group will not stabilize soon, so use the longest heartbeat interval.
+    // The missing internal topics cannot be created, so the group will not become stable soon. Use the longest
+    // heartbeat interval.
     return { ...response, status, heartbeatIntervalMs: longestIntervalMs };
   },
 

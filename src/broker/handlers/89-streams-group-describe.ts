@@ -5,7 +5,10 @@ import { checkStreamsProtocol } from './access/group-protocol.ts';
 import { handler } from './handler.ts';
 import { describeEach } from './shared/described-groups.ts';
 
-/** Kafka stores topology descriptions only if a plugin is configured (KIP-1331). */
+/**
+ * The status codes for a group's topology description (KIP-1331). Samsa never stores descriptions, like a Kafka broker
+ * without a topology description plugin.
+ */
 const DescriptionStatus = { NOT_REQUESTED: 0, NOT_STORED: 1 } as const;
 
 export const streamsGroupDescribe = handler({

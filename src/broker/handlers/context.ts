@@ -104,7 +104,9 @@ export interface SharePosition {
   readonly lag: number;
 }
 
-/** Resolves with a position or an error for each partition. */
+/**
+ * Looks up a share group's position in each of the given partitions. Resolves with a position or an error for each one.
+ */
 export type SharePositions = (
   groupId: string,
   partitions: readonly TopicPartition[],
@@ -124,7 +126,7 @@ export interface ClientTopicCreation {
   create(topics: readonly CreatableTopic[], context: RequestContext, retryAfterMs: number): FailedCreation[];
 }
 
-/** Changes to the configs of this particular broker. A null value deletes the config. */
+/** Changes to the dynamic configs that apply only to this broker. A null value deletes the config. */
 export interface ListenerConfigChanges {
   readonly changes: ReadonlyMap<string, string | null>;
   /** Whether existing configs that do not appear in `changes` are removed. */
@@ -153,7 +155,7 @@ export interface ControllerContext {
   } | null;
   readonly config: BrokerConfig;
   readonly clock: Clock;
-  /** Schedules work that may take longer than half a millisecond. */
+  /** The scheduler for work that could block the event loop for more than half a millisecond. */
   readonly scheduler: Scheduler;
   /** The sandbox in which client-supplied regular expressions are evaluated. */
   readonly sandbox: Sandbox;
@@ -221,7 +223,10 @@ export interface BrokerContext extends ControllerContext {
   readonly shares: SharePartitions;
   readonly topics: TopicCreation;
   readonly clientTopics: ClientTopicCreation;
-  /** See `ClientMetrics`. */
+  /**
+   * Manages client metrics subscriptions and receives the metrics that clients push (KIP-714). It is implemented by
+   * `ClientMetrics`.
+   */
   readonly clientMetrics: {
     readonly isConfigured: boolean;
     readonly maxBytes: number;

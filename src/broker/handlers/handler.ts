@@ -8,7 +8,7 @@ import type { RequestContext } from './request-context.ts';
 export type Forwarding =
   /** Brokers forward the request to the controller. */
   | 'always'
-  /** Brokers may forward the request, or parts of it. */
+  /** The handler decides whether to forward the request, or parts of it, to the controller. */
   | 'byHandler'
   /**
    * Only the node that the client is connected to may respond, because the request involves authentication or a secret.

@@ -36,8 +36,8 @@ export interface RequestContext {
   /** Charges the request to its client's quotas; null if no quotas are configured. */
   readonly quota: RequestQuota | null;
   /**
-   * The authorization decisions to write to the audit log. For non-administrative requests, this stays null until
-   * access is denied.
+   * The authorization decisions to write to the audit log. Non-administrative requests are logged only when access is
+   * denied, so for them this is null until the first denial.
    */
   decisions: AccessDecision[] | null;
   /** The request's start time on the monotonic clock; NaN if timing is disabled. */
@@ -57,7 +57,7 @@ export interface RequestContext {
   readonly acceptsFileRegions: boolean;
   /** Calls `callback` once when the response has been sent or discarded. */
   onResponseSent(callback: () => void): void;
-  /** Used by fetches; see `FetchOutcome.hasRecords`. */
+  /** Set by a fetch handler to indicate that its response contains records; see `FetchOutcome.hasRecords`. */
   hasRecords: boolean;
 }
 
@@ -66,7 +66,10 @@ export function poolClientOf({ principal, clientHost }: Pick<RequestContext, 'pr
   return poolClient(principalName(principal), networkOf(clientHost.slice(1)));
 }
 
-/** Derives the context for a nested request. */
+/**
+ * Creates the context for a request that is wrapped in another request, such as an Envelope, by copying `outer` and
+ * applying `changes`.
+ */
 export function contextWithin(outer: RequestContext, changes: Partial<RequestContext>): RequestContext {
   return {
     ...outer,

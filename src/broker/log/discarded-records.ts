@@ -20,7 +20,7 @@ export interface Discard {
   readonly isLoss: boolean;
 }
 
-/** The batches of a segment from `position` to its end. */
+/** The tail of a segment: its batches from `position` to the end of the file. */
 interface Tail {
   readonly segment: Segment;
   readonly position: number;

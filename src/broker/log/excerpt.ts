@@ -13,8 +13,8 @@ import type { Executor } from '../../common/platform/workers/executor.ts';
 import { decompression, runElsewhere, tryHere } from './decompression.ts';
 
 /**
- * The maximum number of records plus headers in an excerpt. Decoding this many blocks the event loop for a few
- * milliseconds.
+ * The maximum combined number of records and headers in an excerpt. Decoding that many objects blocks the event loop
+ * for a few milliseconds.
  */
 const MAX_OBJECTS = 20_000;
 /** The maximum number of headers per record, because a record cannot be decoded incrementally. */

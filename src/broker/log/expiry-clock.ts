@@ -52,7 +52,10 @@ export class ExpiryClock {
   readonly #options: ExpiryClockOptions;
   readonly #tasks: BackgroundTasks;
   readonly #writes = new Mutex();
-  /** This clock's time minus the monotonic time. */
+  /**
+   * The difference between this clock's time and the monotonic time. Adding it to the monotonic time gives this clock's
+   * current time.
+   */
   #originMs: number;
   #suspendedMs: number;
   /**
@@ -70,7 +73,7 @@ export class ExpiryClock {
     this.#nextCheckpointMs = clock.monotonic() + CHECKPOINT_INTERVAL_MS;
   }
 
-  /** Resumes from the checkpoint. Call it before the logs are loaded. */
+  /** Restores the clock's state from its checkpoint file. Call this before the logs are loaded. */
   start(): void {
     const { clock, fs, graceMs } = this.#options;
     const saved = /^(\d+) (-1|\d+)\n$/.exec(String(fs.startup.readFile(this.#path) ?? ''));
@@ -128,7 +131,8 @@ export class ExpiryClock {
       this.#tasks.start('the clock checkpoint', () => this.#checkpointIfDue());
     }
     if (this.#held !== undefined) {
-      // After a partial correction, the next jump is measured from the corrected time.
+      // If the system clock was only partly corrected, remember the smaller offset, so that any further jump is
+      // measured from the corrected time.
       if (aheadMs < this.#held.aheadMs) this.#held = { ...this.#held, aheadMs };
       if (aheadMs > MAX_STEP_MS && this.#heldMs < graceMs()) return Math.round(aheadMs);
       this.#held = undefined;

@@ -27,6 +27,9 @@ export interface ReadLimits {
   readonly isolation: Isolation;
   /** Whether a file region may be returned instead of buffers, because the caller only forwards the records. */
   readonly mayStayInFile?: boolean;
-  /** The client whose share of resources the read counts against if the records must be read from remote storage. */
+  /**
+   * The client to which the read is attributed if the records must be fetched from remote storage. The read counts
+   * against that client's share of resources.
+   */
   readonly client?: string;
 }

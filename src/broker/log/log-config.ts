@@ -71,7 +71,7 @@ export interface LogConfig {
  * means no limit.
  */
 export interface TieringConfig {
-  /** The inverse of `remote.log.copy.disable`. */
+  /** Whether segments are copied to remote storage. This is the inverse of `remote.log.copy.disable`. */
   readonly isCopying: boolean;
   /** `local.retention.ms` */
   readonly localRetentionMs: number;
@@ -98,7 +98,7 @@ const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
 const DAY_MS = 24 * 60 * 60 * 1000;
 const HOUR_MS = 60 * 60 * 1000;
 
-/** Kafka's defaults. */
+/** The default log config, which matches Apache Kafka's defaults. */
 export const defaultLogConfig: LogConfig = {
   segmentBytes: 1024 ** 3,
   segmentMs: WEEK_MS,

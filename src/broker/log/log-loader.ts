@@ -75,8 +75,8 @@ class LogLoader {
   readonly #damagedOffsets: number[] = [];
   #hasLostRecords = false;
   /**
-   * False if the leader epochs must be rebuilt from the batches. A power failure can make this necessary even after a
-   * clean shutdown.
+   * False if the leader epoch checkpoint is unusable, so that the epochs must be rebuilt from the batches. A power
+   * failure can cause this even after a clean shutdown.
    */
   #areEpochsWhole = true;
 
@@ -135,7 +135,8 @@ class LogLoader {
         logEndOffset = await this.#startAt(logStartOffset);
       }
     }
-    // Every startup repeats the epoch truncation below, so its result need not be written to the file.
+    // Determine this before truncating the epochs below. That truncation is repeated at every startup, so it does not
+    // require rewriting the checkpoint file.
     const areEpochsDirty = this.#epochs.version !== epochsVersion;
     this.#epochs.truncateFromEnd(logEndOffset);
     const start = this.#start;
@@ -319,8 +320,8 @@ class LogLoader {
           const where = `a file is missing before ${segment.path('.log')}`;
           throw damaged(nextOffset, where, `records up to ${committedOffset} were committed`);
         }
-        // A power failure occurred when the next segment had already reached the disk but the end of this segment had
-        // not.
+        // The end of the previous segment was lost in a power failure, although the segment after it had already
+        // reached the disk.
         this.#logger.warn(
           { nextOffset, next: segment.baseOffset },
           'the end of a segment is missing; truncating the log there',

@@ -31,7 +31,10 @@ export interface LogLocation {
   readonly topicPartition: TopicPartition;
   readonly topicId: string;
   readonly home: LogDirectory;
-  /** The log's directory. Defaults to the standard `<topic>-<partition>` directory. */
+  /**
+   * The path of the partition directory that holds the log's files. Defaults to `<topic>-<partition>` in the log
+   * directory.
+   */
   readonly directory?: string;
 }
 
@@ -41,7 +44,7 @@ export type CorruptionListener = (topicPartition: TopicPartition, from: number, 
 export interface LogOpenerOptions extends LogManagerOptions {
   readonly random: Random;
   readonly executor: Executor;
-  /** All logs whose offsets are written to the directory's checkpoints. */
+  /** Returns all logs in the given log directory. Their offsets are written to that directory's checkpoint files. */
   readonly logsIn: (home: LogDirectory) => readonly Log[];
   readonly onCorruption: CorruptionListener;
   /** Called when a log's disk fails. */
@@ -145,7 +148,7 @@ export class LogOpener {
     // Restore the high watermark now. Otherwise the next checkpoint would store 0, and a follower would serve no
     // records.
     log.updateHighWatermark(home.highWatermark(topicPartition) ?? 0);
-    // The directory may have failed in the meantime.
+    // The log directory may have gone offline while the log was being opened.
     if (home.isOffline) log.takeOffline();
     return log;
   }

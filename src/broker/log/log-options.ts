@@ -27,13 +27,14 @@ export interface LogOptions {
   /** Compresses and decompresses large batches. By default, this runs on the event loop. */
   readonly executor?: Executor;
   /**
-   * All records below this offset are flushed. If it is 0, the whole log is recovered, unless it was closed cleanly.
+   * The offset below which all records have been flushed. If it is 0, recovery checks the whole log, unless the log was
+   * closed cleanly.
    */
   readonly recoveryPoint?: number;
   readonly logStartOffset?: number;
   /**
-   * The log must reach at least this offset. If a batch below it is corrupt, loading fails instead of truncating the
-   * log.
+   * The highest offset known to be committed, which the loaded log must reach. If a batch below it is corrupt, loading
+   * fails instead of truncating the log.
    */
   readonly committedOffset?: number;
   readonly wasCleanlyClosed?: boolean;
@@ -70,7 +71,7 @@ export interface LogOptions {
   readonly journal?: Journal;
   /** Used to reject appends when the disk is nearly full. If omitted, the log can fill the disk. */
   readonly diskSpace?: DiskSpace | undefined;
-  /** See `Log.reportCorruption`. */
+  /** Called with the affected offset range when corruption is reported through `Log.reportCorruption`. */
   readonly onCorruption?: (from: number, to: number) => void;
   /** Called once when the disk fails. The log then rejects all operations. */
   readonly onStorageFailure?: (error: KafkaError) => void;

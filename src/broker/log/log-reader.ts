@@ -114,7 +114,8 @@ export class LogReader {
         if (isolation === 'lastStable') return this.#withAborted(buffers, records.length, from, nextOffset);
         return { records: buffers, sizeInBytes: records.length, nextOffset, abortedTransactions: null };
       }
-      // If the segment was compacted or deleted during the read, later segments may be gone too.
+      // If the segment was compacted or deleted during the read, later segments may be gone too, so start the read
+      // again.
       if (this.#log.segments.get(segment.baseOffset) !== segment) return this.read(from, limits);
       segment = this.#log.segments.higher(segment.baseOffset)?.[1];
     }

@@ -68,8 +68,8 @@ export class LogShortener {
   }
 
   /**
-   * Restarts the log at the first offset after the records in remote storage. The segment file is created last, so a
-   * crash leaves an empty log.
+   * Resets the log so that it starts at the first offset after the records in remote storage. The segment file is
+   * created last, so a crash partway through leaves an empty log.
    */
   async startAfterTier({ offset, logStartOffset, epochs, producerSnapshot }: LocalStart): Promise<void> {
     const log = this.#log;
@@ -209,8 +209,8 @@ export class LogShortener {
   async removeOldest(deletable: readonly Segment[], limits: RetentionBounds): Promise<number> {
     const log = this.#log;
     const lastOffset = deletable.at(-1)!.baseOffset;
-    // Delete the segments of a tiered log one at a time: a crash must not leave a gap, which readers would not fill
-    // from remote storage.
+    // Delete the segments of a tiered log one at a time, so that a crash cannot leave a gap between local segments.
+    // Readers would not fetch the records in such a gap from remote storage.
     if (log.config.tiering === null) await log.removeSegments(deletable);
     else for (const segment of deletable) await log.removeSegments([segment]);
     await log.removeSnapshots((at) => at <= lastOffset);

@@ -67,7 +67,10 @@ export class LogState {
    */
   #isDirectoryDirty = true;
   #isNameSynced = false;
-  /** Set while the journal may have entries for the active segment. */
+  /**
+   * Writes the active segment's appends to the journal. It is defined for as long as the journal may have entries for
+   * that segment.
+   */
   #journaled: JournaledSegment | undefined;
   /** Whether `release` has closed the files. */
   #isReleased = false;
@@ -253,7 +256,7 @@ export class LogState {
     await this.#active.activate(this.#preallocateBytes);
   }
 
-  /** `preallocate`: the initial size of a new segment's file. */
+  /** The initial size of a new segment file: `segment.bytes` if `preallocate` is enabled, and 0 otherwise. */
   get #preallocateBytes(): number {
     return this.#config.preallocate ? this.#config.segmentBytes : 0;
   }
@@ -366,8 +369,8 @@ export class LogState {
   }
 
   /**
-   * Captures the producer state, and returns a function that writes the snapshot. A no-op if the snapshot already
-   * exists.
+   * Captures the current producer state, and returns a function that writes it to a snapshot file. That function does
+   * nothing if the snapshot already exists.
    */
   takeSnapshot(): (sync: boolean) => Promise<void> {
     if (!this.#lacksSnapshot) return async () => {};

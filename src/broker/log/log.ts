@@ -58,8 +58,9 @@ export class Log {
   /** Loads the log in an existing directory. Creates no files before the first append. */
   static async open(options: LogOptions): Promise<Log> {
     const log = new Log(options, await loadLog(options));
-    // The last records survived the previous process's exit, but may still be only in the page cache. If
-    // `flush.messages` requires it, flush them before serving them. If the flush fails, the returned log is offline.
+    // The most recent records may still be only in the page cache, even though they survived the exit of the previous
+    // broker process. If `flush.messages` requires it, flush them before serving them. If the flush fails, the returned
+    // log is offline.
     if (log.logEndOffset - log.recoveryPoint >= options.config.flushMessages) await log.flush().catch(() => {});
     return log;
   }
@@ -199,7 +200,7 @@ export class Log {
     return this.#state.life !== 'open';
   }
 
-  /** The wall-clock time of the last flush, for `flush.ms`. */
+  /** The wall-clock time of the last flush, used to enforce `flush.ms`. */
   get lastFlushMs(): number {
     return this.#state.lastFlushMs;
   }
@@ -409,7 +410,7 @@ export class Log {
 
   // Repair
 
-  /** The number of corrupt ranges that were overwritten since the log was opened. */
+  /** The number of corrupt byte ranges that have been repaired since the log was opened. */
   get repairs(): number {
     return this.#repairs;
   }
@@ -441,7 +442,7 @@ export class Log {
 
   // Maintenance
 
-  /** Stores the topic ID in a log that has none. */
+  /** Stores the topic ID for a log that does not have one yet. */
   assignTopicId(topicId: string): Promise<void> {
     return this.#state.metadataFile.assign(topicId);
   }

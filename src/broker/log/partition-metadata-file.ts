@@ -1,4 +1,4 @@
-/** A log's topic ID, stored in `partition.metadata`. Kafka's `PartitionMetadataFile`. */
+/** Stores a log's topic ID in its `partition.metadata` file. This corresponds to Kafka's `PartitionMetadataFile`. */
 import { formatPartitionMetadata, PARTITION_METADATA } from './directories/file-names.ts';
 import type { LogStorage } from './segments/segment-files.ts';
 

@@ -13,7 +13,9 @@ export type SearchedSegment = Pick<Segment, 'largestTimestamp' | 'withIndexes' |
 
 /** A remote read that has not completed yet. The partition's watchers are notified when it does. */
 export interface PendingRead {
-  /** False if the read has completed, or if there was not enough memory to start it. */
+  /**
+   * Whether the read is still in progress. False if it has completed, or if there was not enough memory to start it.
+   */
   readonly isRunning: boolean;
   /** Whether the read has started. */
   readonly hasBegun: boolean;
@@ -57,7 +59,10 @@ export interface RemotePart {
   readonly highestOffset: number;
   /** Returns the first offset at or after `from` that has not been copied to remote storage. */
   copiedUntil(from: number): number;
-  /** The segments with records between the log start offset and the local log start offset, oldest first. */
+  /**
+   * Returns the remote segments that hold records between the log start offset and the local log start offset, oldest
+   * first.
+   */
   segments(): readonly SearchedSegment[];
   /** Reads from remote storage, with the same semantics as `Log.read`. */
   read(from: number, limits: ReadLimits): Promise<FetchData>;

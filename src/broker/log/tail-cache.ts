@@ -20,8 +20,8 @@ const MAX_BUFFERS = 16;
 /** The maximum size of the slab that small appends are copied into. Slabs start small and grow with the cache. */
 const MAX_SLAB_BYTES = 4096;
 /**
- * The maximum number of unread coordinator appends cached per log. Only followers read these appends, so without this
- * limit, the 150 coordinator partitions on a broker with no followers would slowly fill the whole cache.
+ * The maximum number of coordinator appends that are cached per log without being read. Only followers read these
+ * appends. On a broker with no followers, the 150 coordinator partitions would otherwise slowly fill the whole cache.
  */
 const MAX_UNREAD_COORDINATOR_APPENDS = 64;
 const NO_SLAB = Buffer.alloc(0);
@@ -76,7 +76,7 @@ export class TailCache {
   readonly #budget: TailBudget;
   readonly #pieces = new Ring<Piece>();
   #sizeInBytes = 0;
-  /** Bytes appended since the last read. */
+  /** The number of bytes appended since the cache was last read. */
   #unreadBytes = 0;
   #unreadCoordinatorAppends = 0;
   /** The slab that small appends are copied into. */

@@ -6,7 +6,10 @@ const PERIOD_MS = 300;
 
 export class Throttle {
   readonly #clock: Clock;
-  /** The time at which all bytes so far would have been processed at the permitted rate. */
+  /**
+   * The time by which all the bytes counted so far would have been processed if they were processed at the permitted
+   * rate.
+   */
   #spentUntilMs: number;
 
   constructor(clock: Clock) {

@@ -53,7 +53,10 @@ export class TieredLog {
     this.#remote = remote;
   }
 
-  /** Returns `remote`, or throws REPLICA_NOT_AVAILABLE. */
+  /**
+   * Returns the part of the log that is in remote storage. Throws REPLICA_NOT_AVAILABLE if this broker cannot access
+   * it.
+   */
   requireRemote(): RemotePart {
     if (this.#remote !== undefined) return this.#remote;
     const why = 'this broker cannot read them: it is still starting, or samsa.remote.storage is not set';

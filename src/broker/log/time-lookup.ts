@@ -12,7 +12,7 @@ export interface FoundRecord {
 }
 
 export interface TimeLookupInput {
-  /** A single batch. */
+  /** The record batch to search. The buffer must contain exactly one batch. */
   readonly records: Uint8Array;
   readonly timestamp: number | bigint;
   /** Records below this offset are ignored. */

@@ -49,7 +49,7 @@ export interface BrokerIdentity {
   readonly logEnds?: () => readonly LogEnd[];
 }
 
-/** The same timeout as in Kafka's `BrokerServer.shutdown`. */
+/** The timeout for a controlled shutdown, which matches the one in Kafka's `BrokerServer.shutdown`. */
 const CONTROLLED_SHUTDOWN_MS = 300_000;
 const RETRIABLE_ERRORS: readonly ErrorName[] = [
   'DUPLICATE_BROKER_REGISTRATION',
@@ -144,7 +144,10 @@ export class BrokerLifecycle {
     await metadata.applied(({ brokers }) => brokers.get(metadata.nodeId)?.fenced !== true);
   }
 
-  /** Resolves when the controller has acknowledged the log directories that failed since registration. */
+  /**
+   * Reports the log directories that have failed since the broker registered, and resolves once the controller has
+   * acknowledged the report.
+   */
   async reportOfflineDirectories(logDirs: readonly string[]): Promise<void> {
     this.#offlineDirectories = logDirs.flatMap((path) => this.#options.metadata.directoryIds.get(path) ?? []);
     await this.#heartbeatWithRetry();
@@ -161,8 +164,8 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Controlled shutdown: moves leadership to other brokers, if any, and fences this broker. Resolves when the broker
-   * may stop, or after five minutes.
+   * Performs a controlled shutdown, which moves partition leadership to other brokers, if there are any, and fences
+   * this broker. Resolves when the broker may stop, or after five minutes.
    */
   async shutDown(): Promise<void> {
     const { metadata } = this.#options;
@@ -258,7 +261,7 @@ export class BrokerLifecycle {
       );
   }
 
-  /** Sends a heartbeat, retrying for as long as there is no controller. */
+  /** Sends a heartbeat. If there is no active controller, retries until there is one. */
   async #heartbeatWithRetry(): Promise<HeartbeatResult> {
     for (;;) {
       try {

@@ -31,7 +31,7 @@ interface Session {
   lastContactMs?: number;
   /** The metadata offset reported in the last heartbeat. */
   metadataOffset: number;
-  /** The brokers that the last heartbeat reported as unreachable. */
+  /** The IDs of the other brokers that this broker reported as unreachable in its last heartbeat. */
   unreachableBrokers?: readonly number[];
   registrationOffset?: number;
   /**

@@ -56,7 +56,10 @@ export interface ControllerConfig {
     configs: ReadonlyMap<string, string>,
     before?: ReadonlyMap<string, string>,
   ): void;
-  /** The configs to store for a new topic, given the requested ones. Defaults to `wanted`. */
+  /**
+   * Returns the configs to store for a new topic, given the configs that the client requested. By default, the
+   * requested configs are stored unchanged.
+   */
   newTopicConfigs?(name: string, wanted: ReadonlyMap<string, string>): ReadonlyMap<string, string>;
   /**
    * Returns the value to store when a config change removes `key` from a topic. By default this is null, which means
@@ -69,6 +72,9 @@ export interface ControllerConfig {
   ): string | null;
   /** Whether a config is a list. APPEND and SUBTRACT work only with lists. */
   isListConfig(resourceType: number, key: string): boolean;
-  /** The default value of `key`, which APPEND and SUBTRACT start from if the resource does not set it. */
+  /**
+   * Returns the default value of `key`. If the resource has no value of its own, APPEND and SUBTRACT operations are
+   * applied to this default.
+   */
   defaultConfig(resourceType: number, key: string): string | undefined;
 }

@@ -6,7 +6,7 @@ import type { LogEnd } from './log-ends.ts';
 
 export interface CreatableTopic {
   readonly name: string;
-  /** The replication factor, or −1 to use the default. Must be −1 if `assignments` is given. */
+  /** The number of partitions, or −1 to use the default. Must be −1 if `assignments` is given. */
   readonly numPartitions: number;
   /** The replication factor, or −1 to use the default. Must be −1 if `assignments` is given. */
   readonly replicationFactor: number;
@@ -28,7 +28,7 @@ export interface CreatedTopic {
 export type TopicReference = { readonly name: string } | { readonly topicId: string };
 
 export interface DeletedTopic {
-  /** Null if the request specified only a topic ID and that ID is unknown. */
+  /** The topic name. It is null if the request specified only a topic ID and no topic has that ID. */
   readonly name: string | null;
   readonly topicId: string;
   readonly error: KafkaError | null;
@@ -134,7 +134,7 @@ export interface BrokerHeartbeatRequest {
   readonly offlineLogDirs: readonly string[];
   /** Directories that accept no new replicas (KIP-1066); null means no change. */
   readonly cordonedDirectories: readonly string[] | null;
-  /** The leaders that the broker cannot reach (ADR 0084). */
+  /** The IDs of the brokers that this broker replicates from but cannot reach (ADR 0084). */
   readonly unreachableBrokers?: readonly number[];
   /**
    * Where the broker's logs end, for partitions that have no leader. Undefined for a broker that never reports this,

@@ -20,7 +20,7 @@ export const supportedFeatures: readonly SupportedFeature[] = [
   { name: 'transaction.version', minSupportedVersion: 0, maxSupportedVersion: 2 },
 ];
 
-/** The metadata.version that introduced each behaviour. */
+/** The metadata.version level at which each capability was introduced. */
 export const MetadataVersion = {
   /** 3.3-IV3. */
   IN_CONTROLLED_SHUTDOWN: 7,

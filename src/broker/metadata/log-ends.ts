@@ -12,7 +12,10 @@ import type { MetadataImage } from './image/image.ts';
 export interface LogEnd {
   readonly topicId: string;
   readonly partition: number;
-  /** The current leader epoch. The partition is leaderless, so no more records can be committed. */
+  /**
+   * The partition's current leader epoch. Because the partition has no leader, no more records can be committed in this
+   * epoch.
+   */
   readonly leaderEpoch: number;
   /** The leader epoch of the last record; −1 if the log is empty. */
   readonly lastEpoch: number;

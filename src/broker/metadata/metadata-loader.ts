@@ -82,7 +82,7 @@ export class MetadataLoader {
     return this.#transaction !== undefined;
   }
 
-  /** See `MetadataNode.uncleanEpoch`. */
+  /** Returns the leader epoch of a partition's last unclean election. See `MetadataNode.uncleanEpoch`. */
   uncleanEpoch(topicId: string, partition: number): number | undefined {
     return this.#uncleanEpochs.get(partitionKey({ topicId, partition }));
   }
@@ -101,7 +101,7 @@ export class MetadataLoader {
     }
   }
 
-  /** Replaces the state with a snapshot, without publishing it. */
+  /** Replaces the loader's state with the contents of a snapshot, without notifying the listeners. */
   loadSnapshot(content: readonly LoggedBatch[], { endOffset, epoch }: OffsetAndEpoch): void {
     this.#base = emptyImage(this.#options.clusterId);
     this.#builder = new ImageBuilder(this.#base);

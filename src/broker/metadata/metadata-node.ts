@@ -59,7 +59,10 @@ export interface MetadataNodeOptions {
   readonly quorum?: {
     /** The node closes this network when it shuts down. */
     readonly network: RaftNetwork & { close(): void };
-    /** `controller.quorum.voters`. Used while the log contains no voters. */
+    /**
+     * The voters from `controller.quorum.voters`. They are used as long as the metadata log does not record a voter
+     * set.
+     */
     readonly staticVoters: Voters;
     /** The bootstrap servers to query while no leader is known. */
     readonly bootstrap: readonly Peer[];
@@ -107,7 +110,7 @@ export class MetadataNode {
   readonly previousBrokerEpoch: number;
   /** The controller's methods reject with NOT_CONTROLLER unless this node is the quorum leader. */
   readonly controller: QuorumController;
-  /** This node's quorum member, which handles Raft requests from other nodes. */
+  /** This node's Raft instance, which takes part in the quorum and handles Raft requests from other nodes. */
   readonly quorum: KRaftNode;
   readonly #listener: QuorumListener;
   readonly #loader: MetadataLoader;
@@ -371,7 +374,10 @@ function whyNoLeader({ voters, nextOffset, kraftVersion }: KRaftNode, bootstrap:
   );
 }
 
-/** Adds the directory and recovery advice to errors about corrupt metadata. */
+/**
+ * Awaits `work`. If it fails because the metadata is corrupt, rethrows the error with the directory path and advice on
+ * how to recover.
+ */
 async function readingFrom<T>(directory: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
@@ -392,8 +398,8 @@ function checkFeatures(image: MetadataImage, directory: string): void {
 }
 
 /**
- * Reads a new cluster's bootstrap records. Formatting writes them to the log's first checkpoint (KIP-1170), or to a
- * separate file before Kafka 4.4.
+ * Reads a new cluster's bootstrap records. Formatting writes them to the log's first checkpoint (KIP-1170). Kafka
+ * versions before 4.4 wrote them to a separate file instead.
  */
 function readBootstrap(fs: FileSystem, metadataLogDir: string): readonly Buffer[] {
   const framesIn = (directory: string, name: string): Buffer[] =>

@@ -161,7 +161,7 @@ export class QuorumController implements Controller {
     this.#tasks.stop();
     const { brokerSessionTimeoutMs, metadataMaxIdleIntervalMs } = this.#options.config;
     const { leaderImbalanceCheckIntervalMs, uncleanLeaderElectionIntervalMs } = this.#options.config;
-    // The same interval as in Kafka: a fraction of the session timeout.
+    // As in Kafka, check for expired broker sessions eight times per session timeout.
     this.#tasks.every(
       Math.max(1, brokerSessionTimeoutMs / 8),
       'fencing brokers with expired sessions',

@@ -33,7 +33,7 @@ export interface QuorumParts {
  */
 export class QuorumListener implements RaftListener {
   readonly loader: MetadataLoader;
-  /** Resolves when this node has an image of everything that was committed before it started. */
+  /** Resolves once this node's metadata image includes everything that was committed before the node started. */
   readonly loaded: Promise<void>;
   readonly #options: QuorumListenerOptions;
   readonly #followed: ImageAt;
@@ -95,7 +95,8 @@ export class QuorumListener implements RaftListener {
     this.#parts.controller.activate(bootstrap).then(
       () => this.#finishLoading(),
       (failure: Error) => {
-        // Leadership changed during activation: another node was elected, or this node was re-elected.
+        // NOT_CONTROLLER is not a failure here. It means that a new election took place during activation, and was won
+        // either by another node or by this node again.
         if (failure instanceof KafkaError && failure.error === 'NOT_CONTROLLER') return;
         this.#rejectLoaded(failure);
         this.#options.logger.error({ err: failure }, 'activating this controller failed');
@@ -163,8 +164,8 @@ class ImageAt {
   }
 
   /**
-   * Returns the image and releases it, because it may be large. Undefined if replay has not passed the offset, or if a
-   * newer snapshot has replaced its records.
+   * Returns the captured image and drops the reference to it, because it may be large. Returns undefined if replay has
+   * not passed the offset yet, or if the records at that offset were replaced by a newer snapshot.
    */
   take(): MetadataImage | undefined {
     const image = this.#image;

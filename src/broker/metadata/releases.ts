@@ -12,8 +12,8 @@ const VERSIONS = [
 const FIRST_LEVEL = 7;
 
 /**
- * The metadata.version of a new cluster. Nodes running an older release can join only if the cluster was formatted for
- * that release.
+ * The metadata.version with which a new cluster is formatted by default. Nodes that run an older release can join only
+ * if the cluster was formatted for that older release instead.
  */
 export const NEW_CLUSTER_VERSION = FIRST_LEVEL + VERSIONS.length - 1;
 

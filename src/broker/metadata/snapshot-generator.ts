@@ -29,7 +29,7 @@ export interface SnapshotConfig {
   readonly retentionMs: number;
 }
 
-/** Kafka's defaults. */
+/** The default snapshot settings, which match Kafka's. */
 export const defaultSnapshotConfig: SnapshotConfig = {
   maxBytes: 20 * 1024 * 1024,
   maxIntervalMs: 3_600_000,
@@ -70,7 +70,7 @@ export class SnapshotGenerator {
     this.#tasks.every(CLEAN_INTERVAL_MS, 'deleting old snapshots', () => this.#clean());
   }
 
-  /** Counts a committed batch towards the next snapshot. */
+  /** Adds the size of a committed batch to the byte count that triggers the next snapshot. */
   replayed({ frames, timestamp }: LoggedBatch): void {
     for (const { length } of frames) this.#bytes += length;
     this.#timestamp = timestamp;
@@ -87,7 +87,7 @@ export class SnapshotGenerator {
     }
   }
 
-  /** Waits for any snapshot in progress. */
+  /** Stops creating snapshots, and waits for any snapshot that is still being written. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#tasks.stop();

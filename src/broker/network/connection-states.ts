@@ -1,4 +1,4 @@
-/** The connection and read states of a client connection, and their valid transitions. */
+/** Defines a client connection's lifecycle states and read states, and the valid transitions between them. */
 
 export type ConnectionState =
   /** Requests are read and processed. */

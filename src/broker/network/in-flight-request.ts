@@ -11,7 +11,10 @@ export interface InFlightRequests {
   hasTurn(request: InFlightRequest): boolean;
   /** Called when a request starts waiting for its turn to respond. `InFlightRequest.notifyTurn` ends the wait. */
   awaited(): void;
-  /** Whether the connection can send file regions with zero-copy transfer. */
+  /**
+   * Throttles the connection, so that it starts no new requests until `ms` milliseconds after this request's response
+   * has been sent.
+   */
   pause(request: InFlightRequest, ms: number): void;
   /** Called when the handler has produced a response. */
   responded(request: InFlightRequest, response: FrameResponse): void;
@@ -32,7 +35,7 @@ export class InFlightRequest implements ResponseTurn {
   readonly overdraftBytes: number;
   readonly #requests: InFlightRequests;
   outcome: Outcome | null = null;
-  /** Whether this request must complete before the connection starts another. */
+  /** Whether this request must complete before the connection starts processing the next request. */
   holdsNext = false;
   #notifyTurn: ((isHere: boolean) => void) | null = null;
   #sent: (() => void)[] | null = null;

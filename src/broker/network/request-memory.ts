@@ -101,7 +101,8 @@ export class RequestMemory {
         this.#waiting.delete(waiter);
         waiter.memoryGranted(0);
       } else if (this.#allowsOverdraft(waiter.missingBytes)) {
-        // The read that completes the request may also contain the start of the next request.
+        // Grant enough for one extra read, because the read that completes this request may also contain the start of
+        // the next one.
         const overdraftBytes = waiter.missingBytes + READ_BYTES;
         this.#overdraftBytes += overdraftBytes;
         this.#waiting.delete(waiter);

@@ -11,7 +11,7 @@ import type { ConnectionPorts } from './connection-ports.ts';
 import { assertReadingTransition, type ReadingState } from './connection-states.ts';
 import { type MemoryWaiter, READ_BYTES, type RequestMemory } from './request-memory.ts';
 
-/** How long a client may take to authenticate: twice the connection setup timeout of Kafka clients. */
+/** The time limit for a client to authenticate. It is twice the connection setup timeout of Kafka clients. */
 const AUTHENTICATION_TIMEOUT_MS = 60_000;
 /**
  * While request memory is exhausted, a connection with a partially received request is closed if it sends no data for
@@ -33,7 +33,7 @@ export interface RequestReaderListener {
   beginTurn(): void;
   /** Called when complete requests may be available. */
   turn(): void;
-  /** Closes the connection because of client misbehavior. */
+  /** Closes the connection because the client has misbehaved. */
   refuse(reason: string): void;
   refuseProtocol(protocol: OtherProtocol): void;
 }
@@ -56,7 +56,10 @@ export class RequestReader implements Receiver, MemoryWaiter {
   #overdraftSinceMs = 0;
   /** The first bytes received, kept until the protocol has been detected. Null afterwards. */
   #beginning: Buffer | null = NO_BYTES;
-  /** The unfilled part of the partial frame's buffer, if the next read goes directly into it. */
+  /**
+   * The unfilled part of the buffer for a partially received frame. It is set only if the next socket read will write
+   * directly into that buffer.
+   */
   #writableBuffer: Buffer | null = null;
   /** Detects a stall while a large request is being received. */
   #arrivalTimer: Timer | null = null;

@@ -15,7 +15,7 @@ export interface ResponseSenderListener {
    * the response has already been sent by this point.
    */
   responded(): void;
-  /** Schedules another processing turn for the connection, because waiting requests may now be able to proceed. */
+  /** Schedules the connection to be processed again, because requests that were waiting may now be able to proceed. */
   scheduleTurn(): void;
   /** Called when the client has read all responses. */
   drained(): void;
@@ -185,7 +185,7 @@ class QuotaPause {
   readonly #onEnd: () => void;
   /** The number of throttled requests whose responses have not been sent. */
   #unsent = 0;
-  /** Timers of the active pauses. Null after `cancel`. */
+  /** The timers that will end the active pauses. Null once `cancel` has been called. */
   #timers: Set<Timer> | null = new Set();
 
   constructor(clock: Clock, onEnd: () => void) {

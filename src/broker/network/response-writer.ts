@@ -67,7 +67,10 @@ export class ResponseWriter {
     this.#listener = listener;
   }
 
-  /** Bytes that the client has not consumed yet. A chunk is counted twice while it is being written. */
+  /**
+   * The number of bytes that the client has not consumed yet. While a chunk is being written, it is counted twice: once
+   * in this writer's queue and once in the socket's buffer.
+   */
   get unsentBytes(): number {
     return this.#waitingBytes + this.#socket.writableLength;
   }
@@ -116,7 +119,7 @@ export class ResponseWriter {
     let leftBytes = TURN_BYTES;
     for (let region = this.#nextRegion(); region !== undefined; region = this.#nextRegion()) {
       if (this.#socket.writableLength > 0) {
-        // Resume sending when the socket drains.
+        // Write an empty buffer. Its callback fires once the socket has drained, and sending then resumes.
         this.#socket.write(NOTHING, () => this.#sendLater());
         return;
       }

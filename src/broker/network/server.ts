@@ -162,7 +162,7 @@ export class SocketServer {
     return bound;
   }
 
-  /** Changes the limits for new connections. */
+  /** Updates the connection limits. The new limits apply only to connections accepted from now on. */
   updateLimits(limits: ConnectionLimits): void {
     this.#quotas.limits = limits;
   }
@@ -173,8 +173,8 @@ export class SocketServer {
   }
 
   /**
-   * Stops accepting and reading, waits up to `graceMs` for received requests to complete, then closes all connections.
-   * Applies to the given listeners, or to all by default.
+   * Stops accepting connections and reading requests, waits up to `graceMs` for requests that were already received to
+   * complete, and then closes the connections. By default, all listeners are stopped.
    */
   async stop(graceMs: number, listeners: Iterable<string> = this.#byListener.keys()): Promise<void> {
     const stopping = Array.from(listeners, (listener) => {
@@ -308,7 +308,7 @@ export class SocketServer {
       socket.destroy();
     };
     const admit = (release: () => void): void => {
-      // The client may have disconnected while it was queued.
+      // The client may have disconnected while its connection was waiting to be accepted.
       if (socket.destroyed) {
         release();
         return;

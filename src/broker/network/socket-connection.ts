@@ -174,7 +174,8 @@ export class SocketConnection implements Connection, RequestReaderListener, Resp
       if (frame === null) return 'reading';
       const endsLater = this.#start(frame);
       if (this.#isOver) return 'blocked';
-      // Yield, because the handler's asynchronous work also counts against the time slice.
+      // Yield to other connections, because the handler's asynchronous work also counts against this connection's time
+      // slice.
       if (endsLater && this.#reader.hasMore) return 'yielding';
     }
   }

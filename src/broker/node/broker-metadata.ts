@@ -27,7 +27,10 @@ export class BrokerMetadata {
     this.#options = options;
   }
 
-  /** The image listener. Resolves when the replicas are updated. Coordinators continue to load in the background. */
+  /**
+   * Applies a new metadata image, and resolves once the replicas have been updated. Coordinators continue to load in
+   * the background.
+   */
   async apply(image: MetadataImage, delta: MetadataDelta): Promise<void> {
     const changes = [...delta.topics.values()];
     this.#applyConfigs(image, delta);

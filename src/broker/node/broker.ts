@@ -40,7 +40,7 @@ export class Broker {
   readonly clusterId: string;
   /** The source of SCRAM credentials and delegation tokens for authentication. */
   readonly credentials: MetadataCredentialsOptions;
-  /** Null if ACLs are not enforced. */
+  /** The authorizer, or null if ACLs are not enforced. */
   readonly authorizer: Authorizer | null;
   readonly audit: Pick<AuditLog, 'refusedRoute'> | null;
   readonly quotas: Pick<Quotas, 'usage' | 'connectionThrottleMs'>;
@@ -111,7 +111,9 @@ export class Broker {
     return topics;
   }
 
-  /** The metadata offset that this broker's replicas, coordinators and configs reflect. */
+  /**
+   * The offset of the last metadata record that has been applied to this broker's replicas, coordinators and configs.
+   */
   get appliedMetadataOffset(): number {
     return this.#opened.parts.metadata.appliedImage().offset;
   }
@@ -170,7 +172,10 @@ export class Broker {
     this.#opened.parts.view.report(name, read);
   }
 
-  /** Shuts down gracefully: completes accepted requests, hands over leadership, flushes and closes. Idempotent. */
+  /**
+   * Shuts the broker down gracefully: completes the requests it has accepted, hands over partition leadership, and
+   * flushes and closes the logs. This method is idempotent.
+   */
   stop(): Promise<void> {
     return this.#opened.running.stop();
   }

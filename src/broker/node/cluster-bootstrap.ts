@@ -53,7 +53,7 @@ export interface ClusterBootstrapPorts {
   readonly startServing: (self: QuorumDescription, clusterId: string) => Promise<() => void>;
 }
 
-/** A controller that belongs to no cluster yet. */
+/** A controller that does not belong to a cluster yet. */
 interface Newcomer {
   readonly at: ControllerAddress;
   readonly key: ReplicaKey;
@@ -201,7 +201,7 @@ export function describeNewController({ key, list, listenerName }: NewController
     highWatermark: -1,
     voters: [],
     observers: [{ ...key, logEndOffset: 0, ...unknown }],
-    // As in Kafka, bootstrap servers get IDs below −1, which no real node has.
+    // As in Kafka, bootstrap servers are given IDs below −1, so that they cannot be confused with real nodes.
     nodes: list.map((at, index) =>
       voterAt({ id: -2 - index, directoryId: NO_DIRECTORY }, { name: listenerName, ...at }),
     ),

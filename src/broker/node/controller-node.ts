@@ -52,7 +52,7 @@ export class ControllerNode {
     return this.#node.credentials;
   }
 
-  /** Null if ACLs are not enforced. */
+  /** The authorizer, or null if ACLs are not enforced. */
   get authorizer(): Authorizer | null {
     return this.#node.parts.authorizer;
   }
@@ -122,7 +122,10 @@ export class ControllerNode {
   }
 }
 
-/** Applies certificate changes (`kafka-configs --bootstrap-controller … --entity-type brokers`) to new connections. */
+/**
+ * Watches for certificate changes made with `kafka-configs --bootstrap-controller … --entity-type brokers`, and uses
+ * the new certificates for new connections.
+ */
 function followCertificates({ ports, parts, tls, sockets }: OpenNode, followers: ConfigFollowers): Promise<void> {
   const { view, nodeConnections } = ports;
   return parts.metadata.addListener(async (_, { configs }) => {

@@ -17,7 +17,7 @@ interface DataSafetySources {
  */
 const MAX_NAMED = 10;
 
-/** The logs that have `.lost` files. */
+/** Returns the logs that have `.lost` files, which hold truncated records that may have been acknowledged. */
 export function logsWithLostRecords({ logs }: { readonly logs: Pick<LogManager, 'all'> }): Log[] {
   return [...logs.all()].filter(({ discarded }) => !discarded.isEmpty && discarded.lostFiles.length > 0);
 }

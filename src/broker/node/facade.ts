@@ -55,7 +55,9 @@ export interface NodeFacade {
    */
   problems(): string[];
 
-  /** One authenticator per HTTP authentication scheme; null if authentication is not required. */
+  /**
+   * Returns one authenticator for each HTTP authentication scheme, or null if HTTP clients do not have to authenticate.
+   */
   httpLogins(ports: { readonly clock: Clock; readonly logger: Logger }): HttpLogins[] | null;
   /**
    * Checks whether the ACLs allow an operation. If they do not, the denial is written to the audit log together with

@@ -1,7 +1,7 @@
 /**
  * Handles a node's first start, when its directories are empty. The node bootstraps a standalone cluster only if no
  * other controller is configured. If all configured controllers are new, they bootstrap a cluster together. Otherwise
- * the node joins the existing cluster, so that a second cluster is never created (ADR 0035).
+ * the node joins the existing cluster instead of accidentally creating a second one (ADR 0035).
  */
 import { EndpointType } from '../../../protocol/constants.ts';
 import { DESCRIBE_CLUSTER } from '../../../protocol/schema/60-describe-cluster.ts';

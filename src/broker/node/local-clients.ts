@@ -24,7 +24,10 @@ export interface LocalClientOptions {
    * listener.
    */
   readonly listenerName?: string;
-  /** The address and port of the actual client, such as an HTTP caller. Default: this machine. */
+  /**
+   * The address and port of the remote client on whose behalf requests are made, such as an HTTP caller. Defaults to
+   * this machine.
+   */
   readonly clientHost?: string;
   readonly clientPort?: number;
   /** The authenticated user. Default: ANONYMOUS. */

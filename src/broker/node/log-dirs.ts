@@ -48,8 +48,8 @@ function whatToDo(cause: unknown, directory: string): string {
 }
 
 /**
- * The log directories that are not in `failed`.
- * @throws LogDirsFailedError if none is left, or if the metadata log directory failed
+ * Returns the log directories that are not in `failed`.
+ * @throws LogDirsFailedError if all directories have failed, or if the metadata log directory has failed
  */
 export function usableLogDirs(
   { logDirs, metadataLogDir }: Pick<BrokerConfig, 'logDirs' | 'metadataLogDir'>,

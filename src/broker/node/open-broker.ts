@@ -60,7 +60,10 @@ export interface BrokerOptions extends NodeOptions {
 export type OpenBroker = Awaited<ReturnType<typeof openBroker>>;
 type Parts = Awaited<ReturnType<typeof openParts>>;
 
-/** Resolves once the broker is serving requests. `running` stops the started components in reverse order. */
+/**
+ * Starts a broker, and resolves once it is serving requests. Each component is registered with `running`, which stops
+ * them in reverse order at shutdown.
+ */
 export async function openBroker({ intercept, tracing, makeTier, ...options }: BrokerOptions, running: RunningParts) {
   if (!options.config.roles.broker)
     throw new ConfigError('process.roles must include broker to start this node as a broker.');

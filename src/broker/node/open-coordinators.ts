@@ -76,7 +76,8 @@ export function openCoordinators(
   setMaxListeners(0, stopping.signal);
   const transactionalWrites = openTransactionalWrites(ports, image, brokerClient, verifications, stopping.signal);
   const writer = new CoordinatorPartitions(replicas, transactionalWrites);
-  // The configured partition count applies only until the topic exists.
+  // The configured partition count is used only until the topic is created. After that, the topic's actual partition
+  // count applies.
   const numPartitions =
     ({ name, numPartitions }: CoordinatorTopic) =>
     () =>
@@ -198,7 +199,7 @@ class CoordinatorPartitions implements PartitionWriter {
 
   async verify(topicPartition: TopicPartition, producer: Omit<TransactionalWrite, 'baseSequence'>): Promise<void> {
     const partition = this.#replicas.get(topicPartition);
-    // Coordinator batches have no sequence numbers.
+    // Batches written by a coordinator have no sequence numbers, so use 0 as a placeholder.
     const write = { ...producer, baseSequence: 0 };
     await new Promise<void>((verified, refused) =>
       this.#transactionalWrites.admit(partition, write, { verified, refused }),

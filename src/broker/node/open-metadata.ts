@@ -53,7 +53,7 @@ export function openMetadata(
   const quorum = {
     network: new QuorumNetwork(nodes, listenerName, config.samsaAutoVoters ? endpoints[0]?.host : undefined),
     staticVoters,
-    // As in Kafka, bootstrap servers get IDs below −1, which no real node has.
+    // As in Kafka, bootstrap servers are given IDs below −1, so that they cannot be confused with real nodes.
     bootstrap: quorumBootstrapServers.map((server, index) => ({ id: -2 - index, endpoints: [at(server)] })),
     joinsQuorum: config.roles.controller && config.controllerQuorumAutoJoinEnable,
   };

@@ -54,8 +54,8 @@ import type { RunningParts } from './running-parts.ts';
 export interface NodeOptions {
   readonly config: BrokerConfig;
   /**
-   * The logger must not do its own level filtering, because `samsa.log.level` and the broker's logger levels decide
-   * what is logged.
+   * The logger to write to. It must not filter by level itself, because `samsa.log.level` and the broker's logger
+   * levels decide what is logged.
    */
   readonly logger: Logger;
   readonly fs?: FileSystem;

@@ -1,4 +1,4 @@
-/** Wires the scheduler of delayed messages to the rest of the broker. */
+/** Connects the scheduler that delivers delayed messages to the rest of the broker. */
 import { RepeatedWarnings } from '../../common/platform/logging/repeated-warnings.ts';
 import type { PartitionWriter } from '../coordinator/runtime/partition-writer.ts';
 import type { MetadataImage } from '../metadata/image/image.ts';

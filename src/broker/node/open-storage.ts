@@ -131,8 +131,7 @@ export async function openStorage(
 }
 
 /**
- * Whether the controller believes that this broker has all committed records of a partition whose log is actually
- * missing.
+ * Whether this broker is missing the log of a partition for which the controller believes it has all committed records.
  */
 function lacksEligibleLog({ topicsByName }: MetadataImage, nodeId: number, logs: Pick<LogManager, 'get'>): boolean {
   return [...topicsByName.values()].some(({ name: topic, partitions }) =>
@@ -211,7 +210,7 @@ async function handReplicasOver({ assign, logger, ...options }: ReplicaHandoverO
   );
 }
 
-/** The replicas whose directory assignment must change. */
+/** Returns the new directory assignments for the replicas that must be taken offline or brought back online. */
 function changedAssignments({
   nodeId,
   image,

@@ -15,16 +15,16 @@ import type { NodeConnections } from './peers/node-connections.ts';
 
 /** The shared services that the broker's components are built from. */
 export interface BrokerPorts {
-  /** The initial configuration. */
+  /** The configuration that the node was started with, without any dynamic changes. */
   readonly config: BrokerConfig;
-  /** The effective configuration. */
+  /** The effective configuration, including dynamic changes. */
   readonly view: ConfigView;
   readonly loggers: LoggerLevels;
   readonly fs: FileSystem;
   /** The free space of each usable log directory and of the metadata log directory, by path. */
   readonly diskSpaces: ReadonlyMap<string, DiskSpace>;
   readonly clock: Clock;
-  /** See `NodeOptions`. */
+  /** The clock for heartbeats, elections and timeouts between nodes (see `NodeOptions`). */
   readonly livenessClock: Clock;
   readonly expiryClock: ExpiryClock;
   readonly scheduler: Scheduler;

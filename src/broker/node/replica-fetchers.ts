@@ -67,7 +67,7 @@ export function openFetchers(
     localBrokerId: nodeId,
     brokerEpoch: () => life.epoch,
     logger: loggers.named('samsa.replication'),
-    // All records in a response share one buffer.
+    // Releases the buffer that holds the fetched records. All records in a response share that one buffer.
     release: (records) => buffers.release(records),
     fetchersPerLeader: () => view.current().numReplicaFetchers,
     limits: {

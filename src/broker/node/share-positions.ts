@@ -30,7 +30,7 @@ export function sharePositions(
         return persister.readSummary({ groupId, topicId: found.id, partition }).catch(toKafkaError);
       }),
     );
-    // Read the end offsets last, so that they are never older than the share state.
+    // Read the end offsets after the share state, so that they are never older than that state.
     const ends = await endOffsets(
       brokerClient,
       image(),

@@ -25,10 +25,12 @@ export interface TopicCreationOptions {
 }
 
 const KNOWN_WITHIN_MS = 5_000;
-/** Limits concurrent topic creations, because each takes event loop time. */
+/**
+ * The maximum number of topics that are created concurrently. It is limited because each creation uses event loop time.
+ */
 const MAX_CONCURRENT_CREATIONS = 16;
 
-/** Advice on fixing a topic creation error. */
+/** Returns advice on how to fix the given topic creation error. */
 function adviceFor(error: ErrorName, prefix: string | undefined): string {
   switch (error) {
     case 'INVALID_REPLICATION_FACTOR':

@@ -60,8 +60,8 @@ export class CatchUp {
   votersAheadOf(candidateId: number, logEnd: OffsetAndEpoch): number[] {
     if (!this.#isPending) return [];
     if (this.#otherVoters.includes(candidateId)) this.#logEnds.set(candidateId, logEnd);
-    // Allow the vote in a new cluster's first election. This is safe because a candidate with an empty log needs a
-    // unanimous vote anyway.
+    // Allow the vote in a new cluster's first election. This is safe because a candidate with an empty log can only win
+    // with the votes of all voters.
     if (logEnd.epoch === 0) return [];
     return this.#otherVoters.filter((id) => {
       const other = this.#logEnds.get(id);

@@ -39,7 +39,7 @@ export interface Candidate extends Common {
 export interface Leader extends Common {
   readonly name: 'leader';
   readonly progress: LeaderProgress;
-  /** Whether the epoch's first record was written. Nothing may be appended before that. */
+  /** Whether the leader has written the first record of its epoch. No other records may be appended until it has. */
   hasBegun: boolean;
   /**
    * Whether the listener has been notified that this replica is the leader. The notification is sent only after the
@@ -62,7 +62,7 @@ export interface Follower extends Common {
   deadlineMs: number;
   /** Whether the leader responded to the last fetch and has not resigned. */
   hasFetched: boolean;
-  /** When to next check whether this replica's entry in the voter set is up to date. */
+  /** The time at which this replica next checks whether its entry in the voter set is up to date. */
   membershipCheckMs: number;
   /** Whether the leader has confirmed this voter's addresses and versions in this epoch. */
   hasUpdated: boolean;
@@ -126,7 +126,8 @@ export function grantsVote(
     case 'prospective': {
       if (preVote) return isLogUpToDate;
       const { votedKey } = state;
-      // Check the log again: a candidate that repeats its request after a crash may have lost unflushed records.
+      // Compare the logs again even if this replica has already voted for the candidate. A candidate that repeats its
+      // request after a crash may have lost unflushed records.
       if (votedKey !== null) return isLogUpToDate && votedKey.id === candidate.id && sameDirectory(votedKey, candidate);
       const leaderId = state.name === 'unattached' ? state.leaderId : (state.leader?.id ?? -1);
       return leaderId === -1 && isLogUpToDate;

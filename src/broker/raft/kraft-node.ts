@@ -90,7 +90,10 @@ export class KRaftNode {
     }
   }
 
-  /** If this node is the sole voter, delivers all committed records to the listener before anything is written. */
+  /**
+   * If this node is the sole voter, delivers all committed records to the listener before the node writes anything new.
+   * Otherwise does nothing.
+   */
   async load(): Promise<void> {
     if (this.isOnlyVoter) await this.#core.commitAlone();
   }
@@ -135,7 +138,10 @@ export class KRaftNode {
     return this.#core.isLeaving && this.#poller.lacksMajority;
   }
 
-  /** False while the quorum has no leader, or this node cannot reach it. */
+  /**
+   * Whether this node is in contact with a quorum leader. False while there is no leader, or while this node cannot
+   * reach it.
+   */
   get hasLeaderContact(): boolean {
     return this.#core.hasLeaderContact;
   }

@@ -29,8 +29,8 @@ export class LeaderProgress {
   readonly #timeoutMs: number;
   readonly #backoff: number;
   /**
-   * The replicas, with one entry per directory ID. A node whose disk was replaced has a different log, so it counts as
-   * a different replica.
+   * The known replicas, with one entry per directory ID. A node whose disk was replaced has a new log, so it counts as
+   * a separate replica.
    */
   #replicas: Replica[] = [];
   /** When each voter last fetched or responded to BeginQuorumEpoch. */
@@ -60,7 +60,7 @@ export class LeaderProgress {
     return this.#timeoutMs * (this.#highWatermark === undefined ? this.#backoff : 1);
   }
 
-  /** Undefined until a majority of voters has replicated a record from this epoch. */
+  /** The high watermark. It is undefined until a majority of the voters have replicated a record from this epoch. */
   get highWatermark(): number | undefined {
     return this.#highWatermark;
   }
@@ -71,7 +71,10 @@ export class LeaderProgress {
     return this.#advance(voters);
   }
 
-  /** In a single-voter quorum, the whole log is committed, including earlier epochs. */
+  /**
+   * Marks the whole log as committed, including records from earlier epochs. This is valid only in a single-voter
+   * quorum.
+   */
   commitAll(endOffset: number): void {
     this.#highWatermark = endOffset;
   }

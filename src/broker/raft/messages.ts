@@ -21,7 +21,7 @@ export interface OffsetAndEpoch {
 /** The leader information included in every response. */
 export interface LeaderView {
   readonly error: ErrorName;
-  /** The time of the replica's last fetch, or −1 if it is unknown. */
+  /** The ID of the leader, or −1 if it is unknown. */
   readonly leaderId: number;
   readonly leaderEpoch: number;
   readonly leaderEndpoints: readonly VoterEndpoint[];
@@ -40,7 +40,10 @@ export interface VoteRequest extends ClusterRequest {
   /** The candidate's log end offset. */
   readonly lastOffset: number;
   readonly lastOffsetEpoch: number;
-  /** A pre-vote only checks whether the vote would be granted, and changes no state. */
+  /**
+   * Whether this is a pre-vote request, which only checks whether the vote would be granted and does not change the
+   * voter's state.
+   */
   readonly preVote: boolean;
 }
 
@@ -58,7 +61,10 @@ export interface BeginQuorumEpochRequest extends ClusterRequest {
 export interface EndQuorumEpochRequest extends ClusterRequest {
   readonly leaderId: number;
   readonly leaderEpoch: number;
-  /** Proposed successors, best first. A directory ID of `NO_DIRECTORY` matches any directory. */
+  /**
+   * The voters that the resigning leader proposes as its successors, in order of preference. A directory ID of
+   * `NO_DIRECTORY` matches any directory.
+   */
   readonly preferredCandidates: readonly ReplicaKey[];
   readonly leaderEndpoints: readonly VoterEndpoint[];
 }
@@ -75,7 +81,7 @@ export interface FetchRequest extends ClusterRequest {
 }
 
 export interface FetchResponse extends LeaderView {
-  /** The time of the replica's last fetch, or −1 if it is unknown. */
+  /** The leader's high watermark, or −1 if it is unknown. */
   readonly highWatermark: number;
   readonly logStartOffset: number;
   /** If set, the replica's log diverges from the leader's at this point and must be truncated. */
@@ -132,7 +138,7 @@ export interface VoterChangeResponse {
 }
 
 export interface ReplicaDescription extends ReplicaKey {
-  /** −1 if the replica has not fetched yet. */
+  /** The replica's log end offset, or −1 if it has not fetched yet. */
   readonly logEndOffset: number;
   /** The time of the replica's last fetch, or −1 if it is unknown. */
   readonly lastFetchTimestamp: number;

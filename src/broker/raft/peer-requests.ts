@@ -11,7 +11,7 @@ interface Connection {
   token: number;
   sentMs: number;
   notBeforeMs: number;
-  /** If set, the backoff applies only to requests for this API. */
+  /** The API whose request was rejected. If this is set, the backoff applies only to further requests for that API. */
   refused?: RaftApi;
 }
 

@@ -87,7 +87,10 @@ export class QuorumMember {
     this.#epochsWithoutCommit = 0;
   }
 
-  /** Called before the deadlines of the new state are computed. */
+  /**
+   * Counts a newly entered epoch towards the timeout backoff. Call this before computing the deadlines of the new
+   * state.
+   */
   #enter(epoch: number): void {
     if (epoch === this.state.epoch) return;
     const before = this.#backoff;
@@ -95,7 +98,7 @@ export class QuorumMember {
     if (this.#backoff === before) return;
     const { logger, config } = this.#options;
     const electionTimeoutMs = config.electionTimeoutMs * this.#backoff;
-    // Do not warn about a single split vote, which is normal.
+    // Log the first timeout increase only at debug level, because a single split vote is normal.
     logger[before === 1 ? 'debug' : 'warn'](
       { nodeId: this.#local.id, epoch, electionTimeoutMs },
       `the metadata quorum has committed nothing in ${this.#epochsWithoutCommit} epochs; raising the election ` +

@@ -33,7 +33,7 @@ export interface RaftCoreOptions {
   readonly log: RaftLog;
   readonly snapshots: SnapshotStore;
   readonly store: QuorumStateStore;
-  /** `controller.quorum.voters`. Used while the log contains no voters. */
+  /** The voters from `controller.quorum.voters`. They are used until a voter set is written to the log. */
   readonly staticVoters: Voters;
   /**
    * The voting restriction of a static voter that started with an empty directory and has not caught up yet. Undefined
@@ -42,7 +42,10 @@ export interface RaftCoreOptions {
   readonly catchUp?: CatchUp | undefined;
   /** The bootstrap servers to query while no leader is known. */
   readonly bootstrap: readonly Peer[];
-  /** Whether this replica requests to become a voter if it is not one (`controller.quorum.auto.join.enable`). */
+  /**
+   * Whether this replica, if it is an observer, asks the leader to add it as a voter
+   * (`controller.quorum.auto.join.enable`).
+   */
   readonly joinsQuorum?: boolean;
   readonly clock: Clock;
   readonly random: Random;
@@ -135,7 +138,7 @@ export class RaftCore {
     return new RaftCore(options, history, log.latestEpoch() ?? snapshot?.epoch ?? 0);
   }
 
-  // State
+  // Accessors for the quorum state
 
   get state(): EpochState {
     return this.member.state;
@@ -222,7 +225,7 @@ export class RaftCore {
     if (wasAnnounced) this.options.listener.onLeaderLost(epoch);
   }
 
-  // Leader
+  // Operations of the leader
 
   /**
    * Appends the first batch of an epoch, once the epoch is persisted. The batch contains a LeaderChange record. It also
@@ -329,7 +332,9 @@ export class RaftCore {
     if (state.progress.flushed(endOffset, this.voters)) await this.advanceHighWatermark();
   }
 
-  /** Commits the records replicated on a majority. Leader only. */
+  /**
+   * Commits the records that a majority of the voters have replicated. Does nothing unless this replica is the leader.
+   */
   async advanceHighWatermark(): Promise<void> {
     if (this.state.name !== 'leader') return;
     const { highWatermark } = this.state.progress;
@@ -338,7 +343,7 @@ export class RaftCore {
     await this.deliver();
   }
 
-  // Committing
+  // Committing records
 
   commitTo(offset: number): void {
     const reached = Math.min(offset, this.nextOffset);
@@ -395,7 +400,7 @@ export class RaftCore {
     }
   }
 
-  // Follower
+  // Operations of a follower
 
   /** Appends batches from the leader. They are durable when this resolves. */
   async appendAsFollower(records: readonly Buffer[]): Promise<void> {
@@ -474,7 +479,7 @@ export class RaftCore {
     return { endOffset: ended.endOffset, epoch: ended.leaderEpoch };
   }
 
-  /** The oldest snapshot that is contiguous with the log. */
+  /** The oldest snapshot from which the log continues without a gap. */
   get earliestSnapshot(): OffsetAndEpoch | undefined {
     return this.options.snapshots.ids.find(({ endOffset }) => endOffset >= this.log.logStartOffset);
   }

@@ -162,7 +162,7 @@ export class RaftPoller {
         core.member.becomeProspective();
         return this.poll();
       }
-      // An observer that has lost contact with the leader asks the other nodes who the leader is now.
+      // An observer that has lost contact with the leader queries the other nodes to discover the current leader.
       return this.#discoverLeader();
     }
     const sendMs =
@@ -369,8 +369,8 @@ export class RaftPoller {
   }
 
   /**
-   * Sends a request once the state is persisted, unless another request to the same replica is in flight. Returns when
-   * to poll next.
+   * Sends a request once the quorum state has been persisted, unless another request to the same replica is in flight.
+   * Returns the time at which to poll again.
    */
   #send<A extends RaftApi>(
     peer: Peer,
@@ -407,7 +407,7 @@ export class RaftPoller {
 
   /**
    * Sends a request immediately, without waiting for the quorum state to be persisted. Used when the voter set is being
-   * changed. Rejects if there is no response.
+   * changed. The promise rejects if the peer does not respond.
    */
   ask<A extends RaftApi>(peer: Peer, api: A, request: RequestOf<A>): Promise<ResponseOf<A>> {
     return this.#network.send(peer, api, request).catch((failure: unknown) => {

@@ -249,8 +249,8 @@ export class RaftRequests {
   }
 
   /**
-   * Validates a fetch position. Returns undefined if it is consistent with this log; otherwise the diverging epoch or
-   * the snapshot that the replica must fetch first.
+   * Validates a fetch position. Returns undefined if the position is consistent with this log. Otherwise, returns
+   * either the epoch at which the two logs diverge or the snapshot that the replica must fetch first.
    */
   #place(
     fetchOffset: number,

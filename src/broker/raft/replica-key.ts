@@ -1,7 +1,7 @@
 /** Identifies a metadata log replica by node ID and, since KIP-853, by directory ID. */
 import { ZERO_UUID } from '../../../protocol/wire/uuid-text.ts';
 
-/** Kafka's zero UUID, meaning an unknown directory ID. */
+/** Kafka's zero UUID, which indicates that the directory ID is unknown. */
 export const NO_DIRECTORY = ZERO_UUID;
 
 export interface ReplicaKey {

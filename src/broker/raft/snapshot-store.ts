@@ -52,7 +52,10 @@ export class SnapshotFiles implements SnapshotStore {
     this.#ids = ids;
   }
 
-  /** Removes incomplete snapshots and snapshots whose deletion was interrupted by a crash. */
+  /**
+   * Opens the snapshot directory. Removes incomplete snapshots, as well as snapshots whose deletion was interrupted by
+   * a crash.
+   */
   static async open(fs: FileSystem, directory: string, random: Random): Promise<SnapshotFiles> {
     const names = fs.startup.list(directory).map(({ name }) => name);
     for (const name of names) {

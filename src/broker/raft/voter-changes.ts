@@ -157,7 +157,7 @@ export class VoterChanges {
     return outcome;
   }
 
-  /** Updates a voter's endpoints and supported versions. Responds without waiting for the commit. */
+  /** Updates a voter's endpoints and supported versions. Responds without waiting for the change to be committed. */
   update(request: UpdateVoterRequest): Promise<LeaderView> {
     const core = this.#core;
     return this.#alone(() => {

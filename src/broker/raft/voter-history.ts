@@ -66,7 +66,7 @@ export class VoterHistory {
     this.#voters = this.#voters.filter(({ offset }) => offset < endOffset);
   }
 
-  /** Removes entries older than the one in effect at `startOffset`. */
+  /** Removes the entries that had already been superseded at `startOffset`. */
   trimBefore(startOffset: number): void {
     const trim = <T>(entries: Entry<T>[]): Entry<T>[] => {
       const kept = entries.findLastIndex(({ offset }) => offset < startOffset);

@@ -30,7 +30,7 @@ export class FetchMemory {
     return this.#shares.heldBytes;
   }
 
-  /** How many bytes `client` may read now. */
+  /** Returns the number of bytes that `client` may read now without exceeding its share of the memory. */
   available(client: string): number {
     if (client !== FOLLOWERS) return this.#shares.available(client);
     const reserveBytes = Math.floor(this.#limitBytes * FOLLOWERS_RESERVE) - this.#followerBytes;

@@ -43,7 +43,7 @@ export interface FetchSessionRequest {
 /** Determines which partitions a fetch reads and which results its response includes. */
 export interface FetchContext {
   readonly errorCode: number;
-  /** The session ID to return if `settle` is not called; 0 unless the fetch is incremental. */
+  /** The session ID to put in the response if `settle` is not called. It is 0 unless the fetch is incremental. */
   readonly sessionId: number;
   readonly partitions: readonly FetchPartition[];
   /**
@@ -94,7 +94,10 @@ export class FetchSessionCache {
     return this.#sessions.size;
   }
 
-  /** The context for a fetch: sessionless, full (starts a session), incremental, or an error. */
+  /**
+   * Returns the context for a fetch request. A request is sessionless, full (it starts a new session) or incremental;
+   * an invalid request gets a context with an error code.
+   */
   context(request: FetchSessionRequest): FetchContext {
     if (request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
       this.#remove(this.#sessions.get(request.sessionId));
@@ -259,7 +262,10 @@ function keyOf({ topic, topicId, partition }: Pick<FetchPartition, 'topic' | 'to
   return `${partition}/${topicId === ZERO_UUID ? (topic ?? '') : topicId}`;
 }
 
-/** The memory charged for a cached partition. It depends only on the fields in `keyOf`. */
+/**
+ * Returns the number of bytes that a cached partition counts against the memory limit. The result depends only on the
+ * fields that `keyOf` uses.
+ */
 function bytesOf({ topic, topicId }: Pick<FetchPartition, 'topic' | 'topicId'>): number {
   return PARTITION_BYTES + (topicId === ZERO_UUID ? 2 * (topic?.length ?? 0) : 0);
 }

@@ -18,7 +18,10 @@ export interface Standing {
  * The result of a fetch's first read of a partition. While the fetch waits, changes are measured against this result.
  */
 export interface Found {
-  /** Undefined if the partition could not be read, in which case the fetch does not wait. */
+  /**
+   * The partition's state just before the read. Undefined if the partition could not be read, in which case the fetch
+   * does not wait.
+   */
   readonly standing: Standing | undefined;
   readonly logStartOffset: number;
   readonly highWatermark: number;
@@ -73,7 +76,8 @@ export class FetchWait {
   }
 
   /**
-   * Whether the partition's leader or log start offset changed, or a transaction ended. If not, updates the byte count.
+   * Returns true if the partition's leader or log start offset has changed, or if a transaction has ended. Otherwise,
+   * updates the number of available bytes and returns false.
    */
   #hasChanged(found: Found): boolean {
     const { partition, leaderEpoch, endOffset, readableBytes } = found.standing!;

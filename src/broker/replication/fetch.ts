@@ -85,7 +85,10 @@ export class Fetch extends SyncPromise<FetchReads> {
   readonly #ports: FetchPorts;
   /** Bytes charged to `fetchMemory` for records that were read but not yet sent. */
   #heldBytes = 0;
-  /** Whether some records are file regions, which are read in chunks while they are sent. */
+  /**
+   * Whether some of the records are still in their files, from which they will be read in chunks as the response is
+   * sent.
+   */
   #hasRegions = false;
   /** The pooled record buffers that this fetch is currently holding. */
   #held: Buffer[] = [];
@@ -156,7 +159,10 @@ export class Fetch extends SyncPromise<FetchReads> {
 
   // Waiting for records
 
-  /** Whether to park the fetch: there are too few bytes, no errors, and `maxWaitMs` allows it. */
+  /**
+   * Whether the fetch must wait for more records. It waits if it has read too few bytes, no partition has an error, and
+   * `maxWaitMs` allows waiting.
+   */
   #mustWait(reads: FetchReads): boolean {
     if (!this.#mayWait || reads === null || reads.length === 0) return false;
     let bytes = 0;
@@ -402,7 +408,7 @@ export class Fetch extends SyncPromise<FetchReads> {
     // consumers keep their positions.
     if (partition.isHiddenFrom(isolation)) return readOf(standing, NO_RECORDS, 0, 0);
     const divergingEpoch = partition.divergingEpoch(wanted.lastFetchedEpoch, wanted.fetchOffset);
-    // Fast path for a caught-up reader, which keeps idle consumers cheap.
+    // Skip the read if the reader is already caught up. This minimizes the cost of serving idle consumers.
     const isAtEnd = wanted.fetchOffset === standing.endOffset;
     if (divergingEpoch !== undefined || isAtEnd || this.#isHeldBack(partition)) {
       return readOf(standing, NO_RECORDS, 0, 0, divergingEpoch);

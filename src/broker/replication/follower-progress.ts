@@ -17,7 +17,7 @@ export class FollowerProgress {
   readonly brokerId: number;
   logStartOffset = UNKNOWN_OFFSET;
   logEndOffset = UNKNOWN_OFFSET;
-  /** Undefined until the first fetch. */
+  /** The broker epoch from the follower's latest fetch, or undefined if it has not fetched yet. */
   brokerEpoch: number | undefined;
   #lastFetchMs = NEVER;
   /** The leader's log end offset at the last fetch. */
@@ -59,8 +59,8 @@ export class FollowerProgress {
   }
 
   /**
-   * Starts a leader epoch. Only ISR members count as caught up, so that other replicas do not hold back the high
-   * watermark.
+   * Resets the follower's progress for a new leader epoch. Only ISR members count as caught up, so that other replicas
+   * do not hold back the high watermark.
    */
   beginEpoch(isInSync: boolean, nowMs: number, epochStartOffset: number): void {
     this.#lastLeaderEndOffset = epochStartOffset;

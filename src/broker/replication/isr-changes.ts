@@ -38,7 +38,7 @@ const FIRST_RETRY_MS = 50;
  * administrator fixes them.
  */
 const MAX_RETRY_MS = 10_000;
-/** Non-retriable errors. All others are retried. */
+/** Controller errors after which an ISR change is not retried. Any other error causes a retry. */
 const FINAL: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'FENCED_LEADER_EPOCH',
   'INELIGIBLE_REPLICA',
@@ -70,7 +70,7 @@ export class IsrChanges {
     });
   }
 
-  /** Stops sending. The promises of queued changes never settle. */
+  /** Stops sending requests to the controller. The promises for changes that are still queued will never settle. */
   stop(): void {
     this.#isStopped = true;
     this.#retry?.cancel();

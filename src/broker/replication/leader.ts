@@ -43,7 +43,10 @@ export interface LeaderPorts {
   readonly brokers: () => ReadonlyMap<number, BrokerRegistration>;
   /** `replica.lag.time.max.ms` */
   readonly maxLagMs: number;
-  /** Rejects with a `KafkaError` if the controller returns a non-retriable error. */
+  /**
+   * Submits an ISR change to the controller. The promise rejects with a `KafkaError` if the controller returns a
+   * non-retriable error.
+   */
   readonly alterIsr: (change: IsrChange) => Promise<AlteredIsr>;
   readonly isrCounts: IsrCounts;
   readonly totalTraffic: TotalTraffic;
@@ -61,11 +64,14 @@ export interface UncommittedAppend {
   /** The offset that follows the last appended record. */
   readonly endOffset: number;
   committed(): void;
-  /** Called with NOT_ENOUGH_REPLICAS_AFTER_APPEND, or with the error that ended the leadership. */
+  /**
+   * Called if the append cannot be acknowledged. The error is either NOT_ENOUGH_REPLICAS_AFTER_APPEND or the error with
+   * which this replica resigned as leader.
+   */
   refused(error: KafkaError): void;
 }
 
-/** Errors meaning that the controller did not apply the ISR change, so this leader's state is still current. */
+/** Errors that indicate that the controller did not apply the ISR change, so this leader's state is still current. */
 const NOT_APPLIED: ReadonlySet<ErrorName> = new Set<ErrorName>(['INELIGIBLE_REPLICA', 'OPERATION_NOT_ATTEMPTED']);
 
 export class Leader {
@@ -80,7 +86,7 @@ export class Leader {
   #proposed: readonly number[] | undefined;
   /** The appends waiting to be committed, in offset order. */
   readonly #uncommitted = new Set<UncommittedAppend>();
-  /** The error that ended the leadership. */
+  /** The error with which this replica resigned as leader, or undefined while it is still the leader. */
   #ended: KafkaError | undefined;
 
   /** @param onIsr receives the controller's response, which may arrive before the metadata update */

@@ -43,9 +43,9 @@ export class LogDirMoves {
   }
 
   /**
-   * Starts moving a replica, or changes its destination. Resolves when the move has started.
-   * @returns rejects with INVALID_TOPIC_EXCEPTION, LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_REPLICA_ASSIGNMENT,
-   * UNKNOWN_TOPIC_OR_PARTITION
+   * Starts moving a replica to another log directory, or changes the destination of a move that is in progress.
+   * @returns a promise that resolves when the move has started, or rejects with INVALID_TOPIC_EXCEPTION,
+   * LOG_DIR_NOT_FOUND, KAFKA_STORAGE_ERROR, INVALID_REPLICA_ASSIGNMENT or UNKNOWN_TOPIC_OR_PARTITION
    */
   begin(tp: TopicPartition, path: string): Promise<void> {
     return this.#requests.run(() => this.#begin(tp, path));

@@ -8,8 +8,8 @@ export interface ParkedRequest {
   readonly keys: readonly string[];
   readonly timeoutMs: number;
   /**
-   * Whether the request can complete. Called once without a key when it is parked, then with the key of each event.
-   * Must be fast.
+   * Whether the request can complete. Called once without a key when the request is parked, and after that whenever an
+   * event occurs on a watched key. Must be fast.
    */
   isSatisfied(key?: string): boolean;
   /** Called exactly once: when the request is satisfied, on timeout, or on broker shutdown. Must not throw. */

@@ -26,7 +26,9 @@ export interface FetchPartitionOutcome {
   readonly highWatermark: number;
   readonly logStartOffset: number;
   readonly recordsBytes: number;
-  /** Whether the response must include the partition, because of a diverging epoch or a preferred read replica. */
+  /**
+   * Whether the response must include the partition in order to report a diverging epoch or a preferred read replica.
+   */
   readonly mustRespond: boolean;
 }
 

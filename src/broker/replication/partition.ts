@@ -25,7 +25,10 @@ export interface PartitionOptions {
   readonly topicId: string;
   readonly registration: PartitionRegistration;
   readonly ports: LeaderPorts;
-  /** Called on appends, deletion, and changes to the high watermark, log start offset or epoch. */
+  /**
+   * Called when records are appended, when the partition is deleted, and when its high watermark, log start offset or
+   * leader epoch changes.
+   */
   readonly onChange: PartitionListener;
   /** Called when the leader, leader epoch or ISR may have changed, and when the replica goes offline or is deleted. */
   readonly onAssignment?: PartitionListener;
@@ -155,7 +158,7 @@ export class Partition {
     return this.#registration.leader === this.#ports.localBrokerId && !this.#isDeleted && !this.log.isOffline;
   }
 
-  /** Whether this replica is an active leader or follower. */
+  /** Whether this replica has a leader or follower role and its log is online. */
   get isServing(): boolean {
     return (this.#leader !== undefined || this.#follower !== undefined) && !this.log.isOffline;
   }
@@ -264,7 +267,7 @@ export class Partition {
     this.#retire(new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${this.name} was deleted`));
   }
 
-  /** Notifies everything waiting on this partition: first fetches, then producers. */
+  /** Notifies the requests that are waiting on this partition. Fetch requests are notified before produce requests. */
   #changed(): void {
     this.#onChange(this);
     this.#leader?.acknowledgeCommitted();
@@ -454,7 +457,10 @@ export class Partition {
     return this.log.readNow(offset, limits) ?? this.log.read(offset, limits);
   }
 
-  /** Advances the log start offset for DeleteRecords; −1 means the high watermark. Returns the new log start offset. */
+  /**
+   * Advances the log start offset for a DeleteRecords request, and returns the new log start offset. An `offset` of −1
+   * stands for the high watermark.
+   */
   deleteRecordsBefore(offset: number): number {
     // Skip the cleanup policy check for a mirror partition, which always follows the log start offset of its source.
     if (!this.log.config.cleanupPolicy.has('delete') && this.log.config.mirror === null) {

@@ -25,7 +25,7 @@ export interface ReplicaManagerOptions {
   readonly logs: LogManager;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** The latest metadata. The replicas may not have applied it yet. */
+  /** Returns the latest metadata image, which may not have been applied to the replicas yet. */
   readonly image: () => MetadataImage;
   /** The last image applied to the logs before the restart. Undefined if unknown. */
   readonly followedImage: MetadataImage | undefined;
@@ -73,8 +73,8 @@ export class ReplicaManager {
   readonly #localBrokerId: number;
   readonly #image: () => MetadataImage;
   /**
-   * The metadata image as it was before this broker registered, which increments the leader epochs. It is kept until
-   * the replicas have been created.
+   * The metadata image from before this broker registered, since registration increments the leader epochs. The image
+   * is kept until the replicas have been created.
    */
   #imageAtStart: MetadataImage | undefined;
   /** The last image applied before the restart. Kept until the replicas have been created. */
@@ -89,7 +89,10 @@ export class ReplicaManager {
   readonly #byTopic = new Map<string, Map<number, Partition>>();
   /** The names of partitions assigned to this broker whose log could not be created. */
   readonly #offline = new Set<string>();
-  /** The offline partitions whose log was missing at startup, with the directory that held it. */
+  /**
+   * The partitions that are offline because their log was missing at startup, each with the ID of the directory that
+   * used to contain the log.
+   */
   readonly #missing = new Map<string, { readonly topicId: string; readonly directoryId: string }>();
   #hasStarted = false;
   readonly #listeners: PartitionListener[] = [];
@@ -149,7 +152,10 @@ export class ReplicaManager {
     this.#isrChanges.stop();
   }
 
-  /** Calls `listener` on appends, deletion, and changes to the high watermark, log start offset or epoch. */
+  /**
+   * Calls `listener` when records are appended to a partition, when a partition is deleted, and when its high
+   * watermark, log start offset or leader epoch changes.
+   */
   onPartitionChange(listener: PartitionListener): void {
     this.#listeners.push(listener);
   }
@@ -220,7 +226,7 @@ export class ReplicaManager {
   async #leftovers({ topicsById, topicsByName }: MetadataImage): Promise<TopicPartition[]> {
     const leftovers: TopicPartition[] = [];
     for (const { topicPartition, topicId, directory } of [...this.#logs.all()]) {
-      // After a power failure, a new log may have no topic ID.
+      // After a power failure, a recently created log may have no topic ID, so look up its topic by name in that case.
       const topic = topicId === ZERO_UUID ? topicsByName.get(topicPartition.topic) : topicsById.get(topicId);
       const replicas = topic?.partitions.get(topicPartition.partition)?.replicas;
       if (replicas?.includes(this.#localBrokerId) === true) continue;

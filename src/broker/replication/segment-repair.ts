@@ -80,7 +80,7 @@ export class SegmentRepair {
     return this.#unrepaired().length;
   }
 
-  /** Whether a check has found corruption in the segment that is not repaired yet. */
+  /** Whether verification has found corruption in the segment that has not been repaired yet. */
   isCorrupt(segment: Segment): boolean {
     return this.#unrepaired().some(({ sealed }) => sealed.segment === segment);
   }

@@ -1,7 +1,7 @@
 /** Totals for all partitions since broker startup, including deleted partitions. */
 export type TotalTraffic = Pick<Traffic, 'messagesIn' | 'bytesIn' | 'bytesOut'>;
 
-/** Counts what was written to and read from a partition on this broker, for metrics. */
+/** Counts the reads and writes for one partition on this broker. The counts are exposed as metrics. */
 export class Traffic {
   messagesIn = 0;
   /** Bytes written and read by clients. Compressed batches are counted at their compressed size. */

@@ -23,7 +23,10 @@ const RECORD_OVERHEAD_BYTES = 64;
 export interface Situation {
   readonly state: SchedulerState;
   readonly nowMs: number;
-  /** How far the expiry clock is being held behind the wall clock after the system time has jumped. Normally 0. */
+  /**
+   * How many milliseconds the expiry clock is deliberately kept behind the wall clock after a jump in the system time.
+   * Normally 0.
+   */
   readonly heldMs: number;
   /** The reason why new messages are being rejected, or null if the scheduler has capacity for them. */
   readonly refusal: string | null;
@@ -100,7 +103,10 @@ function receiptsOf(state: SchedulerState, request: SchedulerRequest): readonly 
   return state.find(request)?.receipts.get(integerKey(request.producerId))?.batches ?? [];
 }
 
-/** @throws OUT_OF_ORDER_SEQUENCE_NUMBER if it is impossible to tell whether the request is a retry */
+/**
+ * Returns the receipt for an earlier attempt of the same request, or undefined if the request is new.
+ * @throws OUT_OF_ORDER_SEQUENCE_NUMBER if it is impossible to tell whether the request is a retry
+ */
 function findReceipt(state: SchedulerState, request: SchedulerRequest, count: number): Receipt | undefined {
   const receipts = receiptsOf(state, request);
   const found = receipts.find((receipt) => compare(receipt, request) === 0);

@@ -39,7 +39,9 @@ const MAX_BACKOFF_MS = 500;
 const FIRST_LOGGED_FAILURE = 20;
 /** The delay before retrying a message that its target has rejected. */
 const REJECTED_DELAY_MS = 60_000;
-/** Errors which mean that the target did not append the batch, and that resending it would fail again. */
+/**
+ * Errors that indicate that the target partition did not append the batch and would reject it again if it were resent.
+ */
 const REJECTIONS: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'MESSAGE_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
@@ -76,7 +78,10 @@ export interface DeliveryPorts {
 
 /** The log of the scheduler's partition. */
 export interface SchedulerLog {
-  /** Resolves when the records, and all earlier ones, are committed. `decide` runs on the current state. */
+  /**
+   * Calls `decide` with the state up to date, and writes the records that it returns. Resolves when those records and
+   * all earlier ones are committed.
+   */
   write(decide: () => readonly SchedulerRecord[]): Promise<void>;
   /**
    * Like `write`, but resolves as soon as the records have been applied to the in-memory state, without waiting for the
@@ -90,7 +95,7 @@ export interface SchedulerLog {
   reader(): (offset: number) => Promise<ScheduledMessage>;
 }
 
-/** The in-memory state of a target, which only the current leader has. */
+/** The delivery progress for one target partition. It is kept only in the memory of the current leader. */
 interface Progress {
   timer: Timer | undefined;
   timerMs: number;
@@ -110,8 +115,8 @@ export class Deliveries {
   readonly #ports: DeliveryPorts;
   readonly #progress = new Map<Target, Progress>();
   /**
-   * Keyed by `partitionKey`. A new leader never reuses these producers, so their next sequence numbers are not
-   * persisted.
+   * The producer used for each target partition, keyed by `partitionKey`. A new leader never reuses these producers, so
+   * their next sequence numbers are not persisted.
    */
   readonly #producers = new Map<string, Omit<Delivery, 'ids'> & TargetKey>();
   readonly #stopping = new AbortController();
@@ -201,8 +206,8 @@ export class Deliveries {
       messages.map(({ key, value, headers }) => ({ timestamp, key, value, headers })),
       { producerId, producerEpoch: 0, baseSequence },
     );
-    // Take the producer out of the pool during the send. If the outcome remains unknown, so does the producer's next
-    // sequence number, and it must not be reused.
+    // Take the producer out of the pool while the batch is being sent. If the outcome of the send is never learned, the
+    // producer's next sequence number is unknown, so the producer must not be reused.
     const name = partitionKey(target.key);
     const isOwn = this.#producers.get(name)?.producerId === producerId;
     this.#producers.delete(name);
@@ -276,7 +281,7 @@ export class Deliveries {
 
   /** Reads the messages of an unfinished delivery that was started by an earlier attempt or by a previous leader. */
   async #resume({ delivery }: Target): Promise<ScheduledMessage[]> {
-    // The delivery record may not be committed yet.
+    // Wait for all earlier writes to be committed, because the delivery record may still be uncommitted.
     await this.#log.write(() => []);
     const read = this.#log.reader();
     const messages: ScheduledMessage[] = [];

@@ -126,7 +126,9 @@ export class MessageIndex {
     return slot === undefined ? Number.POSITIVE_INFINITY : this.#dueMs.get(slot);
   }
 
-  /** The IDs of the target's first `max` messages that are due at `nowMs`, by due time and then by ID. */
+  /**
+   * Returns the IDs of up to `max` messages for the target that are due at `nowMs`, sorted by due time and then by ID.
+   */
   due(target: number, nowMs: number, max: number): number[] {
     const queue = this.#queues.get(target);
     const found: number[] = [];

@@ -62,7 +62,8 @@ export class MessageScheduler implements Coordinator {
   readonly #permits = new Semaphore(() => MAX_CONCURRENT_DELIVERIES);
   readonly #upkeep: BackgroundTasks;
   /**
-   * Periodic maintenance starts with the first election, because a broker without scheduled messages needs no timers.
+   * Periodic maintenance starts only when this broker first becomes the leader of a scheduler partition, because a
+   * broker without scheduled messages needs no timers.
    */
   #mayBeginUpkeep = true;
 

@@ -41,7 +41,10 @@ export interface Receipt {
   readonly producerEpoch: number;
   readonly baseSequence: number;
   readonly count: number;
-  /** Less than `count` if the leader changed before all of the batch's messages were replicated. */
+  /**
+   * The number of the batch's messages that were stored. It is less than `count` if the leader changed before all of
+   * them were replicated.
+   */
   readonly storedCount: number;
   /**
    * For a schedule request, the ID of the first message. For a cancel request, the number of messages that were
@@ -175,7 +178,7 @@ const requestSchema = schema('SchedulerRequest', {
   producerId: int64('0', { default: -1 }),
   producerEpoch: int16('0'),
   baseSequence: int32('0'),
-  /** Null unless the batch is transactional. */
+  /** The producer's transactional ID, or null if the batch is not transactional. */
   transactionalId: string('0', { nullable: '0', default: null }),
   /** The records to schedule, as one uncompressed batch with their schedule headers. */
   batch: bytes('0', { nullable: '0', default: null }),

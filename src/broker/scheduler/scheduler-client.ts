@@ -25,7 +25,10 @@ export interface SchedulerClientOptions {
   readonly image: () => MetadataImage;
   readonly partitionFor: (key: string) => number;
   readonly createTopic: () => Promise<void>;
-  /** Rejects with a `KafkaError` if there is no response. */
+  /**
+   * Sends a batch to the leader of a scheduler partition. The promise rejects with a `KafkaError` if there is no
+   * response.
+   */
   readonly send: (
     leaderId: number,
     topic: TopicImage,

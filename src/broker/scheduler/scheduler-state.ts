@@ -18,8 +18,8 @@ export interface Target {
 }
 
 /**
- * How many messages one producer's receipts count as toward the scheduler's message limit, based on the memory that
- * they use.
+ * The cost of storing one producer's receipts, expressed as a number of messages that use about the same memory. It
+ * counts toward the scheduler's message limit.
  */
 const RECEIPTS_WEIGHT = 10;
 

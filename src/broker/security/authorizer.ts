@@ -238,7 +238,8 @@ class AclIndex {
         yield acls;
         found = type.prefixed.lower(prefix);
       } else {
-        // The next match cannot be longer than the common prefix of the name and this entry.
+        // Any other matching prefix must be shared by the resource name and this entry, so continue the search from
+        // their common prefix.
         found = type.prefixed.floor(commonPrefix(name, prefix));
       }
     }

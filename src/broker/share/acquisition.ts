@@ -41,7 +41,10 @@ export interface Acquisition {
   readonly acquired: readonly AcquiredRange[];
   /** The complete record batches that contain the acquired records. */
   readonly records: Buffer[];
-  /** Offsets with nothing to deliver: compaction gaps and aborted transactions. */
+  /**
+   * The offset ranges that were archived because they have nothing to deliver: gaps left by compaction, and aborted
+   * transactions.
+   */
   readonly archived: readonly Run[];
 }
 

@@ -52,7 +52,7 @@ export interface DeadLetterPorts extends FetchPorts {
   readonly image: () => MetadataImage;
   readonly settings: () => Settings;
   readonly maxMessageBytes: (topic: string) => number;
-  /** Extracts part of a batch; see `excerpt`. */
+  /** Extracts a subset of the records in a batch. See the `excerpt` function. */
   readonly excerpt: (batch: Buffer, limits: ExcerptLimits) => Promise<Buffer>;
   /**
    * Creates a topic, and resolves when it appears in this broker's metadata. Rejects with a `KafkaError` on failure.
@@ -63,8 +63,8 @@ export interface DeadLetterPorts extends FetchPorts {
 }
 
 /**
- * Resolves when all dead-letter records are committed. Rejects with a `KafkaError` that describes the problem with the
- * topic.
+ * Writes records to the group's dead-letter topic, and resolves when all of them are committed. Rejects with a
+ * `KafkaError` that explains why the topic could not be written to.
  */
 export async function writeDeadLetters(dead: DeadRecords, ports: DeadLetterPorts): Promise<void> {
   const { deadLetters } = dead.group.settings();
@@ -187,8 +187,8 @@ function awaitOriginals(
 }
 
 /**
- * Reads the original records from the batch that contains `offset`. Unreadable records are dead-lettered without a key
- * or value.
+ * Reads the original records from the batch that contains `offset`. A record that cannot be read is dead-lettered
+ * without its key and value.
  */
 async function readOriginals(partition: Partition, offset: number, ports: DeadLetterPorts): Promise<Originals> {
   // Yield to the event loop before each read, because a batch may take a millisecond to decompress.

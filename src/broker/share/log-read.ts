@@ -16,7 +16,7 @@ export interface LogRead {
    * batch.
    */
   readonly reads: readonly PartitionRead[];
-  /** Frees the records' memory. Call it once. */
+  /** Frees the memory that holds the records. Must be called exactly once. */
   release(): void;
 }
 

@@ -10,7 +10,8 @@ import { isAcquirable, type OffsetRange, type Window } from './window.ts';
 /** The size of the first read, before record sizes are known. */
 const FIRST_READ_BYTES = 1024 * 1024;
 /**
- * Padding for the estimated read size, because record sizes vary and the first batch may start before the fetch offset.
+ * The safety margin added to the estimated read size, because record sizes vary and the first batch may start before
+ * the fetch offset.
  */
 const SLACK = { factor: 1.25, bytes: 16 * 1024 };
 
@@ -48,7 +49,7 @@ export async function firstOffsetOf(
 export class ReadPlanner {
   #bytesPerOffset: number | undefined;
 
-  /** Plans the next read; undefined if no records can be acquired. */
+  /** Plans the next read from the log. Returns undefined if no records can be acquired. */
   next(window: Window, partition: Partition, settings: ShareGroupSettings, maxRecords: number): NextRead | undefined {
     const endOffset = partition.endOffset(isolationOf(settings));
     const fresh = Math.max(0, Math.min(settings.maxRecordLocks - window.size, endOffset - window.endOffset));

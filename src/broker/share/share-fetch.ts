@@ -166,7 +166,7 @@ export class ShareFetch extends SyncPromise<ShareFetchResult> {
     try {
       plan.forEach(({ share, next }, i) => {
         const read = reads[i]!;
-        // OFFSET_OUT_OF_RANGE is not reported to the client. It means that the log start offset advanced during the
+        // Do not report OFFSET_OUT_OF_RANGE to the client. It only means that the log start offset advanced during the
         // read, and the next attempt will read from the new start offset.
         if (read.error !== undefined && read.error.error !== 'OFFSET_OUT_OF_RANGE') this.#result.set(share, read.error);
         // Count the partition as empty only if no other partition has returned data. Otherwise, the read may have

@@ -36,8 +36,8 @@ export class SharePartition {
   readonly group: ShareGroup;
   readonly partition: Partition;
   /**
-   * The key under which fetches wait in `ParkedRequests`. It cannot collide with other keys, because partition names
-   * contain no spaces.
+   * The key under which fetches wait in `ParkedRequests`. It contains a space, so it cannot collide with a partition
+   * name.
    */
   readonly waitKey: string;
   /** The number of records whose lock expired, for metrics. */
@@ -119,7 +119,7 @@ export class SharePartition {
     );
   }
 
-  /** Makes the next `open` recheck the persisted state. */
+  /** Makes the next call to `open` check whether the persisted state has changed. */
   markStale(): void {
     this.#mayBeStale = true;
   }
@@ -156,7 +156,8 @@ export class SharePartition {
     this.#window = new Window(first, stateBatches);
     this.#stateEpoch = stateEpoch;
     this.#storedStartOffset = startOffset;
-    // Persist the start offset, or the next leader would resolve `latest` again and skip the records produced since.
+    // Persist the start offset. Otherwise, the next leader would apply the `latest` reset strategy again and skip the
+    // records produced in the meantime.
     if (isNew) await this.#write([]);
     stats.loads++;
     stats.loadMs += clock.monotonic() - startedMs;
@@ -228,7 +229,10 @@ export class SharePartition {
     };
   }
 
-  /** Locks records from a read planned by `nextRead`. Returns undefined if the state was replaced in the meantime. */
+  /**
+   * Acquires records from the result of a read that `nextRead` planned. Returns undefined if the in-memory state was
+   * replaced during the read.
+   */
   acquire(demand: Demand, { fetchOffset }: NextRead, { data, recordsBytes }: PartitionRead): Acquisition | undefined {
     const window = this.#window;
     if (this.#failure !== undefined || this.#isLoading || fetchOffset > window.endOffset) return undefined;
@@ -418,7 +422,10 @@ export class SharePartition {
     }
   }
 
-  /** Persists state without waiting. If the write is lost, a later leader redelivers the records. */
+  /**
+   * Persists the state without waiting for the write to complete. If the write is lost, a later leader redelivers the
+   * records.
+   */
   #writeLater(runs: readonly Run[]): void {
     this.#write(runs)
       .catch(({ message }: KafkaError) => {

@@ -41,7 +41,7 @@ export class ShareStats {
   readonly acknowledged = [0, 0, 0, 0, 0];
   loads = 0;
   loadMs = 0;
-  /** Sessions evicted because their connection closed. */
+  /** The number of share sessions that were evicted because their connection closed. */
   evictions = 0;
   /** The number of fetches that timed out while waiting for records. */
   expiredFetches = 0;

@@ -16,7 +16,10 @@ import { FairPool } from '../../common/collections/fair-pool.ts';
 const MAX_PARTITIONS = { ofSession: 20_000, ofAll: 500_000 };
 
 export interface SessionPartition extends PartitionId {
-  /** Whether the next response must include the partition even without records, because it is new or had an error. */
+  /**
+   * Whether the next response must include the partition even if it has no records. This is the case if the partition
+   * was just added to the session or previously had an error.
+   */
   mustRespond: boolean;
 }
 
@@ -126,7 +129,10 @@ export class ShareSessions {
     return session;
   }
 
-  /** @throws SHARE_SESSION_LIMIT_REACHED if there are too many partitions, in which case the session is closed */
+  /**
+   * Adds partitions to the session and removes the forgotten ones.
+   * @throws SHARE_SESSION_LIMIT_REACHED if there are too many partitions, in which case the session is closed
+   */
   update(session: ShareSession, added: readonly PartitionId[], forgotten: readonly PartitionId[]): void {
     const { partitions } = session;
     const before = partitions.size;

@@ -33,7 +33,7 @@ export interface Run extends StateBatch {
   readonly nextState: number | undefined;
   /** The offset range in which this run's records were originally added to the window. */
   readonly batch: OffsetRange;
-  /** Whether a member rejected the records. Not persisted. */
+  /** Whether a member rejected the records. This flag is kept only in memory. */
   readonly isRejected: boolean;
   /**
    * The error that the consumer reported for these records. It is not persisted, and is kept only until the records are
@@ -120,7 +120,7 @@ export class Window {
     return (this.#runs.at(-1)?.lastOffset ?? this.#startOffset - 1) + 1;
   }
 
-  /** The number of offsets in the window, limited by `share.partition.max.record.locks`. */
+  /** The number of offsets in the window. The `share.partition.max.record.locks` setting limits this number. */
   get size(): number {
     return this.endOffset - this.#startOffset;
   }

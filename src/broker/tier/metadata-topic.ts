@@ -86,7 +86,7 @@ export class MetadataTopic {
     return this.#state.of(segment)?.get(segment.id);
   }
 
-  /** Whether a partition's metadata has been read to the end at least once since startup. */
+  /** Whether a partition's remote metadata has been fully read at least once since the broker started. */
   isLoaded(partition: TopicIdPartition): boolean {
     return this.#topic !== undefined && this.#followed.get(this.#indexOf(partition))?.isLoaded === true;
   }
@@ -120,8 +120,8 @@ export class MetadataTopic {
 
   /**
    * Writes a segment's state transition and reads it back. A conflicting transition from another broker may have been
-   * written first, so use `find` to check the resulting state. Even if this rejects, the transition may have been
-   * written.
+   * written first, so use `find` to check the resulting state. The transition may have been written even if the
+   * returned promise rejects.
    */
   async record(segment: RemoteSegment, state: SegmentState): Promise<void> {
     const value = { ...segment, state, brokerId: this.#ports.nodeId, eventTimestampMs: this.#ports.clock.now() };

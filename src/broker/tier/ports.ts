@@ -25,7 +25,7 @@ export interface TierPorts {
   readonly deletion: SegmentDeletion;
   readonly repair: SegmentRepair;
   readonly uploads: Semaphore;
-  /** Waits until more bytes may be uploaded. */
+  /** Waits until the upload rate limit allows `bytes` more bytes to be sent. */
   readonly paceUpload: (bytes: number, signal: AbortSignal) => Promise<void>;
   /** Logs a failure, suppressing repeats of the same kind. */
   readonly warn: (kind: string, details: object, message: string) => void;

@@ -94,7 +94,9 @@ export class RemoteReads {
     for (const key of [...this.#reads.keys()]) this.#drop(key);
   }
 
-  /** Remote reads may use half of the fetch memory. The other half is reserved for local reads. */
+  /**
+   * The memory limit for remote reads, which is half of the fetch memory. The other half is reserved for local reads.
+   */
   get #limitBytes(): number {
     return this.#ports.config().samsaFetchMaxInFlightBytes / 2;
   }

@@ -26,7 +26,10 @@ export class Rounds {
     this.#run = run;
   }
 
-  /** Schedules another run soon, unless the last one failed. */
+  /**
+   * Schedules another run as soon as possible. If the last run failed, the next one still waits for the backoff to
+   * elapse.
+   */
   wake(): void {
     if (this.#isWoken) return;
     this.#isWoken = true;

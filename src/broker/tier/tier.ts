@@ -49,7 +49,7 @@ export interface TierOptions
   readonly store?: Store | undefined;
 }
 
-/** Failures that last less than this long are not reported as problems. */
+/** A failure is reported as a problem only after it has lasted this long. */
 const PROBLEM_AFTER_MS = 60_000;
 
 export class Tier {
@@ -188,7 +188,8 @@ async function openSegmentStorage(config: BrokerConfig, ports: StoragePorts): Pr
 function paced(clock: Clock, maxBytesPerSecond: () => number) {
   const throttle = new Throttle(clock);
   return async (bytes: number, signal: AbortSignal): Promise<void> => {
-    // Wait for at most one second's worth of bytes at a time, so that raising the limit takes effect quickly.
+    // Request at most one second's quota of bytes at a time, so that an increase in the rate limit takes effect
+    // quickly.
     for (let left = bytes; left > 0; ) {
       const rate = maxBytesPerSecond();
       const some = Math.min(left, rate);

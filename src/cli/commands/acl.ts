@@ -13,7 +13,7 @@ import { createAcls, deleteAcls, describeAcls } from '../../admin/acls.ts';
 import { byText } from './output.ts';
 import { type Session, UsageError } from './session.ts';
 
-/** ACL filter flags. An omitted flag matches everything. */
+/** The command-line flags that filter ACLs. If a flag is omitted, the filter matches any value for that field. */
 export interface AclFlags {
   readonly topic?: string;
   readonly group?: string;
@@ -85,7 +85,10 @@ export async function removeAcls({ cluster, output }: Session, flags: AclFlags):
   output.line(`${removed} removed`);
 }
 
-/** @param permission the permission type to match; `--deny` overrides it */
+/**
+ * Builds ACL filters from the command-line flags.
+ * @param permission the permission type to match, unless `--deny` is given
+ */
 function filters(flags: AclFlags, permission: number = AclPermission.ANY) {
   const resource = resourceOf(flags);
   const named = operationsOf(flags);

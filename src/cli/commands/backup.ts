@@ -1,4 +1,4 @@
-/** `samsa backup` and `samsa restore`. */
+/** Implements `samsa backup` and `samsa restore`. */
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { BackupError, DamagedObject } from '../../admin/backup/archive.ts';

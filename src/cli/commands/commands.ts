@@ -1,4 +1,7 @@
-/** Declares the commands that connect to a cluster. Their implementations are loaded lazily. */
+/**
+ * Declares the CLI commands that connect to a cluster. The code that implements them is loaded only when a command
+ * runs.
+ */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { plainValue } from '../../common/config/units.ts';
 import { watchOutputReader } from '../../common/platform/output-reader.ts';
@@ -456,21 +459,23 @@ function withMessageOptions(command: Command): Command {
 }
 
 /**
- * The streams and signals of the current process. For interruptible commands, the first signal aborts the command and
- * the second terminates the process.
+ * Returns the standard streams and abort signals of the current process. For a command that can be interrupted, the
+ * first SIGINT or SIGTERM aborts the command, and a second one terminates the process.
  */
 export function processEnvironment(): ClientEnvironment {
   const controller = new AbortController();
   const stop = (): void => controller.abort();
-  // EPIPE is not a failure: the reader closed the pipe (`samsa consume … | head`).
+  // EPIPE is not a failure. It means that the program reading the output has closed the pipe, as in `samsa consume … |
+  // head`.
   process.stdout.on('error', (failure: NodeJS.ErrnoException) => {
-    // EIO: the terminal was closed.
+    // EIO is not a failure either. It means that the terminal was closed.
     if (failure.code !== 'EPIPE' && failure.code !== 'EIO') throw failure;
     stop();
   });
   const signal = (): AbortSignal => {
     for (const name of ['SIGINT', 'SIGTERM'] as const) process.once(name, stop);
-    // A terminal that is closing sends SIGHUP more than once, so this listener stays registered after the first signal.
+    // Keep this listener registered after the first signal, because a terminal sends SIGHUP more than once while it is
+    // closing.
     process.on('SIGHUP', stop);
     return controller.signal;
   };
@@ -579,8 +584,8 @@ function addThrottleCommands(cluster: Command, run: Run): void {
 }
 
 /**
- * Returns a commander action that opens a session to the cluster specified by the flags. It calls the selected command
- * with the session, the command-line arguments and the flags.
+ * Returns a Commander action for a CLI command. The action opens a session to the cluster that the flags specify, and
+ * then calls the command's implementation with the session, the command-line arguments and the flags.
  */
 type Run = (
   select: (actions: typeof Actions) => (session: Session, ...args: never[]) => Promise<unknown>,

@@ -66,7 +66,7 @@ export async function configEntries(
 }
 
 function isSetOn(type: number, source: number): boolean {
-  // For a broker, both per-broker and cluster-wide dynamic values count as set.
+  // For a broker, both per-broker and cluster-wide dynamic values are treated as explicitly set.
   if (type === ConfigResourceType.BROKER) return DYNAMIC.includes(source);
   return !NOT_SET.includes(source);
 }

@@ -1,7 +1,10 @@
 import { createInterface } from 'node:readline';
 import { type Session, UsageError } from './session.ts';
 
-/** Asks the user to confirm a destructive action. Throws a `UsageError` if there is no terminal to ask on. */
+/**
+ * Asks the user to confirm a destructive action. Throws a `UsageError` if standard input is not a terminal, because the
+ * user cannot be prompted.
+ */
 export async function isConfirmed(
   { stdin, stderr }: Pick<Session, 'stdin' | 'stderr'>,
   action: string,

@@ -91,8 +91,8 @@ async function consumePartitions(
   while (!signal.aborted && left > 0 && reader.positions().length > 0) {
     for (const batch of await reader.poll()) {
       left = await printBatch(batch, left, print);
-      // Compare with the current end offset: like kcat, `--exit-at-end` also reads messages that arrive in the
-      // meantime.
+      // Compare the position with the partition's current end offset, so that `--exit-at-end` also reads messages that
+      // arrived after the command started, as kcat does.
       if (flags.exitAtEnd === true && batch.nextOffset >= batch.endOffset) reader.drop(batch);
     }
   }

@@ -170,7 +170,8 @@ async function* examineCluster(
     yield* logDirFindings(logDirSpaces(logDirs));
     yield* await tierFindings(cluster, logDirs.keys());
     yield* await reportedFindings(cluster, [...logDirs.keys()], TIMEOUT_MS);
-    // A Metadata response lists only live brokers, so a broker that is missing from it may simply be down.
+    // A Metadata response lists only live brokers, so a broker that is not listed may still belong to the cluster but
+    // be down.
     const isReplicated = topics.some(({ partitions }) =>
       partitions.some(({ replicaNodes }) => replicaNodes.length > 1),
     );

@@ -12,7 +12,10 @@ import { type ClientEnvironment, type ClientFlags, loadClientConfig, UsageError 
 
 const TIMEOUT_MS = 10_000;
 
-/** Resolves to the exit code: 0 if no problems were found, 1 if any were, 2 for invalid arguments. */
+/**
+ * Runs `samsa doctor`. Resolves to the exit code, which is 0 if no problems were found, 1 if there are problems, and 2
+ * if the arguments are invalid.
+ */
 export async function doctor(
   addressText: string | undefined,
   flags: ClientFlags,

@@ -76,7 +76,8 @@ function lagText(offsets: readonly Pick<Lag, 'offset' | 'lag'>[]): string {
 }
 
 /**
- * Prints the state of a share group's queue. When connected to Apache Kafka, in-flight records are counted as waiting.
+ * Prints the state of a share group's queue. If the cluster runs Apache Kafka, in-flight records are counted as
+ * waiting.
  */
 function printQueue(output: Output, { partitions, deliveredOften, deadLetterTopic, deadLetters }: QueueState): void {
   const rows = partitions.map(({ inFlight, ...rest }) => ({ ...rest, 'in-flight': inFlight }));

@@ -22,8 +22,8 @@ export class Output {
   readonly #stream: OutputStream;
   readonly #hasColors: boolean;
   /**
-   * Placeholder for ESC in our own colour codes, so that `line` does not escape them. It is random so that printed data
-   * cannot forge it.
+   * A placeholder for the ESC character in this class's own colour codes, so that `line` does not escape them. It is
+   * random, so that the data being printed cannot imitate it.
    */
   readonly #ownEscape = systemRandom.bytes(16).toString('hex');
 
@@ -60,8 +60,8 @@ export class Output {
   }
 
   /**
-   * Writes bytes in both text and JSON mode, escaping control characters only on a terminal. Resolves to false if
-   * standard output has been closed.
+   * Writes bytes to standard output, whether in text or JSON mode. Control characters are escaped only if the output is
+   * a terminal. Resolves to false if standard output has been closed.
    */
   raw(bytes: string | Uint8Array): Promise<boolean> {
     const shown = this.#stream.isTTY === true ? printable(Buffer.from(bytes).toString()) : bytes;
@@ -90,7 +90,10 @@ export class Output {
   }
 }
 
-/** Compares rows bytewise by a column, so that the order does not depend on the locale. */
+/**
+ * Returns a comparator that sorts rows by the given column. Values are compared bytewise, so that the order does not
+ * depend on the locale.
+ */
 export function byText<K extends string>(column: K) {
   return (a: Readonly<Record<K, unknown>>, b: Readonly<Record<K, unknown>>): number => {
     const [x, y] = [String(a[column]), String(b[column])];

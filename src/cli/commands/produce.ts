@@ -147,8 +147,8 @@ function jsonMessage(flags: ProduceFlags): (line: Buffer, number: number) => Mes
 }
 
 /**
- * Creates the error for an input line that was decoded with a schema but has no schema flag to encode it again. Sending
- * the line as it is would write JSON text instead of Avro or Protobuf.
+ * Creates the error for an input line that was decoded with a schema, when no `--schema` or `--key-schema` option was
+ * given to encode it again. Sending the line unchanged would write JSON text instead of Avro or Protobuf.
  */
 function lacksSchema(where: string, part: string, flag: string): UsageError {
   const advice = `add ${flag} to encode it again, or copy the bytes with samsa consume --json, without --decode`;

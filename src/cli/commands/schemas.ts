@@ -15,14 +15,14 @@ import { type DecodedMessage, mayHaveSchema } from '../../services/schema-regist
 import { UsageError } from './session.ts';
 
 export interface SchemaFlags {
-  /** A subject, `SUBJECT@VERSION`, or a schema ID. */
+  /** The schema to encode values with, given as a subject name, `SUBJECT@VERSION`, or a schema ID. */
   readonly schema?: string;
   readonly keySchema?: string;
   readonly protoMessage?: string;
   readonly schemasTopic?: string;
 }
 
-/** Size limit for each chunk of decoded text, and for a single value. */
+/** The maximum size of a chunk of decoded text. The same limit applies to a single value. */
 const PIECE_BYTES = 8 * 1024 * 1024;
 /** Limits the encoded size of the messages in one produce call. */
 const MAX_ENCODED_BYTES = 16 * PIECE_BYTES;
@@ -81,7 +81,7 @@ export class Schemas {
 
   async registry(): Promise<SchemaRegistry> {
     const loaded = await import('../../services/schema-registry/load.ts');
-    // Idle threads do not keep the process alive, so the sandbox does not need to be closed.
+    // There is no need to close the sandbox, because its idle worker threads do not keep the process alive.
     this.#registry ??= new loaded.SchemaRegistry(
       this.#topic,
       this.#scheduler,

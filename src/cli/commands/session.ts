@@ -36,8 +36,8 @@ export interface ClientEnvironment {
    */
   readonly signal: () => AbortSignal;
   /**
-   * Like `signal`, but the returned signal is also aborted when standard output is closed. Used by commands that do
-   * nothing but print.
+   * Like `signal`, but the returned signal is also aborted when standard output is closed. Used by commands whose only
+   * effect is to print output.
    */
   readonly printSignal: () => AbortSignal;
 }
@@ -170,7 +170,10 @@ function explain(failure: unknown): { text: string; code: number } {
   return { text: `${text}${stack}`, code: ExitCode.FAILED };
 }
 
-/** Replaces the locations of Java keystores with their contents as inline PEM. Throws `ClientConfigError`. */
+/**
+ * Replaces the file paths of Java keystores with the keystores' contents in PEM format. Throws `ClientConfigError` if a
+ * keystore cannot be read.
+ */
 async function withStoresAsPem(properties: ReadonlyMap<string, string>): Promise<Map<string, string>> {
   const changed = new Map(properties);
   const truststore = await readStore(changed, 'ssl.truststore');

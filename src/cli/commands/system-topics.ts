@@ -17,7 +17,10 @@ export async function schemasTopicOf(cluster: Cluster): Promise<string> {
   return (await brokerSetting(cluster, 'schema.registry.topic')) ?? SCHEMAS_TOPIC;
 }
 
-/** Queries a broker for a Samsa setting. Undefined if it is not set, or the user is not authorized to read it. */
+/**
+ * Queries a broker for the value of a Samsa setting. Returns undefined if the setting has no value or the user is not
+ * authorized to read it.
+ */
 export function brokerSetting(cluster: Cluster, key: string): Promise<string | undefined> {
   return cluster.retrying(async () => {
     const { brokers } = await cluster.metadata([]);

@@ -29,7 +29,8 @@ export async function addUser(session: Session, name: string, flags: AddUserFlag
     throw new UsageError('the password is empty: set it with --password, SAMSA_PASSWORD or a line on stdin');
   const { minIterations } = chosen;
   if (!(flags.iterations >= minIterations)) throw new UsageError(`--iterations must be at least ${minIterations}`);
-  // Otherwise the old password would stay valid for the other mechanism.
+  // Unless a mechanism was specified, also update the user's existing credentials. Otherwise, the old password would
+  // remain valid for the other SCRAM mechanism.
   const existing = flags.mechanism === undefined ? await mechanismsOfUser(session, name) : [];
   const mechanisms = new Set([...existing, chosen]);
   for (const mechanism of mechanisms) await setPassword(session.cluster, name, password, mechanism, flags.iterations);

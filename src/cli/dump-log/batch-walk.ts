@@ -10,8 +10,8 @@ export interface FoundBatch {
   readonly batch: BatchView;
   readonly position: number;
   /**
-   * A description of what is wrong with the batch's framing, worded to follow "the batch has". `kafka-dump-log` ignores
-   * framing errors.
+   * A description of what is wrong with the batch's framing, phrased to complete the sentence "The batch has …".
+   * `kafka-dump-log` ignores framing errors.
    */
   readonly fault?: string;
 }

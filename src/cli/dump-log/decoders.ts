@@ -133,7 +133,7 @@ function unwrapMembers(group: { [name: string]: JavaJson }): void {
   }
 }
 
-/** Replaces the transaction state ID with its name, as Kafka's tool has done since 4.4. */
+/** Replaces the numeric transaction state with the state's name, as `kafka-dump-log` has done since Kafka 4.4. */
 function nameStatus(transaction: { [name: string]: JavaJson }): void {
   const state = stateWithId(Number(String(transaction.transactionStatus)));
   if (state !== undefined) transaction.transactionStatus = STATES[state].name;

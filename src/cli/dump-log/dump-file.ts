@@ -1,4 +1,4 @@
-/** Selects the dumper for a file based on its name. */
+/** Chooses how to dump a file, based on its name. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { sentence } from '../sentence.ts';
@@ -19,7 +19,7 @@ const MAX_WHOLE_BYTES = 512 * 1024 ** 2;
 
 interface FileName {
   readonly directory: string;
-  /** The file name without the `transient` suffix. */
+  /** The file name without the suffix that is stored in the `transient` field. */
   readonly name: string;
   /**
    * The extra suffix that marks the state of the segment: `.deleted`, `.cleaned`, `.swap`, a `KeptSuffix`, or an empty

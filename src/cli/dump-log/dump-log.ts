@@ -73,7 +73,7 @@ export async function dumpLogFiles(
   return exitCode;
 }
 
-/** Expands a directory recursively into its files, sorted by name. */
+/** Recursively yields the files in a directory, sorted by name. If `path` is not a directory, yields `path` itself. */
 function* filesIn(path: string): Generator<string> {
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) {
     yield path;

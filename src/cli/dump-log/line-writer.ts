@@ -12,7 +12,7 @@ export class LineWriter {
     this.#stream = stream;
   }
 
-  /** Whether the reader has closed the output, as `| head` does. */
+  /** Whether the program that reads the output has closed the pipe, as `head` does. */
   get isClosed(): boolean {
     return this.#isClosed;
   }

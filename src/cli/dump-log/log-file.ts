@@ -25,7 +25,7 @@ export interface LogOptions extends RecordOptions {
 export interface LogFile {
   readonly source: ByteSource;
   readonly name: string;
-  /** The offset in the file's name; 0 for checkpoints. */
+  /** The base offset, taken from the file name. It is 0 for `.checkpoint` files. */
   readonly baseOffset: number;
   readonly isCheckpoint: boolean;
   /** Whether this is a file in which log recovery saved the records that it removed from a log. */
@@ -207,8 +207,8 @@ interface RecordOptions {
 const INDENT = '| ';
 
 /**
- * Formats a record as Kafka's tool does.
- * `offset` is exact even beyond 2^53. Throws `KafkaError` or `DecodeError` for an unreadable control record.
+ * Formats a record as `kafka-dump-log` does. The offset is passed as a string, so that it stays exact above 2^53.
+ * Throws `KafkaError` or `DecodeError` for an unreadable control record.
  */
 function recordLine(
   batch: BatchView,

@@ -20,7 +20,7 @@ export interface IndexFile {
   readonly path: string;
   readonly bytes: Buffer;
   readonly baseOffset: number;
-  /** The segment's `.log`; undefined if it is missing. */
+  /** The segment's `.log` file, or undefined if that file is missing. */
   readonly log: ByteSource | undefined;
 }
 
@@ -122,7 +122,7 @@ interface TimeIndexFile extends IndexFile {
   readonly offsetIndexBytes: Buffer;
 }
 
-/** Dumps an offset index, yielding the same lines as `kafka-dump-log`. */
+/** Dumps a time index, yielding the same lines as `kafka-dump-log`. */
 export function* dumpTimeIndex(
   file: TimeIndexFile,
   options: IndexOptions,

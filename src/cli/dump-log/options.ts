@@ -32,7 +32,7 @@ export interface DumpLogFlags {
   readonly clusterMetadataDecoder?: boolean;
   readonly remoteLogMetadataDecoder?: boolean;
   readonly shareGroupStateDecoder?: boolean;
-  /** Whether to report if each file is valid. Set to false by `--no-verdict`. */
+  /** Whether to print each file's validation result. Set to false by `--no-verdict`. */
   readonly verdict?: boolean;
 }
 
@@ -67,7 +67,10 @@ export function dumpOptions(files: readonly string[], flags: DumpLogFlags): Dump
   };
 }
 
-/** If several decoders are specified, the first in this order wins, as in Kafka's tool. */
+/**
+ * Selects the record decoder. If the flags specify several decoders, the one that is checked first below is used, as in
+ * `kafka-dump-log`.
+ */
 function decoderOf(flags: DumpLogFlags): Decoder | undefined {
   if (flags.offsetsDecoder === true) return offsetsDecoder();
   if (flags.transactionLogDecoder === true) return transactionLogDecoder();

@@ -1,7 +1,4 @@
-/**
- * The result of validating a file. The file is either valid, or has faults, in which case the result also explains how
- * the broker handles them at its next startup.
- */
+/** A problem that was found while validating a file. */
 
 export interface Fault {
   /** Position in the file; undefined if the fault concerns the whole file. */
@@ -46,7 +43,7 @@ export function counted(count: number, one: string, many = `${one}s`): string {
   return `${count} ${count === 1 ? one : many}`;
 }
 
-/** Formats a human-readable line: `verdict: FILE: ok, …`. */
+/** Formats a file's validation result as a human-readable line, such as `verdict: FILE: ok, …`. */
 export function formatVerdict(path: string, { faults, content, remedy }: Verdict): string {
   if (faults.length === 0) return `verdict: ${path}: ok, ${content}`;
   const clauses = faults.map(({ position, what }) => (position === undefined ? what : `at byte ${position} ${what}`));

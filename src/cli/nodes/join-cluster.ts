@@ -88,8 +88,8 @@ export class Controllers {
   }
 
   /**
-   * Reserves this machine's range of node IDs by registering a controller before its first start. Resolves to false if
-   * another node already uses an ID in that range.
+   * Reserves a range of node IDs for this machine by registering its controller before that controller starts for the
+   * first time. Resolves to false if another node already uses an ID in the range.
    * @param incarnationId must be the same for each attempt, so that retries are idempotent
    */
   async reserve(cluster: FoundCluster, controllerId: number, incarnationId: string, own: Address): Promise<boolean> {

@@ -94,8 +94,8 @@ export async function findMachine(options: MachineOptions, ports: MachinePorts):
           `${conflict}. Two clusters cannot be merged. To join, choose an empty directory with --data-dir`,
         );
       }
-      // Log a warning instead of failing. The operator probably just reran the original join command, and the cluster
-      // that this machine already belongs to may need it for a quorum.
+      // Log a warning instead of failing. The operator has probably rerun the original join command, and this machine's
+      // current cluster may depend on it to maintain a quorum.
       ports.logger.warn(
         {},
         `${conflict}. This machine stays in its cluster. If the other one has lost its disk, empty its directory, and ` +
@@ -123,7 +123,10 @@ interface Joining {
   claim: MachineState['claim'];
 }
 
-/** Joins the cluster by reserving the next machine number that the active controller accepts. */
+/**
+ * Joins the cluster. Tries successive machine numbers until the active controller accepts the reservation of that
+ * machine's node IDs.
+ */
 async function joinAt(address: Address, joining: Joining, { fs, random }: MachinePorts): Promise<Machine> {
   const { config, controllers } = joining;
   const cluster = await controllers.describe(address);

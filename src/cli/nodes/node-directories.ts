@@ -24,7 +24,10 @@ import {
   nodeIdOf,
 } from './node-settings.ts';
 
-/** Throws a `DirectoryError` with advice if a directory holds a standalone broker's data. */
+/**
+ * Throws a `DirectoryError` if a directory holds a standalone broker's data. The error message explains how to resolve
+ * this.
+ */
 export function checkNoSingleBroker(fs: FileSystem, { logDirs }: BrokerConfig): void {
   for (const directory of logDirs) {
     if (readMetaProperties(fs, directory) !== undefined) {
@@ -44,7 +47,10 @@ export function checkNoForeignContent(fs: FileSystem, config: BrokerConfig): voi
   refuseForeignContent(fs, [...config.logDirs, config.metadataLogDir], isOwn);
 }
 
-/** Throws a `DirectoryError` with advice if the directory holds data for nodes other than `nodes`. */
+/**
+ * Throws a `DirectoryError` if the directory holds data for nodes other than `nodes`. The error message explains how to
+ * resolve this.
+ */
 export function checkNodeDirectories(fs: FileSystem, config: BrokerConfig, nodes: readonly NodePlan[]): void {
   checkNoSingleBroker(fs, config);
   const { logDirs } = config;

@@ -28,7 +28,7 @@ export interface Machine {
   readonly host: string;
   /** The controllers on other machines. This machine's nodes query them to find the quorum leader. */
   readonly controllers: readonly ControllerAddress[];
-  /** The cluster ID, if the machine has just joined. */
+  /** The ID of the cluster. Set only if this machine has just joined it. */
   readonly clusterId?: string;
 }
 
@@ -98,7 +98,7 @@ export function planNodes(config: BrokerConfig, brokers: number, machine?: Machi
         'listeners and http.listeners: each broker uses higher ports than the previous one.',
     );
   }
-  // If all controllers are on this machine, they need not be reachable from outside.
+  // If all controllers are on this machine, they can listen on localhost, because no other machine needs to reach them.
   const host = machine?.host ?? (EVERY_ADDRESS.has(givenHost ?? '') ? 'localhost' : givenHost!);
   const boundHost = machine === undefined ? host : (givenHost ?? host);
   const endpointOf = (nodeId: number): VoterEndpoint => ({ name, host, port: shifted(port, nodeId) });

@@ -1,4 +1,7 @@
-/** `samsa start --brokers N`: runs this machine's nodes, one process each, with merged log output. */
+/**
+ * Implements `samsa start --brokers N`, which runs each of this machine's nodes in its own process and merges their log
+ * output.
+ */
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
@@ -65,8 +68,8 @@ export async function startNodes(options: StartNodesOptions): Promise<number> {
     nodeIds: nodes.map(({ nodeId }) => nodeId),
     launch(nodeId) {
       const { settings } = nodes.find((node) => node.nodeId === nodeId)!;
-      // Unless the user configured the HTTP listener, pass it with `--default`. A node still starts if its default HTTP
-      // port is in use.
+      // Unless the user configured the HTTP listener, pass it with `--default`, so that the node can still start if the
+      // default HTTP port is in use.
       const isDefault = (setting: string): boolean => hasDefaultHttp && setting.startsWith(HTTP_LISTENERS);
       return startNode({
         args: [
@@ -177,7 +180,8 @@ export async function prepareNodes(options: NodesOptions, ports: MachinePorts): 
   const configured = givenProperties({ ...sources, port: undefined }, false).given;
   const hasListeners = configured.has('listeners') || configured.has('advertised.listeners');
   const machine = await findMachine({ ...options, hasListeners, load }, ports);
-  // With several machines, the default replication factor depends on the cluster-wide broker count.
+  // Set the default replication factor only for a single-machine cluster. With several machines, it depends on the
+  // number of brokers in the whole cluster.
   const more =
     machine === undefined
       ? [`default.replication.factor=${replicationFactor(brokers)}`]

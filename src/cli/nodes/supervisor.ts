@@ -51,7 +51,10 @@ export class Supervisor {
     setMaxListeners(0, this.#stop.signal);
   }
 
-  /** Resolves to the exit code once all nodes have exited, either after `stop` or because too many failed to start. */
+  /**
+   * Runs the nodes, and resolves to the exit code once all of them have exited. They exit when `stop` is called, or
+   * when too many of them fail to start.
+   */
   async run(): Promise<number> {
     await Promise.all(this.#options.nodeIds.map((nodeId) => this.#keep(nodeId)));
     return this.#exitCode;

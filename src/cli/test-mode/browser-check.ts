@@ -7,7 +7,10 @@ import { isAddress } from '../../common/platform/network/ip-address.ts';
 import { isLocalName } from '../../services/http/server/local-names.ts';
 
 const LOOPBACK_ADDRESS = /^(?:::ffff:)?127\.|^::1$/;
-/** Browsers resolve these names without DNS (RFC 6761). */
+/**
+ * Matches `localhost` and its subdomains. Browsers resolve these names without DNS (RFC 6761), so they are safe from
+ * DNS rebinding.
+ */
 const LOCALHOST = /(?:^|\.)localhost\.?$/;
 /**
  * Matches mDNS names, which are not trusted because any machine on the LAN can claim one. Kubernetes service names,

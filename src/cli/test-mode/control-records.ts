@@ -22,7 +22,7 @@ export function readRecord(record: Fields): Message {
   return toMessage(json, record.nameOf(''));
 }
 
-/** Reads a `keySchema` or `valueSchema`. */
+/** Reads the `keySchema` or `valueSchema` field of a request. */
 export function readSchema(request: Fields, name: string) {
   const given = request.object(name, ['id', 'subject', 'version', 'message', 'schema', 'schemaType']);
   const string = (field: string): string => given.string(field);

@@ -122,7 +122,7 @@ interface KnownFault {
 }
 
 function faultRoutes(target: Target, faults: Map<number, KnownFault>): Route[] {
-  // IDs are never reused, so a handle from an earlier test cannot refer to a new fault.
+  // Fault IDs are never reused, so an ID left over from an earlier test cannot refer to a new fault.
   let lastId = 0;
   const describeFault = ({ id, fault, handle }: KnownFault) => ({ id, fired: handle.fired, fault });
   const faultOf = (request: Fields): KnownFault => {

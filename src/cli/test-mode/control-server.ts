@@ -103,7 +103,10 @@ function send(response: ServerResponse, status: number, type: string, body: stri
   response.writeHead(status, { 'content-type': type, 'content-length': Buffer.byteLength(body) }).end(body);
 }
 
-/** The embedded API reports invalid arguments with the built-in error types. */
+/**
+ * Whether a failure was caused by invalid input. The embedded API reports invalid arguments by throwing JavaScript's
+ * built-in error types, such as `TypeError`.
+ */
 function isInvalidInput(failure: unknown): failure is Error {
   return [TypeError, RangeError, SyntaxError, URIError].some((type) => failure instanceof type);
 }

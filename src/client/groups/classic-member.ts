@@ -23,7 +23,10 @@ const PROTOCOL_TYPE = 'consumer';
 const ASSIGNOR = 'range';
 const HEARTBEATS_PER_SESSION = 3;
 
-/** A member of a classic consumer group with the range assignor. Sends heartbeats while it is in a generation. */
+/**
+ * A member of a classic consumer group that uses the range assignor. It sends heartbeats for as long as it belongs to a
+ * generation of the group.
+ */
 export class ClassicMember implements MemberProtocol {
   readonly #cluster: Cluster;
   /**

@@ -20,8 +20,8 @@ export interface CommittedOffset extends TopicPartition {
 }
 
 /**
- * A group's committed offsets, keyed by `topic-partition`. If `partitions` is null, returns all of them. Unless
- * `isStable` is false, waits for pending transactional offset commits to complete.
+ * Returns a group's committed offsets, keyed by `topic-partition`. If `partitions` is null, returns the offsets of all
+ * partitions. Unless `isStable` is false, waits for pending transactional offset commits to complete.
  */
 export async function committedOffsets(
   cluster: Cluster,

@@ -46,7 +46,7 @@ export class ConsumerMember implements MemberProtocol {
    * a revocation can be detected by comparing references.
    */
   #owned = NONE;
-  /** The partitions that the caller retains across `join`. Undefined when no join is in progress. */
+  /** The partitions that the caller continues to own during a call to `join`. Undefined when no join is in progress. */
   #kept: Partitions | undefined;
   #coordinator: BrokerLink | undefined;
   #intervalMs = 0;
@@ -120,13 +120,14 @@ export class ConsumerMember implements MemberProtocol {
         return await commitOffsets(this.#cluster, groupId, offsets, { committer, ...options });
       } catch (failure) {
         if (!isMembershipLost(failure)) throw failure;
-        // Before KIP-1251, Apache Kafka accepts only the latest member epoch, so refresh it with a heartbeat.
+        // Apache Kafka versions without KIP-1251 accept commits only with the latest member epoch, so send a heartbeat
+        // to obtain that epoch.
         const isStale = failure.error === 'STALE_MEMBER_EPOCH';
         if (isStale && this.#epoch === committer.generationId) await this.#keepAlive();
         const isSameEpoch = this.#epoch === committer.generationId;
         if (!isStale && isSameEpoch) this.#lose();
-        // Do not retry for a revoked partition: the broker would accept the new epoch and overwrite the new owner's
-        // commit.
+        // Do not retry if one of the partitions has been revoked. The broker would accept the retry because of its new
+        // member epoch, and it would overwrite the offset that the partition's new owner has committed.
         const hasRevoked = held.some(([key, each]) => this.#owned.get(key) !== each);
         if (!isStale || isSameEpoch || hasRevoked) throw failure;
       }

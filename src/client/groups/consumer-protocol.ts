@@ -47,7 +47,10 @@ export function writeAssignment(partitions: readonly TopicPartition[]): Buffer {
   return write(consumerProtocolAssignment, { assignedPartitions });
 }
 
-/** The partitions assigned to a member; none if the buffer is empty. Throws `DecodeError`. */
+/**
+ * Decodes the partitions assigned to a member. An empty buffer means that no partitions are assigned. Throws
+ * `DecodeError` if the bytes are invalid.
+ */
 export function readAssignment(bytes: Buffer): TopicPartition[] {
   if (bytes.length === 0) return [];
   return read(consumerProtocolAssignment, bytes).assignedPartitions.flatMap(({ topic, partitions }) =>

@@ -30,7 +30,7 @@ export interface Member {
   readonly instanceId: string | null;
   readonly clientId: string;
   readonly host: string;
-  /** The group epoch, or null for a classic group. */
+  /** The member epoch, or null in a classic group. */
   readonly epoch: number | null;
   /** The topics that the member subscribes to by name. */
   readonly topics: readonly string[];
@@ -78,7 +78,8 @@ const DESCRIBERS: ReadonlyMap<string, Describer> = new Map([
 export const DESCRIBED_TYPES: readonly string[] = [...DESCRIBERS.keys()];
 
 /**
- * Errors meaning that no group of the requested type exists. UNSUPPORTED_VERSION indicates that the type is disabled.
+ * Errors that indicate that no group of the requested type exists. UNSUPPORTED_VERSION means that the broker has
+ * disabled that group type.
  */
 const NO_SUCH_GROUP: readonly number[] = [ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.UNSUPPORTED_VERSION];
 
@@ -110,7 +111,8 @@ function commonFields(group: Pick<Described, 'groupId' | 'errorCode' | 'errorMes
 async function classicGroups(link: BrokerLink, groupIds: string[]): Promise<Described[]> {
   const { groups } = await link.send(DESCRIBE_GROUPS, { groups: groupIds });
   return groups.map((group) => {
-    // Kafka Connect and other non-consumers use classic groups with their own metadata formats.
+    // Decode the member metadata only for consumer groups. Kafka Connect and other applications also use classic
+    // groups, but with their own metadata formats.
     const hasConsumers = group.protocolType === 'consumer';
     const members = group.members.map((member) => ({
       memberId: member.memberId,

@@ -12,8 +12,8 @@ const AUTO_COMMIT_INTERVAL_MS = 5000;
 /** The delay between polls when the member has no partitions. */
 const IDLE_PAUSE_MS = 300;
 /**
- * The maximum time that a poll waits for a join to complete. The wait must be limited, because the join may depend on
- * other members that the same loop has yet to poll.
+ * The maximum time that a poll waits for a join to complete. The wait must be limited, because an application may poll
+ * several members in one loop, and the join cannot complete until the others have been polled too.
  */
 const MAX_JOIN_WAIT_MS = 500;
 
@@ -22,7 +22,10 @@ export interface GroupConsumerOptions extends PartitionReaderOptions {
   readonly topics: WantedTopics;
   /** Where to start in partitions without a committed offset. */
   readonly offsetReset: 'earliest' | 'latest';
-  /** Whether to commit during polls, before rebalances and on close. Default: true. */
+  /**
+   * Whether to commit offsets automatically: periodically while polling, before a rebalance, and when the consumer is
+   * closed. Default: true.
+   */
   readonly autoCommit?: boolean;
 }
 
@@ -42,7 +45,7 @@ export class GroupConsumer {
   #joinFailure: { readonly reason: unknown } | undefined;
   #commitBeforeJoin: Promise<void> | undefined;
   #committedAtMs = 0;
-  /** Consecutive failures of periodic commits. */
+  /** The number of consecutive periodic commits that have failed. */
   #failedCommits = 0;
 
   constructor(cluster: Cluster, options: GroupConsumerOptions) {

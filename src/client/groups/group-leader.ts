@@ -30,7 +30,8 @@ export class GroupLeader {
   }
 
   /**
-   * Assigns partition ranges to all members, which may use other client libraries and subscribe to different topics.
+   * Assigns partitions to all members with the range strategy. The members may use other client libraries and may
+   * subscribe to different topics.
    */
   async assign(members: readonly { readonly memberId: string; readonly metadata: Buffer }[]) {
     const subscriptions = subscriptionsOf(members);

@@ -63,7 +63,7 @@ async function groupsAt(link: BrokerLink, coordinator: number): Promise<ListedGr
   });
 }
 
-/** Describes a group of any type. Rejects with GROUP_ID_NOT_FOUND. */
+/** Describes a group of any type. Rejects with GROUP_ID_NOT_FOUND if the group does not exist. */
 export function findGroup(cluster: Cluster, groupId: string): Promise<Group> {
   return cluster.retrying(async () => {
     const { nodeId: coordinator, host, port } = await cluster.findCoordinator(groupId);
@@ -107,7 +107,8 @@ async function shareLags(cluster: Cluster, groupId: string): Promise<Lag[]> {
 }
 
 /**
- * The group's lag per partition, sorted. Covers every topic for which it has committed offsets or assigned partitions.
+ * Returns the group's lag for each partition, sorted by topic and partition. The result covers every topic for which
+ * the group has committed offsets or assigned partitions.
  */
 export async function lagsOf(
   cluster: Cluster,

@@ -40,7 +40,10 @@ export interface MemberProtocol {
    * Gives up the partitions that `beginJoin` did not retain, and rejoins the group. Resolves with the new assignment.
    */
   join(): Promise<readonly TopicPartition[]>;
-  /** Commits offsets. If the error satisfies `isMembershipLost`, the member must rejoin. */
+  /**
+   * Commits offsets. If the commit fails with an error for which `isMembershipLost` returns true, the member must
+   * rejoin the group.
+   */
   commit(offsets: readonly OffsetToCommit[], options?: CommitOptions): Promise<void>;
   /** Cancels any pending join and stops heartbeats. `leave` and `commit` still work. */
   stop(): void;

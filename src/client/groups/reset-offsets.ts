@@ -7,7 +7,7 @@ import { alterShareOffsets, isShareGroup, shareOffsets } from '../share/share-of
 import { commitOffsets, committedOffsets } from './committed-offsets.ts';
 
 export interface OffsetMove extends TopicPartition {
-  /** Null if the group has no committed offset for the partition. */
+  /** The offset before the reset, or null if the group has no committed offset for the partition. */
   readonly from: number | null;
   readonly to: number;
 }
@@ -19,7 +19,9 @@ export interface ResetScope {
   readonly partition?: number | undefined;
 }
 
-/** Errors returned when a non-member commits to a non-empty group. */
+/**
+ * The errors that a broker returns when a client outside the group tries to commit offsets while the group has members.
+ */
 const OCCUPIED: ReadonlySet<string> = new Set(['UNKNOWN_MEMBER_ID', 'ILLEGAL_GENERATION', 'NON_EMPTY_GROUP']);
 
 /**

@@ -17,8 +17,9 @@ const MAX_PARTITIONS = 100;
 const MAX_READS = 4;
 
 /**
- * The time lag of each partition in milliseconds, in the order of `lags`. Partitions with the most lag are read first.
- * Null where the user may not read the topic, the message has no timestamp, or a limit was reached.
+ * Returns the time lag of each partition in milliseconds, in the same order as `lags`. The partitions with the highest
+ * offset lag are measured first. An entry is null if the user may not read the topic, if the message has no timestamp,
+ * or if `MAX_PARTITIONS`, `MAX_READS` or the timeout was reached.
  */
 export async function timeLags(cluster: Cluster, lags: readonly Lag[], timeoutMs: number): Promise<(number | null)[]> {
   const { clock } = cluster.ports;

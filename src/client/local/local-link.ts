@@ -14,8 +14,8 @@ export class LocalLink implements BrokerLink {
   /**
    * @param newest the highest version of each API that the broker supports, or null if it supports every version in the
    * schemas
-   * @param closing aborts pending requests when the link closes; if null, they are aborted when the client closes
-   * instead
+   * @param closing a controller that aborts pending requests when the link is closed; if it is null, they are aborted
+   * when the client is closed instead
    */
   constructor(
     request: LocalRequests['send'],

@@ -36,7 +36,10 @@ export interface SendOptions {
 export type AddOptions = SendOptions & Pick<Message, 'key' | 'headers' | 'delayMs' | 'at'>;
 
 export interface QueueParts {
-  /** An unconnected cluster client. The queue owns and closes it. */
+  /**
+   * A cluster client that has not connected yet. The queue takes ownership of it, and closes it when the queue is
+   * closed.
+   */
   readonly cluster: Cluster;
   /** Names of additional options that the caller has already handled. */
   readonly ownOptions: readonly string[];
@@ -206,7 +209,10 @@ export class Queue<T = unknown> implements AsyncDisposable {
   }
 }
 
-/** A replacer that throws where `JSON.stringify` would silently lose data by writing null or `{}`. */
+/**
+ * A replacer function for `JSON.stringify`. It throws for values that would otherwise be silently serialized as null or
+ * `{}`, which would lose data.
+ */
 function throwOnDataLoss(this: Readonly<Record<string, unknown>>, key: string, value: unknown): unknown {
   // Check the original property too, because `value` is the result of `toJSON`, which returns null for an invalid date.
   const isInvalidDate = value === null && this[key] instanceof Date;

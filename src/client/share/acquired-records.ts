@@ -23,7 +23,9 @@ export interface AcquiredRecords {
   readonly count: number;
 }
 
-/** The records at `offsets`, which must be ascending. Throws a `KafkaError` for invalid bytes. */
+/**
+ * Returns the records at `offsets`, which must be in ascending order. Throws a `KafkaError` if the data is malformed.
+ */
 export async function recordsAt(
   bytes: Buffer,
   offsets: readonly number[],

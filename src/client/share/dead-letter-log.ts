@@ -25,7 +25,7 @@ export interface DeadLetterLog {
   readonly queue: string;
   readonly topic: string;
   readonly topicId: string;
-  /** The start and end offset of each partition, by index. */
+  /** The start and end offsets of each partition, indexed by partition number. */
   readonly bounds: readonly Range[];
   /** Whether the queue skips the messages of aborted transactions. */
   readonly isReadCommitted: boolean;
@@ -154,7 +154,7 @@ export async function unresolved(
   return wanted.map((ranges, partition) => without(ranges, resolved[partition]!));
 }
 
-/** Reads the given offsets, which must be within the bounds of the log, in order. */
+/** Reads the records at the given offsets in ascending order. The offsets must be within the bounds of the log. */
 export async function* chunksOf(cluster: Cluster, log: DeadLetterLog, wanted: Offsets): AsyncGenerator<Chunk> {
   const { topic, queue } = log;
   for (let [partition, left] of wanted.entries()) {
@@ -180,8 +180,8 @@ export function headerOf({ headers }: ConsumedMessage, name: string): string | u
 }
 
 /**
- * Reads from an offset below the end of a partition. Rejects with a retriable error if it is not readable yet. If
- * retention has deleted the offset, the result is empty and continues at the start of the log.
+ * Reads from an offset that is below the partition's end offset. Rejects with a retriable error if the offset is not
+ * readable yet. If retention has deleted the offset, the result is empty and its next offset is the log start offset.
  */
 export async function readAt(
   cluster: Cluster,

@@ -120,7 +120,7 @@ export function deadLetterPage(
   });
 }
 
-/** Up to `limit` unresolved dead letters, from as many pages as necessary. */
+/** Returns up to `limit` unresolved dead letters, reading as many pages as necessary. */
 export async function listDeadLetters(
   cluster: Cluster,
   queue: string,

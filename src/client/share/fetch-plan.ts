@@ -4,7 +4,10 @@
  */
 import type { Receiver } from './receivers.ts';
 
-/** The maximum fetch wait time with a single broker. A graceful shutdown waits for the fetch to complete. */
+/**
+ * The maximum time a fetch may wait when there is only one broker. This also bounds how long the fetch can delay a
+ * graceful shutdown.
+ */
 const LONG_WAIT_MS = 500;
 /** The maximum fetch wait time with multiple brokers and at least one receiver per broker. */
 const SHARED_WAIT_MS = 100;

@@ -119,7 +119,7 @@ async function partitionsOf(cluster: Cluster, queue: string, topics: readonly st
   return partitions;
 }
 
-/** Whether the queue starts at the end of a partition that it has never read. */
+/** Whether the queue skips the existing messages when it reads a partition for the first time. */
 async function skipsBacklog(cluster: Cluster, name: string, exists: boolean, startAt: string | undefined) {
   if (!exists && startAt !== undefined) return startAt === 'latest';
   const [config] = await describeConfigs(

@@ -20,7 +20,7 @@ export interface SettleOptions {
   readonly delayMs?: number | undefined;
 }
 
-/** A message and the acquisition lock that withholds it from other consumers. */
+/** A delivered message, together with the acquisition lock that prevents other consumers from receiving it. */
 export interface Delivery {
   readonly message: ConsumedMessage;
   /** How many times the message has been delivered, including this delivery. */
@@ -93,7 +93,10 @@ export class Lock {
     return this.#releasing.then((instead) => this.#send(this, instead, error));
   }
 
-  /** Releases a message that was never passed to a handler. Apache Kafka counts that as an attempt; Samsa does not. */
+  /**
+   * Releases a message that was never passed to a handler. Apache Kafka still counts this as a delivery attempt; Samsa
+   * does not.
+   */
   releaseUnused(): void {
     // Ignore a failure to release the message, because its lock will eventually expire anyway.
     this.#send(this, 'unused').catch(() => {});

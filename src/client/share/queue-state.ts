@@ -26,7 +26,10 @@ type Deliveries = NonNullable<
   >['groups'][number]['topics'][number]['partitions'][number]['deliveries']
 >;
 
-/** Message counts. Null if a broker does not report them: Apache Kafka has no API for in-flight counts. */
+/**
+ * A queue's message counts. A count is null if a broker does not report it; for example, Apache Kafka has no API for
+ * counting in-flight messages.
+ */
 export interface QueueCounts {
   /**
    * The number of messages that are neither completed nor locked by a worker. If the number of in-flight messages is
@@ -34,7 +37,7 @@ export interface QueueCounts {
    */
   readonly waiting: number | null;
   readonly inFlight: number | null;
-  /** Waiting or in-flight messages with at least one failed attempt. */
+  /** The number of waiting or in-flight messages that have had at least one failed attempt. */
   readonly retrying: number | null;
 }
 
@@ -69,7 +72,7 @@ export interface QueueState extends QueueCounts {
     readonly inFlight: number;
   }[];
   readonly partitions: readonly (TopicPartition & QueueCounts & { readonly offset: number | null })[];
-  /** The retrying messages with the highest delivery counts. */
+  /** The messages being retried that have been delivered most often. */
   readonly deliveredOften: readonly RetryingMessage[];
 }
 

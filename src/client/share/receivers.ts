@@ -2,7 +2,7 @@
 import type { Clock, Timer } from '../../common/platform/clock.ts';
 import type { Delivery } from './lock.ts';
 
-/** How long an unclaimed message waits for a new receiver before it is released. */
+/** How long a fetched message that no receiver has claimed is kept before it is released. */
 const UNCLAIMED_MS = 1000;
 /**
  * How long a prefetched message waits for a receiver before it is released. The time is short, because another worker
@@ -25,7 +25,7 @@ export interface Receiver {
   readonly dueMs: number;
   /** The IDs of the brokers whose fetches for this receiver returned no messages. */
   readonly asked: Set<number>;
-  /** The ID of the broker to which a fetch for this receiver is in flight, if any. */
+  /** The ID of the broker that is currently serving a fetch for this receiver, if any. */
   askingAt: number | undefined;
   /** Whether the receiver is finishing and must not trigger more fetches. */
   isEnding: boolean;

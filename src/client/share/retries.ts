@@ -109,7 +109,7 @@ export class Retries {
     const delivery = { message, lock, deliveryCount: deliveries + fetched.deliveryCount };
     const isManaged = (): boolean => this.#usesTopic || deliveries > 0;
     if (isManaged() && fetched.deliveryCount > 1 && delivery.deliveryCount > this.#policy.attempts) {
-      // If the rejection fails, the message is redelivered and rejected again.
+      // Ignore a failure to reject the message: it will be redelivered, and the worker will reject it again.
       lock.settle('reject', { error: 'the last attempt ended without an outcome' }).catch(() => {});
       return [];
     }

@@ -30,7 +30,7 @@ const GRACE_MS = 10_000;
 const CLOSE_MS = 2000;
 /** A leader is assumed to have a backlog after this many consecutive fetches that acquired records. */
 const BACKLOG_FETCHES = 2;
-/** Partition errors that stop the consumer, since fetching again would only use up delivery attempts. */
+/** Partition errors that are fatal to the consumer, because fetching again would only use up delivery attempts. */
 const FINAL_FOR_PARTITION = ['TOPIC_AUTHORIZATION_FAILED', 'UNSUPPORTED_COMPRESSION_TYPE'];
 
 export interface ShareConsumerOptions {
@@ -45,7 +45,7 @@ export interface ShareConsumerOptions {
    * prefetched.
    */
   readonly prefetch?: () => number;
-  /** Called, possibly repeatedly, with recoverable errors. */
+  /** Called when a recoverable error occurs. It may be called more than once. */
   readonly onTrouble?: (failure: unknown) => void;
 }
 
@@ -273,7 +273,7 @@ export class ShareConsumer {
     });
   }
 
-  /** Starts the next request on each idle leader. Acknowledgements take priority. */
+  /** Sends the next request to each leader that has none in flight. Acknowledgements take priority over fetches. */
   #plan(): void {
     this.#planTimer?.cancel();
     for (const leader of this.#leaders.values()) {

@@ -47,8 +47,8 @@ export class ShareMember {
   readonly #options: ShareMemberOptions;
   readonly #backoff: Backoff;
   /**
-   * The backoff between heartbeats while the member waits for its first assignment. The assignment does not arrive
-   * until the share partition state has been initialized.
+   * The backoff between heartbeats while the member waits for its first assignment, which arrives only after the share
+   * partition state has been initialized.
    */
   readonly #untilAssigned: Backoff;
   #epoch = JOIN_GROUP_MEMBER_EPOCH;

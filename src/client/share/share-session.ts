@@ -60,7 +60,7 @@ interface AcknowledgeResult {
   readonly errorMessage: string | null;
 }
 
-/** A partition's records that are locked but not yet extracted from their batches. */
+/** The records of one partition that have been acquired but not yet extracted from their batches. */
 interface Packed {
   readonly partition: TopicIdPartition;
   readonly batches: Buffer;
@@ -93,7 +93,7 @@ export class ShareSession {
   readonly #cluster: Cluster;
   #link: BrokerLink | undefined;
   #epoch = INITIAL_EPOCH;
-  /** The partitions in the broker's session, keyed by `partitionKey`. */
+  /** The partitions that the broker has registered in this share session, keyed by `partitionKey`. */
   #partitions = new Map<string, TopicIdPartition>();
   /** The locks currently held, keyed by `partitionKey` and offset. */
   readonly #locks = new Map<string, Lock>();
@@ -221,8 +221,8 @@ export class ShareSession {
       ),
       forgottenTopicsData: byTopicId(removed.map(({ topicId, partition }) => [topicId, partition])),
     };
-    // On disconnect the broker immediately redelivers the records to other members, so running handlers must be
-    // notified.
+    // When the connection closes, the broker immediately redelivers the records to other members, so running handlers
+    // must be notified that their locks are lost.
     const onClose = (failure: Error): void => {
       if (link === this.#link) this.#loseAll(failure);
     };

@@ -33,7 +33,7 @@ export class Transaction {
     this.#producer = new Producer(cluster);
   }
 
-  /** Whether any broker may be aware of the transaction. */
+  /** Whether the transaction may have started on the broker side. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
@@ -76,8 +76,8 @@ export class Transaction {
   }
 
   /**
-   * Rejects immediately if a partition does not exist. The coordinator would return a retriable error for it, causing
-   * pointless retries.
+   * Rejects immediately if a partition does not exist. Without this check, the coordinator would return a retriable
+   * error and the client would retry in vain.
    */
   async #refuseMissing(partitions: readonly TopicPartition[]): Promise<void> {
     const found = await this.#cluster.retrying(() => existing(this.#cluster, partitions));

@@ -27,8 +27,8 @@ export class TransactionalProducer {
   }
 
   /**
-   * Runs `work` in a transaction. If it resolves, commits and returns its result once the messages are visible to
-   * consumers. If it rejects, aborts and rethrows the error.
+   * Runs `work` in a transaction. If `work` resolves, the transaction is committed and the result is returned once the
+   * messages are visible to consumers. If `work` rejects, the transaction is aborted and the error is rethrown.
    */
   async run<T>(cluster: Cluster, work: (transaction: Transaction) => T | Promise<T>): Promise<T> {
     const identity = await this.#identify(cluster);

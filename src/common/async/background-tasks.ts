@@ -7,7 +7,7 @@ export class BackgroundTasks {
   readonly #logger: Logger;
   readonly #timers = new Set<Timer>();
   readonly #running = new Set<Promise<void>>();
-  /** Incremented by each `stop`, so that a task that is still running does not reschedule itself. */
+  /** Incremented by each call to `stop`, so that a task that was running at the time does not reschedule itself. */
   #term = 0;
 
   constructor(clock: Clock, logger: Logger) {

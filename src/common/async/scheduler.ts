@@ -17,9 +17,9 @@ export const TURN_MS = 0.5;
 
 /** The classes of queued work, and how many items of each class run per event loop turn. */
 const PARTS_PER_TURN = {
-  /** Slices of large requests, and requests from a connection with a backlog (`TURN_MS` each). */
+  /** Time slices of large requests, and requests from a connection that has a backlog. Each item takes `TURN_MS`. */
   long: 1,
-  /** Chunks of large responses, from a file (ADR 0030) or from memory (0.1 ms each). */
+  /** Chunks of large responses, read from a file (ADR 0030) or from memory. Each chunk takes about 0.1 ms. */
   files: 4,
   /**
    * Responses to the members of a group, which all become ready to send at once when a rebalance completes. Each takes
@@ -38,7 +38,9 @@ export class Scheduler {
   readonly #onBegin: (nowMs: number) => void;
   readonly #lines: ReadonlyMap<string, WorkQueue>;
 
-  /** @param onBegin called with the monotonic time when a client's requests start or resume */
+  /**
+   * @param onBegin called with the monotonic time whenever the broker starts or resumes processing a client's requests
+   */
   constructor(clock: Clock, onBegin: (nowMs: number) => void = () => {}) {
     this.#clock = clock;
     this.#onBegin = onBegin;
@@ -51,8 +53,8 @@ export class Scheduler {
   }
 
   /**
-   * Marks the start or resumption of a client's requests and returns the monotonic time. The caller should yield after
-   * `TURN_MS`.
+   * Records that the broker is starting or resuming work on a client's requests, and returns the monotonic time. The
+   * caller should yield to the event loop after `TURN_MS`.
    */
   begin(): number {
     const nowMs = this.#clock.monotonic();
@@ -60,7 +62,10 @@ export class Scheduler {
     return nowMs;
   }
 
-  /** @param onSlice called before each slice */
+  /**
+   * Creates a `Slices` object for one piece of long-running work.
+   * @param onSlice called before each time slice
+   */
   slices(onSlice: () => void = () => {}): Slices {
     return new Slices(this.#clock, this, onSlice);
   }

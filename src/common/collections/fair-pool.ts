@@ -42,7 +42,7 @@ export class FairPool {
     return Math.max(0, Math.floor(this.capacity - this.#used - this.heldBy(client) / SHARE_OF_FREE));
   }
 
-  /** Acquires `amount` if it is within the client's share. */
+  /** Acquires `amount` if it is within the client's share, and returns whether it succeeded. */
   tryTake(client: string, amount = 1): boolean {
     if (amount > this.available(client)) return false;
     this.take(client, amount);
@@ -67,8 +67,8 @@ export class FairPool {
 
 /**
  * A variant of `FairPool` for bytes that are counted only after they have arrived, when it is too late to reject them.
- * What a client uses beyond its share does not reduce other clients' shares, so the caller must limit that excess
- * separately.
+ * Bytes that a client holds in excess of its share do not reduce other clients' shares, so the caller must limit that
+ * excess separately.
  */
 export class FairMemory {
   readonly #pool: FairPool;

@@ -96,8 +96,8 @@ export class OrderedMap<K, V> {
   }
 
   /**
-   * Entries with `from` ≤ key < `to`, in order. Either bound may be left out. The map must not change during the
-   * iteration.
+   * Iterates in key order over the entries with `from` ≤ key < `to`. Either bound may be omitted. The map must not be
+   * modified during iteration.
    */
   *entries(from?: K, to?: K): Generator<[K, V]> {
     let leaf: Leaf<K, V> | undefined = from === undefined ? this.#firstLeaf() : this.#leafFor(from);

@@ -9,7 +9,7 @@ import { createHash } from 'node:crypto';
 export const MAX_HASHED_LENGTH = 16_383;
 /** The maximum key length. Slightly below `MAX_HASHED_LENGTH`, to allow for a short prefix or suffix. */
 export const MAX_KEY_LENGTH = 16_000;
-/** Integers below this limit have too few hash collisions to slow down a map. */
+/** Integers below this limit are safe to use as map keys, because too few of them collide to slow down a map. */
 const SMALL_INTEGERS = 2 ** 17;
 
 /**

@@ -12,7 +12,10 @@ interface Sample {
   sum: number;
 }
 
-/** The average rate over the most recent windows, computed like Kafka's `Rate`. All times are monotonic. */
+/**
+ * Measures the average rate over the most recent time windows, like Kafka's `Rate`. All times come from the monotonic
+ * clock.
+ */
 export class SampledRate {
   readonly #windows: number;
   readonly #windowMs: number;

@@ -13,7 +13,7 @@ export class ChannelClosed extends Error {
   readonly code = 'CHANNEL_CLOSED';
 }
 
-/** The first byte of a message is its type. */
+/** The message types. The first byte of each message holds its type. */
 const BYTES = 0;
 const VALUE = 1;
 /** The message type for a fragment of a serialized value. The rest of the value follows in later messages. */

@@ -57,14 +57,17 @@ class RingEnd {
     this.writable = new SharedSignal(this.words, WRITABLE);
   }
 
-  /** The number of messages published but not yet released. The other side may change it at any time. */
+  /**
+   * The number of messages that have been published but not yet released. The other thread may change this value at any
+   * time.
+   */
   get length(): number {
     return this.#between(READ_COUNT, WRITTEN_COUNT);
   }
 
   /**
-   * The size of the unreleased messages, including prefixes and skipped space. The other side may change it at any
-   * time.
+   * The total size of the messages that the reader has not released yet, including length prefixes and skipped space.
+   * The other thread may change this value at any time.
    */
   get sizeInBytes(): number {
     return this.#between(READ, WRITTEN);
@@ -188,7 +191,7 @@ export class RingWriter extends RingEnd {
     return this.capacity - ((this.#at - this.#seenRead) >>> 0) >= wanted;
   }
 
-  /** Bytes to skip at the end of the ring to keep the message contiguous. */
+  /** Returns the number of bytes to skip at the end of the ring, so that the message does not wrap around. */
   #skipped(bytes: number): number {
     const rest = this.capacity - (this.#at & (this.capacity - 1));
     return rest < sizeOf(bytes) ? rest : 0;
@@ -212,7 +215,10 @@ export class RingReader extends RingEnd {
     return this.isClosedAs(WRITER_CLOSED) && !this.#hasNext();
   }
 
-  /** The next message, or `undefined` when there is none yet. It stays valid until `release`. */
+  /**
+   * Returns the next message, or `undefined` if none is available yet. The buffer stays valid until `release` is
+   * called.
+   */
   next(): Buffer | undefined {
     if (this.isClosedAs(READER_CLOSED) || !this.#hasNext()) return undefined;
     let start = this.#at & (this.capacity - 1);

@@ -17,7 +17,7 @@ const LATE_MS = 50;
 
 export class TimerHeap implements Clock {
   readonly #clock: Clock;
-  /** The kind of every timer in this heap, and therefore of the underlying timer. */
+  /** The `TimerKind` shared by all timers in this heap. The underlying timer is created with the same kind. */
   readonly #kind: TimerKind;
   /**
    * Timers of kind `upkeep` are kept in a separate heap, so that the underlying clock can distinguish them from

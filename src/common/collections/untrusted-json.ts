@@ -46,7 +46,7 @@ export function closingQuote(text: string, start: number): number {
   for (let end = text.indexOf('"', start + 1); end !== -1; end = text.indexOf('"', end + 1)) {
     let before = end - 1;
     while (text.charCodeAt(before) === BACKSLASH) before--;
-    // An odd number of backslashes escapes the quote.
+    // A quote is escaped if it is preceded by an odd number of backslashes.
     if ((end - before) % 2 === 1) return end;
   }
   return text.length;

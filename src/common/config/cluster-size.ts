@@ -3,7 +3,7 @@
 /** The maximum number of controllers. A larger quorum would not make the cluster safer. */
 export const MAX_CONTROLLERS = 3;
 const MAX_REPLICAS = 3;
-/** The maximum for `--brokers`: the number of node IDs available per machine. */
+/** The maximum value of `--brokers`. It equals the number of node IDs that are available on each machine. */
 export const MAX_NODES = 99;
 
 /**

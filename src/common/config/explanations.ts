@@ -10,7 +10,7 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
     'The compression codec for stored messages. The value "producer" keeps the codec that the producer used, which is fastest.',
   'compression.zstd.level': 'The compression level to use if compression.type is zstd.',
   'delete.retention.ms':
-    'How long compaction keeps a tombstone. A consumer that lags further behind can miss a deletion.',
+    'How long compaction keeps a tombstone. A consumer that lags by more than this can miss a deletion.',
   'errors.deadletterqueue.group.enable': 'Whether share groups may use this topic as a dead-letter queue.',
   'file.delete.delay.ms': 'How long the files of a deleted segment stay on disk.',
   'flush.messages':
@@ -24,7 +24,7 @@ const TOPIC_DESCRIPTIONS: Readonly<Record<ActedOnTopicKey, string>> = {
     'How many bytes of a tiered partition are kept on local disk. If set to -2, the value of retention.bytes applies.',
   'local.retention.ms':
     'How long the records of a tiered topic are kept on local disk. If set to -2, the value of retention.ms applies.',
-  'max.compaction.lag.ms': 'The maximum time before a message becomes eligible for compaction.',
+  'max.compaction.lag.ms': 'The maximum time that a message can remain ineligible for compaction.',
   'max.decompressed.message.bytes': 'The maximum message size, after decompression.',
   'max.message.bytes': 'The maximum record batch size, after compression.',
   'message.timestamp.after.max.ms': 'Messages with a timestamp further in the future than this are rejected.',
@@ -72,7 +72,7 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
   'http.idempotence.ms': 'How long the response to a request with an idempotency key is cached.',
   'http.listeners': 'The http:// or https:// URLs that serve the HTTP API, the console and metrics.',
   'http.max.connections': 'The maximum number of connections per HTTP listener.',
-  'http.max.in.flight.bytes': 'The total memory for HTTP request bodies, responses and WebSocket frames.',
+  'http.max.in.flight.bytes': 'The total memory limit for HTTP request bodies, responses and WebSocket frames.',
   'http.max.in.flight.requests': 'The maximum number of concurrent HTTP requests.',
   'http.produce.max.records': 'The maximum number of records in an HTTP produce request.',
   'http.request.max.bytes': 'The maximum size of an HTTP request body or WebSocket frame.',
@@ -80,7 +80,7 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
   'http.stream.heartbeat.ms': 'The heartbeat interval of event streams and WebSockets.',
   'log.cleaner.backoff.ms': 'How often the broker looks for logs to compact.',
   'log.cleaner.dedupe.buffer.size':
-    'The memory used to deduplicate keys during compaction. A larger buffer covers more of a log per pass.',
+    'The amount of memory used to deduplicate keys during compaction. With a larger buffer, each pass can compact more of a log.',
   'log.cleaner.io.buffer.load.factor': 'How full the compaction deduplication buffer may get.',
   'log.cleaner.io.buffer.size': 'The memory used for compaction I/O buffers.',
   'log.cleaner.io.max.bytes.per.second': 'The maximum I/O rate of log compaction, counting both reads and writes.',
@@ -98,31 +98,33 @@ const BROKER_DESCRIPTIONS: Readonly<Partial<Record<ActedOnKey, string>>> = {
     'Whether the cluster automatically balances its brokers and replaces the replicas of lost brokers.',
   'samsa.auto.balance.bytes.per.second': 'The per-broker replication throttle for automatic balancing.',
   'samsa.auto.balance.interval.ms':
-    'How long automatic balancing measures traffic, and how long it waits after brokers join or leave.',
+    'How long automatic balancing measures traffic for. It also waits this long after a broker joins or leaves.',
   'samsa.auto.balance.lost.broker.ms':
     'How long a broker can be down before its replicas are recreated on other brokers. -1 means never.',
   'samsa.auto.balance.moves':
     'The list of reassignments that automatic balancing has started. The brokers update this value themselves.',
   'samsa.auto.balance.rest.ms':
-    'How long after a partition is reassigned before automatic balancing may reassign it again.',
+    'The minimum time that automatic balancing waits before it reassigns the same partition again.',
   'samsa.auto.voters': 'Whether the cluster automatically spreads its voters across machines.',
   'samsa.auto.voters.lost.ms': 'How long a voter can be unreachable before it is replaced automatically.',
   'samsa.backup.last.timestamp': 'The time of the last backup. Set by samsa backup.',
   'samsa.backup.max.age.ms': 'Health checks warn if the last backup is older than this.',
-  'samsa.balance.excluded.brokers': 'The IDs of brokers that are excluded from balancing, along with their partitions.',
+  'samsa.balance.excluded.brokers':
+    'The IDs of the brokers to exclude from balancing. Their partitions are excluded too.',
   'samsa.clock.jump.grace.ms':
     'How long the broker ignores a large forward jump of the system clock when it decides what has expired.',
   'samsa.connection.max.in.flight.bytes': 'The maximum total size of the in-flight requests of a connection.',
   'samsa.connection.max.in.flight.requests': 'The maximum number of in-flight requests per connection.',
   'samsa.coordinator.max.state.bytes': 'The memory limit for groups, committed offsets and transactional IDs.',
-  'samsa.fetch.max.in.flight.bytes': 'The total memory for fetch responses.',
+  'samsa.fetch.max.in.flight.bytes': 'The total memory limit for in-flight fetch responses.',
   'samsa.fetch.max.wait.ms':
     'The maximum time a fetch request may wait. It caps the fetch.max.wait.ms that clients send.',
   'samsa.log.check.compressed.records':
     'Whether compressed batches are decompressed and validated. Disable it only for trusted producers.',
-  'samsa.log.dir.reserve.bytes': 'The broker rejects writes to a log directory with less free space than this.',
+  'samsa.log.dir.reserve.bytes':
+    'The minimum free space in a log directory. If less space is free, the broker rejects writes to that directory.',
   'samsa.log.dirs.lost':
-    'The IDs of lost log directories, whose partitions are recreated empty. Set it for a single startup, then remove it.',
+    'The IDs of lost log directories. Their partitions are recreated without any data. Set this config for a single startup, then remove it.',
   'samsa.log.level': 'The log level.',
   'samsa.log.max.open.files': 'The maximum number of log files that are kept open.',
   'samsa.log.scrub.bytes.per.second': 'The read rate of the background corruption check. 0 disables it.',

@@ -5,7 +5,7 @@
  */
 
 export interface JaasEntry {
-  /** The name of a Java class. */
+  /** The login module's Java class name. */
   readonly loginModule: string;
   readonly options: ReadonlyMap<string, string>;
 }

@@ -7,7 +7,7 @@ export type SecurityProtocol = (typeof SECURITY_PROTOCOLS)[number];
 export interface Endpoint {
   /** The listener name, in upper case as in Kafka. */
   readonly name: string;
-  /** In `listeners`, an empty host binds to all interfaces. IPv6 addresses have no brackets. */
+  /** The host name or IP address, without brackets for IPv6. In `listeners`, an empty host binds to all interfaces. */
   readonly host: string;
   /**
    * The port, or 0 to pick a free one. In an advertised listener, 0 stands for the port that the listener is bound to.

@@ -1,4 +1,4 @@
-/** Java's .properties format, as `java.util.Properties.load` reads it. */
+/** Parses Java's .properties format in the same way as `java.util.Properties.load`. */
 
 /** Returns the entries in file order. For duplicate keys, the last value wins. */
 export function parseProperties(text: string): Map<string, string> {

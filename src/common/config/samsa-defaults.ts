@@ -5,7 +5,7 @@ export interface SamsaDefault {
   readonly why: string;
 }
 
-/** All defaults that differ from Kafka's. */
+/** The broker configs whose default value in Samsa differs from Kafka's, each with the reason. */
 export const samsaDefaults: Readonly<Partial<Record<BrokerKey, SamsaDefault>>> = {
   'node.id': { value: '1', why: 'The first broker needs no configuration. Each additional node needs a unique ID.' },
   'process.roles': {

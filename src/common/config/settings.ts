@@ -78,7 +78,10 @@ export class Settings {
     return new Settings(originals, parsed);
   }
 
-  /** Defaults are parsed on first use, because parsing all 300 would slow down startup. */
+  /**
+   * Returns the parsed value of a key. Defaults are parsed on first use, because parsing all 300 of them would slow
+   * down startup.
+   */
   #parse(name: string): ParsedValue | undefined {
     const known = this.#parsed.get(name);
     if (known !== undefined) return known;

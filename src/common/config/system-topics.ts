@@ -15,7 +15,10 @@ export const SCHEMAS_TOPIC = '_schemas';
 
 interface SystemTopic {
   readonly content: string;
-  /** The configs that must not change, because retention or compaction would then delete needed records. */
+  /**
+   * The configs that must keep these values. With other values, retention or compaction would delete records that are
+   * still needed.
+   */
   readonly requiredConfigs: Readonly<Record<string, string>>;
   /**
    * Whether Kafka treats the topic as internal (`Topic.isInternal`). Internal topics are flagged in Metadata responses,

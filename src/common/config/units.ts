@@ -26,7 +26,7 @@ const UNITS: Readonly<Record<Unit, readonly (readonly [factor: number, ...names:
   ],
 };
 
-/** Infers the unit from the config name. */
+/** Infers a config's unit (milliseconds or bytes) from its name. Returns null if the name implies neither. */
 export function unitOf(name: string): Unit | null {
   if (name.endsWith('.ms')) return 'ms';
   return /\.bytes$|\.buffer\.size$|\.bytes\.per\.second$|\.throttled\.rate$|_byte_rate$/.test(name) ? 'bytes' : null;

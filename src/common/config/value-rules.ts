@@ -7,11 +7,11 @@ import type { ConfigKey } from './catalogue/key.ts';
 export interface Rule {
   /** A description of the valid values, for use in error messages and documentation. */
   readonly allowed: string;
-  /** Checks a number. Returns an error message or null. */
+  /** Validates a number. Returns an error message, or null if the number is valid. */
   checkNumber?(value: number): string | null;
-  /** Checks a string, or each entry of a list. Returns an error message or null. */
+  /** Validates a string, or one entry of a list. Returns an error message, or null if the string is valid. */
   checkString?(value: string): string | null;
-  /** Checks a whole list. Returns a complete error message or null. */
+  /** Validates a whole list. Returns a complete error message, or null if the list is valid. */
   checkList?(key: string, values: readonly string[]): string | null;
 }
 
@@ -37,8 +37,8 @@ const TYPE_WORDS: Readonly<Record<ConfigKey['type'], string>> = {
 };
 
 /**
- * Returns the validation rule for a config key. The key's `name` is needed to identify the two keys whose validators
- * have no description in Kafka.
+ * Returns the validation rule for a config key. Two keys have validators that Kafka does not describe, so they are
+ * recognized by `name` instead.
  */
 export function ruleOf(name: string, key: ConfigKey): Rule {
   if (name === 'controller.quorum.voters') return votersRule;

@@ -1,4 +1,4 @@
-/** Metrics as plain data, independent of the output format. */
+/** One value of a metric, as plain data that is independent of the output format. */
 
 export interface Sample {
   readonly value: number;

@@ -3,7 +3,7 @@ import type { Sample } from './metric-family.ts';
 /** The upper bounds of the buckets, in milliseconds. Longer durations are counted in an additional overflow bucket. */
 const BUCKETS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 5000, 10_000, 30_000] as const;
 
-/** The quantiles that the usual JMX exporter rules export from Kafka's histograms. */
+/** The quantiles that common JMX exporter configurations publish for Kafka's histograms. */
 const QUANTILES = ['0.50', '0.75', '0.95', '0.98', '0.99', '0.999'] as const;
 
 export class TimeHistogram {

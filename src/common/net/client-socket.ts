@@ -11,7 +11,7 @@ import { hostAndPort } from './address.ts';
 export interface ReceivingMemory {
   /** The read buffer shared by all connections. Its contents are copied out before the next read. */
   readonly readBuffer: Buffer;
-  /** Allocates response buffers. The code that receives a response may release its buffer. */
+  /** The allocator for response buffers. The code that receives a response may release its buffer for reuse. */
   readonly frames: FrameMemory;
 }
 
@@ -82,7 +82,10 @@ export class ClientSocket implements Receiver {
   readonly #peer: string;
   readonly #splitter: FrameSplitter;
   readonly #readBuffer: Buffer;
-  /** While a large frame is being received, the buffer into which its remaining bytes are read directly. */
+  /**
+   * The buffer that the rest of a large frame is read into directly. It is set only while such a frame is being
+   * received.
+   */
   #writableBuffer: Buffer | null = null;
   readonly #waiting: Waiting[] = [];
   readonly #closeCallbacks: ((failure: ConnectionError) => void)[] = [];

@@ -36,7 +36,7 @@ export interface ConnectionQuotasOptions {
  * immediately, because each waiting connection holds a file descriptor.
  */
 const MAX_WAITING = 1024;
-/** The wait queue's capacity, chosen so that a single address's fair share is `MAX_WAITING`. */
+/** The capacity of the wait queue. It is chosen so that the fair share of a single address equals `MAX_WAITING`. */
 const LINE_CAPACITY = 1280;
 
 interface Listener {
@@ -49,7 +49,7 @@ interface Listener {
   readonly line: NewConnection[];
   /** Tracks how many wait queue slots each client network (see `networkOf`) occupies. */
   readonly waiting: FairPool;
-  /** Open connections per network. */
+  /** The number of open connections from each client network (see `networkOf`). */
   readonly open: FairPool;
 }
 
@@ -57,7 +57,7 @@ export class ConnectionQuotas {
   limits: ConnectionLimits;
   readonly #options: ConnectionQuotasOptions;
   readonly #listeners = new Map<string, Listener>();
-  /** Open connections per network, across all listeners. */
+  /** The number of open connections from each client network, across all listeners. */
   readonly #open = new FairPool(0);
   /** Open connections per IP address, for `max.connections.per.ip`. */
   readonly #openOfIp = new FairPool(Number.POSITIVE_INFINITY);

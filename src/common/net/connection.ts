@@ -13,7 +13,10 @@ export interface ListenerConfig {
   /** The port to bind to, or 0 to pick a free port. */
   readonly port: number;
   readonly securityProtocol: SecurityProtocol;
-  /** Whether brokers and controllers use this listener. They can connect even after `max.connections` is reached. */
+  /**
+   * Whether brokers and controllers connect through this listener. If so, it accepts connections even after
+   * `max.connections` has been reached.
+   */
   readonly isPrivileged?: boolean;
   /** Whether this is a dedicated inter-broker listener, which is exempt from `max.connections`. */
   readonly isOnlyForBrokers?: boolean;
@@ -46,7 +49,7 @@ export interface Connection {
   readonly listenerName: string;
   readonly securityProtocol: SecurityProtocol;
   readonly isPrivileged: boolean;
-  /** The address as Java prints it: `127.0.0.1`, `0:0:0:0:0:0:0:1`. */
+  /** The client's IP address, formatted as in Java, for example `127.0.0.1` or `0:0:0:0:0:0:0:1`. */
   readonly clientHost: string;
   readonly clientPort: number;
   readonly localHost: string;

@@ -1,6 +1,9 @@
 import type { Windows } from '../collections/sampled-rate.ts';
 
-/** Network layer limits: Kafka's configs, plus our own where Kafka has no limit. */
+/**
+ * The limits of the network layer. They come from Kafka's configs, with Samsa-specific additions where Kafka has no
+ * limit.
+ */
 export interface NetLimits {
   /** `socket.request.max.bytes`: the broker closes any connection that sends a request larger than this. */
   readonly socketRequestMaxBytes: number;
@@ -12,7 +15,10 @@ export interface NetLimits {
    * limit.
    */
   readonly queuedMaxRequestBytes: number;
-  /** Maximum in-flight requests per connection. At the limit, the socket is no longer read. */
+  /**
+   * The maximum number and total size of in-flight requests per connection. When either limit is reached, the broker
+   * stops reading from the socket.
+   */
   readonly maxInFlightPerConnection: { readonly requests: number; readonly bytes: number };
   /** `connections.max.idle.ms`: idle connections are closed after this time. Negative means never. */
   readonly connectionsMaxIdleMs: number;
@@ -52,7 +58,10 @@ export type ConnectionLimits = Pick<
  */
 export const DEFAULT_QUEUED_REQUEST_BYTES = 128 * 1024 * 1024;
 
-/** Request memory that each connection may use even when the pool is exhausted. Enough for small requests. */
+/**
+ * The amount of request memory that each connection may use even when the pool is exhausted, so that small requests can
+ * always be served.
+ */
 export const ALWAYS_BYTES = 32 * 1024;
 
 /**

@@ -6,7 +6,7 @@ import { type Sandbox, SandboxError } from '../platform/workers/sandbox.ts';
 import { matchTexts, type PatternSyntax } from './pattern-tasks.ts';
 import { Re2Error } from './re2.ts';
 
-/** Limits the size of one sandbox task, because its input is copied on the event loop. */
+/** The limits on the input of one sandbox task. The input must stay small because it is copied on the event loop. */
 const MAX_TEXTS = 2000;
 const MAX_CHARACTERS = 512 * 1024;
 
@@ -14,7 +14,7 @@ export class PatternError extends Error {
   override readonly name = 'PatternError';
   /** The reason for the failure. Only `BUSY` is retriable. */
   readonly code: 'INVALID' | 'TOO_EXPENSIVE' | 'BUSY';
-  /** Like `message`, but without the pattern fragment that RE2 quotes. */
+  /** The same text as `message`, but without the part of the pattern that RE2 quotes in its errors. */
   readonly description: string;
 
   constructor(cause: SyntaxError | SandboxError) {

@@ -3,7 +3,10 @@ import type { Task } from '../platform/workers/sandbox.ts';
 import { JavaPattern } from './java-pattern.ts';
 import { compileRe2, Re2Error } from './re2.ts';
 
-/** Kafka uses RE2 for subscriptions and ListTransactions, and `java.util.regex` for client metrics and in the REST Proxy. */
+/**
+ * The regex syntax of a pattern. Kafka uses RE2 for subscriptions and ListTransactions. It uses `java.util.regex` for
+ * client metrics, as does the REST Proxy.
+ */
 export type PatternSyntax = 're2' | 'java';
 
 interface PatternAndTexts {

@@ -24,7 +24,10 @@ export class Re2Error extends SyntaxError {
   }
 }
 
-/** @throws Re2Error */
+/**
+ * Compiles a pattern with RE2.
+ * @throws Re2Error if the pattern is invalid or too large
+ */
 export function compileRe2(pattern: string): RE2JS {
   // Load re2js on first use, because loading takes 15 ms and most brokers never need it.
   const re2: typeof import('re2js') = require('re2js');

@@ -47,7 +47,7 @@ export class AdjustableClock implements Clock {
    */
   #paused: { readonly nowMs: number; readonly monotonicMs: number } | undefined;
   #aheadMs = 0;
-  /** The part of `#aheadMs` that applies only to monotonic time. */
+  /** The part of `#aheadMs` that `rewind` has undone for wall-clock time. It still applies to monotonic time. */
   #rewoundMs = 0;
   #order = 0;
 

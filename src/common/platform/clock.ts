@@ -6,7 +6,7 @@ import { uptime } from 'node:os';
 import { clearTimeout, monotonic, now, setImmediate, setTimeout } from './real-time.ts';
 
 export interface Timer {
-  /** Does nothing if the timer has fired or was cancelled. */
+  /** Cancels the timer. Does nothing if the timer has already fired or been cancelled. */
   cancel(): void;
 }
 
@@ -22,8 +22,8 @@ export interface Clock {
   /** The number of milliseconds since an arbitrary starting point. The value never decreases. */
   monotonic(): number;
   /**
-   * A counter of the milliseconds that the machine has spent suspended and that `monotonic` did not count. The method
-   * is absent if the clock cannot measure this.
+   * Returns how many milliseconds the machine has spent suspended, which `monotonic` does not count. The method is
+   * absent if the clock cannot measure this.
    */
   suspendedMs?(): number;
   /**

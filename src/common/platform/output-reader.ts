@@ -5,7 +5,7 @@
 import { loadKoffi } from './native.ts';
 import { clearTimeout, setTimeout } from './real-time.ts';
 
-/** Polling is cheap: each check takes a microsecond. */
+/** How often to check the pipe. Frequent polling is cheap, because each check takes only a microsecond. */
 const POLL_INTERVAL_MS = 100;
 /** The layout of `struct pollfd`: int fd, short events, short revents. It is the same on Linux and macOS. */
 const POLLFD_BYTES = 8;

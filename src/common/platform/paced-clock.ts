@@ -21,7 +21,7 @@ export class PacedClock implements Clock {
   readonly #timers = new Set<PacedTimer>();
   /**
    * The timer for the next tick. It runs only while other timers are pending, so that an idle clock does not keep the
-   * process alive. An idle clock does not lag behind real time.
+   * process alive. While the clock is idle, it follows real time exactly.
    */
   #tick: Timer | undefined;
   /**

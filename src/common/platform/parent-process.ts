@@ -10,8 +10,8 @@ const POLL_INTERVAL_MS = 100;
  */
 export function watchParent(pid: number, onExit: () => void): () => void {
   if (pid === 0) return () => {};
-  // For the direct parent, watch `process.ppid`. A dead process keeps its ID until it is reaped, but its children are
-  // given a new parent immediately.
+  // If `pid` is the direct parent, also watch `process.ppid`. A dead process keeps its ID until it is reaped, but its
+  // children are reparented immediately.
   const isDirectParent = process.ppid === pid;
   let timer: NodeJS.Timeout | undefined;
   const check = (): void => {

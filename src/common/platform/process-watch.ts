@@ -37,7 +37,7 @@ export type LoopDelays = Readonly<Record<'min' | 'max' | 'mean' | 'stddev' | 'p5
 
 /** Observes the event loop and the garbage collector until it is closed. */
 export class ProcessWatch {
-  /** Garbage collections by kind, since monitoring started. */
+  /** Garbage collection statistics since monitoring started, keyed by the kind of collection. */
   readonly gc = new Map<string, GcTimes>();
   readonly #delays: IntervalHistogram = monitorEventLoopDelay({ resolution: RESOLUTION_MS });
   #utilization = performance.eventLoopUtilization();
@@ -103,7 +103,7 @@ export async function loopDelayMs(): Promise<number> {
   return monotonic() - startedMs;
 }
 
-/** Statistics from `/proc`, on Linux. */
+/** Process statistics read from `/proc`. They are available only on Linux. */
 export interface ProcFigures {
   readonly openFiles: number;
   /** The soft limit on open files. */

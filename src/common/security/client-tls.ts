@@ -21,8 +21,8 @@ export async function nodeTls(settings: Settings, listener: string): Promise<Cli
 
 /**
  * Returns the TLS settings for connecting to an identity provider, or undefined if `url` is not an HTTPS URL. As in
- * Kafka's `JaasOptionsUtils`, they come from the `ssl.…` options of the JAAS entry, not from the broker or client
- * config. The host name is always verified. Rejects with `ConfigError` if the settings are invalid.
+ * Kafka's `JaasOptionsUtils`, the settings come from the `ssl.*` options of the JAAS entry, not from the broker or
+ * client config. The host name is always verified. Rejects with `ConfigError` if the settings are invalid.
  */
 export async function identityProviderTls(
   url: string,

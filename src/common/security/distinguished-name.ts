@@ -35,7 +35,7 @@ const UTF8_STRING = 0x0c;
 export function subjectName(certificate: Buffer): string {
   const [body] = elements(elements(certificate)[0]!.value);
   const fields = elements(body!.value);
-  // Fields: version (optional), serial number, algorithm, issuer, validity, subject.
+  // The certificate's fields are, in order: version (optional), serial number, algorithm, issuer, validity and subject.
   const subject = fields[fields[0]!.tag === CONTEXT_0 ? 5 : 4]!;
   return distinguishedName(subject.whole);
 }

@@ -70,7 +70,7 @@ function readPkcs12(bytes: Buffer, password: string): StoreEntries {
       const pem = bag.cert ? forge.pki.certificateToPem(bag.cert) : pemOf('CERTIFICATE', bag.asn1);
       certificates.push({ pem, keyId });
     } else if ('key' in bag && own === null) {
-      // node-forge can convert only RSA keys. Others are copied unchanged.
+      // node-forge can convert only RSA keys, so keys of other types are copied unchanged.
       own = { pem: bag.key ? forge.pki.privateKeyToPem(bag.key) : pemOf('PRIVATE KEY', bag.asn1), keyId };
       createPrivateKey(own.pem);
     }

@@ -1,4 +1,7 @@
-/** Reads certificates and keys from `ssl.keystore.…` and `ssl.truststore.…`, and converts them to PEM for Node. */
+/**
+ * Reads certificates and keys from the `ssl.keystore.*` and `ssl.truststore.*` configs, and converts them to PEM for
+ * Node.
+ */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { ConfigError } from '../config/config-error.ts';
@@ -109,8 +112,8 @@ function pemCertificates(key: string, pem: string): string[] {
 }
 
 /**
- * Checks that the private key matches the certificate. Otherwise a mismatch would go unnoticed until it made every
- * handshake fail.
+ * Checks that the private key matches the certificate. Without this check, a mismatch would show up only later, when
+ * every handshake failed.
  */
 function checkIdentity(key: string, { cert, key: own, passphrase }: TlsIdentity): void {
   const [first] = pemCertificates(key, cert);

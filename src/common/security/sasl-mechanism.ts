@@ -1,6 +1,6 @@
 /**
- * The common interface of the SASL mechanisms: they consume tokens, and return challenges and finally the client's
- * identity.
+ * The interface that all SASL mechanisms implement. A mechanism processes the client's tokens, responds with
+ * challenges, and finally returns the client's identity.
  */
 import type { Principal } from './principal.ts';
 
@@ -22,8 +22,8 @@ export interface SaslStep {
   /** The client's authenticated identity, or null until the exchange is complete. */
   readonly identity: SaslIdentity | null;
   /**
-   * The reason for a rejection, to be logged. It is set when the challenge itself tells the client that it was
-   * rejected, in which case the next step fails.
+   * Why authentication was rejected, for the log. It is set when the challenge itself notifies the client of the
+   * rejection, in which case the next step fails.
    */
   readonly refusal?: string;
 }

@@ -6,7 +6,7 @@ import type { ConfigValue } from '../config/value.ts';
 
 /** A keystore or truststore, either in a file or inline in the configuration. */
 export interface StoreConfig {
-  /** `JKS`, `PKCS12` or `PEM`. */
+  /** The store format: `JKS`, `PKCS12` or `PEM`. */
   readonly type: string;
   readonly location: string | null;
   readonly password: string | null;

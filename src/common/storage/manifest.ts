@@ -49,9 +49,9 @@ export interface Manifest {
   readonly compressed: { readonly chunkBytes: number; readonly positions: readonly number[] } | undefined;
 }
 
-/** The plugin reads and caches a log in chunks of this size. */
+/** The chunk size in which Aiven's plugin reads and caches a log segment. */
 const CHUNK_BYTES = 4 * 1024 ** 2;
-/** The plugin's size limit for the list of chunk sizes. */
+/** The maximum size of a manifest's list of chunk sizes. It matches the limit in Aiven's plugin. */
 const MAX_CHUNK_LIST_BYTES = 10 * 1024 ** 2;
 
 export function folderOf({ topic, topicId, partition }: TopicIdPartition): string {

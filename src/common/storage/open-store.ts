@@ -51,7 +51,8 @@ async function openBucket(
       'samsa.remote.storage.s3.endpoint must have the form https://host:port, without a user or a password',
     );
   }
-  // Use path-style URLs for a bucket name with a dot, which AWS's wildcard certificate does not cover.
+  // Use path-style URLs if the bucket name contains a dot, because AWS's wildcard certificate would not match the
+  // resulting host name.
   const isPathStyle = settings.samsaRemoteStorageS3PathStyle ?? (Boolean(endpoint) || bucket.includes('.'));
 
   const { samsaRemoteStorageS3AccessKeyId: accessKeyId, samsaRemoteStorageS3SecretAccessKey: secretAccessKey } =

@@ -1,4 +1,4 @@
-/** Turns the errors of the AWS SDK into a `StoreError` with advice. */
+/** Converts AWS SDK errors to a `StoreError` that includes troubleshooting advice. */
 import { HttpFailure } from '../platform/network/http-client.ts';
 import { StoreError, type StoreErrorKind } from './store.ts';
 

@@ -200,7 +200,7 @@ export class S3Store implements Store {
     return etag;
   }
 
-  /** Uploads an object in a single request and returns its ETag. */
+  /** Uploads an object as a multipart upload and returns its ETag. */
   async #putInParts(upload: Upload): Promise<string | undefined> {
     const { key, signal } = upload;
     const object = this.#objectOf(key);
@@ -220,7 +220,8 @@ export class S3Store implements Store {
       const complete = new CompleteMultipartUploadCommand({ ...object, UploadId, MultipartUpload: { Parts } });
       return (await this.#send(`write ${key}`, signal, (client, sending) => client.send(complete, sending))).ETag;
     } catch (error) {
-      // Not awaited, so that a shutdown does not wait for the store. If it fails, a later `delete` removes the parts.
+      // Abort the upload without awaiting the result, so that a shutdown does not wait for the store. If the abort
+      // fails, a later `delete` removes the parts.
       const abort = new AbortMultipartUploadCommand({ ...object, UploadId });
       this.#client.send(abort, { abortSignal: this.#closing.signal }).catch(() => {});
       throw error;
@@ -292,10 +293,12 @@ function createClient({ region, endpoint, isPathStyle, credentials, timeoutMs }:
     ...(credentials && { credentials: { ...credentials } }),
     forcePathStyle: isPathStyle,
     requestHandler: requestHandler(http, timeoutMs),
-    // Many compatible servers reject the SDK's newer checksums. All of them accept Content-MD5.
+    // Use checksums only where required, because many S3-compatible servers reject the SDK's newer checksum types. All
+    // of them accept Content-MD5.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     responseChecksumValidation: 'WHEN_REQUIRED',
-    // Without `Expect`, a server that rejects a large body closes the connection before its error can be read.
+    // Send `Expect: 100-continue` with large bodies. Otherwise, a server that rejects the body closes the connection
+    // before the client can read the error.
     expectContinueHeader: PIECE_BYTES,
   });
   // Keep the SDK from hashing each part with SHA-256, which would block the event loop. The body is still protected,

@@ -41,7 +41,7 @@ export interface StoredObject {
   readonly sizeBytes: number;
 }
 
-/** Keys are `/`-separated paths, relative to the store's URL. */
+/** An object store. Its keys are `/`-separated paths, relative to the store's URL. */
 export interface Store {
   /** The URL, for error and log messages. It contains no secrets. */
   readonly name: string;

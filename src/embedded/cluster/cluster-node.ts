@@ -93,7 +93,7 @@ function interceptInOrder(
     : held.then(() => interceptInOrder(others, intercepted));
 }
 
-/** The host name of a broker on the simulated links. */
+/** Returns a broker's host name on the simulated network. */
 function nameOf(nodeId: number): string {
   return `broker${nodeId}`;
 }
@@ -114,7 +114,7 @@ export class ClusterNode implements ClusterBroker {
   #launched: LaunchedBroker | undefined;
   readonly #connections: Cluster[] = [];
   /**
-   * Settings for the ports that were bound when the broker first started, so that it gets the same ports after a
+   * Settings that record the ports the broker bound to when it first started, so that it can use the same ports after a
    * restart.
    */
   #addresses: Settings = {};

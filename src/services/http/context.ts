@@ -43,8 +43,9 @@ export interface HttpContext {
   /** Creates an additional local client, which the caller must close. */
   newClientOf(request: FastifyRequest): LocalClient;
   /**
-   * Runs work that must continue even if the connection closes, using a dedicated client. The request counts towards
-   * the in-flight limits until the work completes. Shutdown waits for the work, up to a timeout.
+   * Runs work that must continue even if the HTTP connection closes, and gives it a dedicated client. The request
+   * counts towards the in-flight limits until the work completes. A shutdown waits a limited time for the work to
+   * finish.
    */
   outliving<T>(request: FastifyRequest, serve: (client: LocalClient) => Promise<T>): Promise<T>;
   /** Admits the request under the in-flight limits. Throws BROKER_NOT_AVAILABLE if a limit is reached. */
@@ -76,6 +77,9 @@ export interface HttpContext {
   onReset(forget: () => Promise<void>): void;
   /** Registers a callback that a graceful shutdown runs and awaits. It must not reject. */
   onStop(finish: () => Promise<void>): void;
-  /** Increments a counter that is used to start each read at a different partition, so that no partition is starved. */
+  /**
+   * Returns the next value of a counter. Reads use it to rotate the partition that they start with, so that no
+   * partition is starved.
+   */
   nextTurn(): number;
 }

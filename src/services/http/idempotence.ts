@@ -55,8 +55,8 @@ export class Idempotence<Unfinished = never> {
   /** The cache entries, ordered from oldest to newest. */
   readonly #entries = new Map<string, Entry<Unfinished>>();
   /**
-   * Keys of completed requests. Eviction is fair, so a client that floods the cache cannot turn other clients' retries
-   * into duplicate writes.
+   * The keys of completed requests, which may be evicted. Eviction is fair between clients, so one client cannot flood
+   * the cache and cause other clients' retries to be written twice.
    */
   readonly #evictable = new FairEviction<string>();
   #bytes = 0;

@@ -33,7 +33,8 @@ export async function respondOnce(
   key: string,
   work: (client: LocalClient, unfinished: UnfinishedProduce | undefined) => Promise<Outcome<UnfinishedProduce>>,
 ): Promise<FastifyReply> {
-  // Keys of different users must not collide. A newline is a safe separator, because headers cannot contain one.
+  // Prefix the key with the user's principal, so that different users' keys cannot collide. A newline is a safe
+  // separator, because a header cannot contain one.
   const owned = `${principalName(context.loginOf(request).principal)}\n${key}`;
   // Keep running if the client disconnects: some records may already be written, and the client will retry.
   const response = await context.idempotence.once(

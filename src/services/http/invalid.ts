@@ -1,4 +1,4 @@
-/** Turns validation errors into messages that name the property and the fix. */
+/** Converts validation errors to messages that name the invalid property and explain how to fix it. */
 import type { ErrorObject } from 'ajv';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { closestName } from '../../common/collections/closest-name.ts';

@@ -41,8 +41,8 @@ export function jsonParser(scheduler: Scheduler, isKept?: IsKept): FastifyBodyPa
 }
 
 /**
- * Returns time slices that abort the work when the connection closes, because the request's memory no longer counts
- * towards any limit after that.
+ * Returns a `Slices` object that aborts the work if the connection closes. The work must stop then, because the
+ * request's memory no longer counts towards any limit.
  */
 export function slicesOf({ socket }: FastifyRequest, scheduler: Scheduler): Slices {
   return scheduler.slices(() => {
@@ -53,7 +53,7 @@ export function slicesOf({ socket }: FastifyRequest, scheduler: Scheduler): Slic
 async function parseBody(bytes: Buffer, isKept: IsKept | undefined, slices: Slices): Promise<unknown> {
   if (bytes.length === 0) return undefined;
   if (!isUtf8(bytes)) throw new InvalidJsonRequest('the body is not UTF-8');
-  // Some Windows tools write a byte order mark.
+  // Strip the byte order mark that some Windows tools write.
   const text = bytes.toString().replace(/^\uFEFF/, '');
   const body = await parseInSlices(text, isKept, slices);
   if (/proto|\\u00/.test(text) && hasPrototype(body)) {

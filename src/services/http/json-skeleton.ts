@@ -85,7 +85,10 @@ function afterString(json: string, start: number): number {
   throw unexpected(json.length);
 }
 
-/** Integers take a fast path, because the regular expression is several times slower per call. */
+/**
+ * Returns the position just after the scalar value at `start`. Integers are scanned by hand, because the regular
+ * expression is several times slower.
+ */
 function afterScalar(json: string, start: number): number {
   let end = start;
   let char = json.charCodeAt(end);

@@ -81,7 +81,10 @@ interface Walk {
   count: number;
 }
 
-/** For a duplicate property, the text of the last occurrence wins, as in `JSON.parse`. */
+/**
+ * Visits the children of an object or array. If a property appears more than once, its last occurrence wins, as in
+ * `JSON.parse`.
+ */
 function* visitChildren(node: object, start: number, walk: Walk): Steps<number> {
   const { json, isKept, path } = walk;
   const isList = json.charCodeAt(start) === Char.BRACKET;

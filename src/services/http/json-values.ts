@@ -68,7 +68,7 @@ export function jsonText(value: unknown, what: string): string {
   try {
     text = value instanceof JsonText ? value.text : JSON.stringify(value);
   } catch (cause) {
-    // `JSON.stringify` overflowed the stack.
+    // A `RangeError` here means that `JSON.stringify` overflowed the stack. It is reported below as excessive nesting.
     if (!(cause instanceof RangeError)) throw cause;
   }
   if (text === undefined || isDeeperThan(text, MAX_DEPTH)) {

@@ -18,7 +18,10 @@ interface WithMessage {
   readonly message: ConsumedMessage;
 }
 
-/** Renders a message. Input and output must be cloneable to a worker thread. */
+/**
+ * A function that renders a message, paired with a job that does the same in a worker thread. Its input and output must
+ * support structured cloning.
+ */
 export interface Conversion<Input extends WithMessage, Output> {
   readonly run: (input: Input) => Output;
   readonly job: Job<Input, Output>;
@@ -71,7 +74,10 @@ function withBytes<Input extends WithMessage>(input: Input, change: (bytes: Buff
   return { ...input, message: { ...message, key, value, headers } };
 }
 
-/** Buffers arrive in a worker thread as plain `Uint8Array`s. */
+/**
+ * Wraps the bytes in a `Buffer` without copying them. This is needed because a `Buffer` arrives in a worker thread as a
+ * plain `Uint8Array`.
+ */
 function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -11,7 +11,10 @@ import type { record } from './open-api/schemas.ts';
 import { mapInSlices } from './sliced-json.ts';
 
 const HEADER_BYTES = 32;
-/** Requests with more than this many records are authorized first and then converted in time slices. */
+/**
+ * A request with more than this many records is authorized before its records are converted, and the conversion runs in
+ * time slices.
+ */
 export const MANY_RECORDS = 1000;
 
 export type JsonRecord = FromSchema<typeof record>;

@@ -36,21 +36,22 @@ interface Tail {
 }
 
 /**
- * Once this much time has passed, a read that has made progress stops fetching. It may return no messages, since
- * aborted transactions can span gigabytes.
+ * The time limit for a read. After this long, a read that has advanced in any partition stops fetching, even if it has
+ * no messages to return. That can happen because aborted transactions may span gigabytes.
  */
 const MAX_READ_MS = 5000;
 /** The minimum fetch size per partition. Most batches are smaller; larger batches are fetched one at a time. */
 const MIN_PARTITION_BYTES = 65_536;
 /**
- * The header count above which a fetch may have been truncated. It is half of the limit on records and headers in an
- * in-process fetch (ADR 0064).
+ * If a fetch result has more headers than this, the fetch may have been truncated. The value is half the limit on the
+ * number of records and headers in an in-process fetch (ADR 0064).
  */
 const MANY_HEADERS = 10_000;
 
 /**
- * Fetches only read forward, so this reader fetches a window at the end of each partition and moves it backwards. The
- * window grows, because a compacted topic can have large gaps, and shrinks when it covers too many bytes.
+ * Reads a topic from the newest message to the oldest. Fetches can only read forward, so this reader fetches a window
+ * of offsets at the end of each partition and then moves the window backwards. The window grows to cross the large gaps
+ * in a compacted topic, and shrinks when it covers too many bytes.
  */
 export class NewestReader implements MessageReader {
   readonly #options: NewestReaderOptions;
@@ -175,7 +176,10 @@ export class NewestReader implements MessageReader {
     }
   }
 
-  /** Retention may have removed the oldest messages in the meantime. */
+  /**
+   * Handles an out-of-range fetch by looking up the partition's start offset again, because retention may have removed
+   * the oldest messages since the read began.
+   */
   async #findStart(tail: Tail, fetchOffset: number, error: KafkaError): Promise<void> {
     if (error.error !== 'OFFSET_OUT_OF_RANGE') throw error;
     const { client, topic } = this.#options;

@@ -134,8 +134,8 @@ async function committedStarts(
 }
 
 /**
- * The offset at which a group resumes in each partition of `starts`: its committed offset, or the given start offset if
- * the committed one is missing or out of range.
+ * Returns the offset at which a group resumes in each partition of `starts`. This is the group's committed offset, or
+ * the offset from `starts` if the committed offset is missing or out of range.
  */
 export async function groupOffsets(
   client: LocalClient,

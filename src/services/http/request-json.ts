@@ -23,7 +23,7 @@ const MAX_NAMES = 20_000;
  */
 const LENGTH_OF_LIMITS = 4 * 1024 * 1024;
 
-/** Properties that hold data, and so are exempt from the name length limit. */
+/** Properties whose values are data rather than names, and so are exempt from the length limit for names. */
 const DATA = new Set(['key', 'value', 'base64', 'json', 'data', 'schema', 'metadata', 'doc', 'expr']);
 /** Objects with client-defined property names. Their values are exempt from the name length limit. */
 const DATA_BY_NAME = new Set(['headers', 'configs', 'properties', 'params']);

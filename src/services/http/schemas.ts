@@ -6,7 +6,7 @@ import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv'
 import { invalid } from './invalid.ts';
 import type { FromSchema } from './open-api/from-schema.ts';
 
-/** Returns the errors, or null if the value is valid. */
+/** A validation function. It returns the validation errors, or null if the value is valid. */
 type Check = (value: unknown) => readonly ErrorObject[] | null;
 
 export class Schemas {

@@ -1,4 +1,4 @@
-/** Reads a topic starting at an offset vector, for `/consume`, server-sent events and WebSockets. */
+/** Reads a topic from a given start offset in each partition. Used by `/consume`, server-sent events and WebSockets. */
 
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -29,7 +29,7 @@ export interface ReadLimits {
   readonly maxBytes: number;
   /** How long to wait for the first message. */
   readonly maxWaitMs: number;
-  /** A rotating counter that determines which partition is read first. */
+  /** A counter that rotates the order of the partitions, so that the same partition is not always read first. */
   readonly turn: number;
   readonly signal?: AbortSignal | undefined;
   /** A filter that lets the reader skip batches that are not of interest. See `FetchOptions.wants`. */
@@ -37,7 +37,7 @@ export interface ReadLimits {
 }
 
 export interface MessageReader {
-  /** The position in each partition. */
+  /** The next offset to read in each partition. */
   readonly offsets: ReadonlyMap<number, number>;
   /** The number of messages filtered out by `ReadLimits.wants`. */
   readonly leftOut: number;
@@ -92,7 +92,8 @@ export class TopicReader implements MessageReader {
     if (this.#hasRest) return true;
     const isAtEnd = this.#unfinished().every(([partition, offset]) => offset >= (this.#ends.get(partition) ?? 0));
     if (isAtEnd) return false;
-    // Try to read a message, because the remaining offsets may contain only transaction markers.
+    // The remaining offsets may contain only transaction markers, so the only way to tell whether a message is left is
+    // to try to read one.
     const next = await this.read({ maxMessages: 1, maxBytes: 1, maxWaitMs: 0, turn: 0 }).catch(tooLarge);
     if (next instanceof KafkaError) return true;
     this.unread(next);

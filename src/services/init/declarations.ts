@@ -111,7 +111,8 @@ function validated(source: Source): InitState {
     throw new InitError(`${placeIn(source, indexed)} must be a non-empty quoted string`);
   }
   const location = source.locate([...indexed, ...(params.additionalProperty ? [params.additionalProperty] : [])]);
-  // The usual message quotes the offending text, which here may be part of a password.
+  // Use a generic message here, because the default validation message quotes the invalid text, which may be part of a
+  // password.
   if (path[0] === 'users' && path.length <= 2 && keyword !== 'required') {
     throw new InitError(`${location}: users must be a list of { name, password, mechanisms }; put passwords in quotes`);
   }

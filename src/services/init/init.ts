@@ -61,7 +61,7 @@ const SUPER_USER_ADVICE =
 
 export class Init {
   readonly #declared: Declarations;
-  /** Shared by all runs, because `createTopics` may precede `apply`. */
+  /** The topics created so far. The set is kept across calls, because `createTopics` may be called before `apply`. */
   readonly #createdTopics = new Set<string>();
 
   /**
@@ -235,7 +235,8 @@ class InitRun {
     for (const user of this.#declared.users) {
       await this.#step(user, async () => {
         const stored = new Map(scramMechanisms.map((each) => [each, this.#broker.scramCredential(each, user.name)]));
-        // Adding a mechanism after a password change would make the old password valid again.
+        // Leave the user unchanged if the password has been changed. Adding a SCRAM mechanism with the declared
+        // password would make that old password valid again.
         for (const [mechanism, credential] of stored) {
           if (credential === undefined || (await isPassword(user.password, mechanism, credential))) continue;
           return this.#warnKept(user, `${user.name} already has another password`);
@@ -291,7 +292,8 @@ class InitRun {
         this.#step(records, () => seedRecords(this.#client.cluster, topic, () => this.#encode(topic))),
       );
     } catch (failure) {
-      // An existing topic may be a read-only mirror, or have other settings. That must not prevent a restart.
+      // A topic that already existed may reject the records, for example because it is a read-only mirror or is
+      // configured differently. Only log a warning, so that the broker can still restart.
       if (!(failure instanceof InitError) || this.#createdTopics.has(topic.name)) throw failure;
       this.#logger.warn({}, `${failure.message}; skipped, since ${topic.name} already existed`);
     }

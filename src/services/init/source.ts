@@ -58,7 +58,10 @@ export async function fileSource(file: string): Promise<Source> {
   }
 }
 
-/** The parser quotes the offending text after a colon. It may be a password that starts with `!`, `*` or `|`. */
+/**
+ * Removes the source text that the YAML parser quotes after a colon in its error messages, because that text may be a
+ * password that starts with `!`, `*` or `|`.
+ */
 function withoutSource(message: string): string {
   return message.replace(/(?<! ): .*/s, '; if the value is text, put it in quotes');
 }

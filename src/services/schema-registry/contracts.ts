@@ -53,7 +53,7 @@ export function readMetadata(value: unknown): Metadata | undefined {
   };
 }
 
-/** Converts a JSON value to schema metadata. Returns undefined if the value is not an object. */
+/** Converts a JSON value to a rule set. Returns undefined if the value is not an object. */
 export function readRuleSet(value: unknown): RuleSet | undefined {
   if (!isObject(value)) return undefined;
   const rulesOf = (list: unknown): Rule[] | undefined => (isList(list) ? list.map(readRule) : undefined);
@@ -191,7 +191,7 @@ function textOf(value: unknown): string | undefined {
 
 function setOf(value: unknown): string[] | undefined {
   if (!isList(value)) return undefined;
-  // Deduplicate by sorting, because long strings cause hash collisions in a Set (ADR 0075).
+  // Remove duplicates by sorting instead of using a Set, in which very long strings cause hash collisions (ADR 0075).
   const sorted = value.flatMap((each) => textOf(each) ?? []).sort();
   return sorted.filter((each, at) => each !== sorted[at - 1]);
 }

@@ -1,4 +1,7 @@
-/** A soft delete hides versions, but their IDs still resolve. Only soft-deleted versions can be deleted permanently. */
+/**
+ * Deletes subjects and schema versions. A soft delete hides a version, but its schema can still be looked up by ID. A
+ * version must be soft-deleted before it can be deleted permanently.
+ */
 import { RegistryError } from './errors.ts';
 import { checkUnreferenced, LATEST, permanentDeletion, versionOf, versionsOf } from './queries.ts';
 import { checkWritable } from './settings.ts';

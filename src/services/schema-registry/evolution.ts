@@ -1,4 +1,4 @@
-/** Applies a subject's compatibility level to a new schema. */
+/** Checks a new schema against earlier versions, according to the subject's compatibility level. */
 import { type GivenSchema, type SchemaParser, sourceOf } from './parser.ts';
 import { configIn } from './settings.ts';
 import type { SchemaContent, SchemaVersion } from './store/records.ts';

@@ -1,4 +1,7 @@
-/** The entry point that the HTTP server and the CLI import lazily, so that the registry builds into a single chunk. */
+/**
+ * The registry's entry point, which the HTTP server and the CLI import lazily. Having a single entry point lets the
+ * bundler put the whole registry in one chunk.
+ */
 
 export { LATEST, versionOf, versionsWithId } from './queries.ts';
 export { SchemaRegistry } from './registry.ts';

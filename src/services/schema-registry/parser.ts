@@ -15,7 +15,7 @@ const MAX_LENGTH = 1024 * 1024;
 const MAX_LENGTH_WITH_REFERENCES = 2 * MAX_LENGTH;
 const MAX_REFERENCES = 1000;
 
-/** A validated schema from a client. */
+/** A schema that a client sent and that has passed validation. */
 export interface GivenSchema {
   readonly source: SchemaSource;
   /** The text to store. */
@@ -40,8 +40,8 @@ export class SchemaParser {
   }
 
   /**
-   * Parses a schema that a client sent for a subject. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE. `isNew`
-   * validates it as the subject's next version.
+   * Parses a schema that a client sent for a subject. If `isNew` is true, the schema is validated as the subject's next
+   * version. Rejects with INVALID_SCHEMA or SCHEMA_TOO_LARGE.
    */
   async given(
     state: RegistryState,

@@ -32,7 +32,9 @@ export function versionOf(state: RegistryState, subject: string, version: number
   return found;
 }
 
-/** The subject itself and, if it is unqualified, the same name in every other context. */
+/**
+ * Returns the subject and, if its name has no context prefix, the subjects with the same name in all other contexts.
+ */
 export function inAllContexts(state: RegistryState, subject: string): string[] {
   return [...new Set([subject, ...[...state.contexts].map((context) => qualified(subject, context))])];
 }
@@ -53,7 +55,7 @@ export function versionsWithId(state: RegistryState, id: number, subject = ''): 
   return own;
 }
 
-/** Throws REFERENCE_EXISTS if a version outside `versions` references any of them. */
+/** Throws REFERENCE_EXISTS if any of `versions` is referenced by a schema version that is not in that list. */
 export function checkUnreferenced(
   state: RegistryState,
   versions: readonly SchemaVersion[],

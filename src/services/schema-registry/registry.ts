@@ -46,7 +46,7 @@ export interface SchemaRequest extends SchemaContent {
 /** A request whose schema text has been converted to the form in which the registry stores it. */
 type Prepared = Candidate & SchemaRequest;
 
-/** The wire format stores the ID in 32 bits. */
+/** The largest schema ID. Confluent's wire format stores the ID as a signed 32-bit integer. */
 const MAX_ID = 2 ** 31 - 1;
 /**
  * The sandbox task owner used for all schema changes, instead of the requesting client. Changes run one at a time, so
@@ -201,7 +201,7 @@ export class SchemaRegistry {
   async #prepare(state: RegistryState, request: SchemaRequest, isNew: boolean): Promise<Prepared> {
     const subject = withoutAlias(state, request.subject);
     const config = configIn(state, subject);
-    // An import must keep the exact text that its ID and GUID identify.
+    // Never normalize an imported schema, because its ID and GUID refer to its exact text.
     const normalize = (request.normalize || config.normalize === true) && request.id === undefined;
     // A request without schema text only updates metadata or rules.
     const given = request.schema.trim() === '' ? state.versions(subject).at(-1) : request;
@@ -250,7 +250,8 @@ export class SchemaRegistry {
     const slices = this.#scheduler.slices().begin();
     for (const each of versions.toReversed()) {
       if (slices.isOver) await slices.pause();
-      // Java serializers send an Avro schema with its references inlined.
+      // Java serializers send an Avro schema with its references inlined, so a request without references may match a
+      // stored version that has some.
       const mayBeResolved = references.length === 0 && each.references.length > 0;
       if (!matchesParts(mayBeResolved ? { ...each, references } : each, wanted)) continue;
       const kind = mayBeResolved && each.schemaType === 'AVRO' ? 'resolved' : normalize ? 'normalized' : 'plain';
@@ -260,7 +261,10 @@ export class SchemaRegistry {
   }
 }
 
-/** Metadata and rules missing from a request are inherited from the previous version, then merged with the config. */
+/**
+ * Fills in the metadata and rules that a request omits from the subject's previous version, and then merges in those
+ * from the registry config.
+ */
 function inherit(state: RegistryState, prepared: Prepared): Prepared {
   const previous = state.versions(prepared.subject).at(-1);
   const { metadata = previous?.metadata, ruleSet = previous?.ruleSet } = prepared;

@@ -79,7 +79,7 @@ export function withoutAlias(state: RegistryState, subject: string): string {
   return typeof alias === 'string' && alias !== '' ? qualified(alias, contextOf(subject)) : subject;
 }
 
-/** The aliases that match a prefix, grouped by target subject. */
+/** Returns the subject aliases that match a prefix, grouped by the subject that they point to. */
 export function aliasesBySubject(state: RegistryState, prefix: string): Map<string, string[]> {
   const aliases = new Map<string, string[]>();
   for (const name of [...state.configs.keys()].filter(prefixMatcher(prefix)).sort()) {
@@ -120,8 +120,8 @@ export function modeOf(state: RegistryState, scope: string, isInherited: boolean
  * settings.
  */
 export function updateConfig(state: RegistryState, scope: string, request: JsonObject): Decision<JsonObject> {
-  // The request field is named `compatibility`, but some tools send back the `compatibilityLevel` field from a
-  // response.
+  // Requests normally use the field `compatibility`. Also accept `compatibilityLevel`, the name used in responses,
+  // because some tools send a response back as a request.
   const { compatibility, ...others } = request;
   const changes = compatibility === undefined ? others : { ...others, compatibilityLevel: compatibility };
   const config = new Map(Object.entries(state.configs.get(scope) ?? {}));

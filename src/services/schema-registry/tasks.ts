@@ -1,6 +1,6 @@
 /**
- * All schema and value processing, as sandbox tasks (ADR 0077). Inputs and outputs are plain data, and every output is
- * bounded in size, because the event loop has to copy it.
+ * Defines the sandbox tasks that do all processing of schemas and values (ADR 0077). Inputs and outputs are plain data.
+ * The size of every output is limited, because it is copied on the main thread.
  */
 import { createHash } from 'node:crypto';
 import type { Task } from '../../common/platform/workers/sandbox.ts';

@@ -45,7 +45,7 @@ interface Encoded {
 const PARTS = ['key', 'value'] as const;
 /** How long a read waits for the registry's schemas to load before it returns the messages undecoded. */
 const DECODE_TIMEOUT_MS = 2000;
-/** The JSON text of a value is limited to this multiple of the maximum value size. */
+/** A decoded value's JSON text may be at most this many times as large as the maximum size of an encoded value. */
 const MAX_GROWTH = 8;
 /**
  * The JSON text of a small value may have at most `MIN_TEXT_LENGTH` characters, plus this many for each byte of the
@@ -63,7 +63,7 @@ const DECODE_BATCH_SCHEMAS = 8;
 const ENCODE_BATCH_BYTES = 256 * 1024;
 const ENCODE_BATCH_VALUES = 500;
 
-/** Encodes and decodes values using one view of the registry state. */
+/** Encodes and decodes record keys and values, using the registry state that was read when the instance was created. */
 export class SchemaValues {
   readonly #maxValueBytes: number;
   readonly #parser: SchemaParser;
@@ -143,8 +143,9 @@ export class SchemaValues {
   }
 
   /**
-   * Encodes keys and values, which must be JSON text or null. Rejects with INVALID_REQUEST if the schema is missing or
-   * does not match, and with MESSAGE_TOO_LARGE if the result exceeds `maxBytes`.
+   * Encodes the keys and values of the messages, each of which must be JSON text or null. Rejects with INVALID_REQUEST
+   * if the schema does not exist or a key or value does not match it, and with MESSAGE_TOO_LARGE if the result exceeds
+   * `maxBytes`.
    */
   async encodeAll(messages: readonly Message[], choices: SchemaChoices, options: EncodeOptions): Promise<Message[]> {
     const all = [...messages];

@@ -202,7 +202,7 @@ test('a deleted topic can be restored using only its tiered storage bucket', asy
   expect(await read('orders')).toEqual(values.slice(0, 3).map((value, offset) => `0:${offset}:${value}`));
 });
 
-test('a restore from tiered storage has no partial transactions if a whole partition is missing', async () => {
+test('a restore from tiered storage does not restore incomplete transactions when an entire partition is missing from the bucket', async () => {
   const bucket = temporaryDirectory();
   const url = pathToFileURL(bucket).href;
   const configs = { 'samsa.remote.storage': url, 'rlmm.config.remote.log.metadata.topic.num.partitions': 1 };
@@ -230,7 +230,7 @@ test('a restore from tiered storage has no partial transactions if a whole parti
 });
 
 test.each([[['--topics', 'orders']], [[]]])(
-  'a restore beside the original grants no revoked ACL: %j',
+  'restoring into the original cluster does not bring back ACLs that have since been revoked: %j',
   async (flags) => {
     const { cluster, json } = await startNode({ topics: { orders: 1 }, configs: SECURED });
     const directory = temporaryDirectory();
@@ -353,7 +353,7 @@ test("a restored topic does not inherit the destination cluster's shorter retent
   });
 });
 
-test('a backup omits a previously backed-up topic only with --full, or if the topic was deleted', async () => {
+test('a topic from an earlier backup is left out of the next one only if --full is given or the topic was deleted', async () => {
   const { run, json } = await startNode({ topics: { audit: 1, orders: 1, payments: 1 } });
   const backup = ['backup', '--to', temporaryDirectory()];
   await json(...backup);

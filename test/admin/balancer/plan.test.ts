@@ -58,7 +58,7 @@ test("moves a follower out of its leader's rack", () => {
   expect(moves).toMatchObject([{ to: [1, 3], bytes: 5, reason: 'racks' }]);
 });
 
-test('swaps a large partition with a small one, unless the balance would barely improve', () => {
+test('swaps a large partition with a small one, unless that would barely improve the disk balance', () => {
   const plan = (...sizes: number[]) =>
     planBalance({
       brokers: [up(1), up(2)],

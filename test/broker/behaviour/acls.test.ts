@@ -64,7 +64,7 @@ async function guarded(...entries: Partial<Entry>[]): Promise<{ samsa: TestBroke
 }
 
 describe('ACLs', () => {
-  it('cannot be managed without an authorizer, and requests fail with SECURITY_DISABLED', async () => {
+  it('cannot be managed without an authorizer: such requests fail with SECURITY_DISABLED', async () => {
     const client = await (await startTestBroker()).connect();
     // Error codes and messages match Apache Kafka's.
     expect(await create(client, {})).toEqual([[ErrorCode.SECURITY_DISABLED, 'No Authorizer is configured.']]);
@@ -84,7 +84,7 @@ describe('ACLs', () => {
     const all = ['3:orders User:ANONYMOUS 3', '4:ord User:ANONYMOUS 4', '3:* User:b 3'];
     expect(await described(client)).toEqual(all);
     expect(await described(client, { resourceNameFilter: 'orders' })).toEqual([all[0]]);
-    // MATCH selects every ACL that applies to a topic with this name.
+    // The MATCH pattern type selects every ACL that applies to a topic with this name.
     const match = { resourceNameFilter: 'orders', patternTypeFilter: PatternType.MATCH };
     expect(await described(client, match)).toEqual(all);
     expect(await described(client, { ...match, resourceNameFilter: 'ordinary' })).toEqual([all[1], all[2]]);

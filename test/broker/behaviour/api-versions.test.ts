@@ -29,7 +29,7 @@ async function listed(client: RawClient): Promise<string[]> {
 
 describe('the APIs listed by ApiVersions', () => {
   it.each(['PLAINTEXT', 'CONTROLLER'] as const)(
-    "are a subset of Apache Kafka's APIs on the %s listener, with the same versions",
+    "on the %s listener are a subset of Apache Kafka's APIs, with the same version ranges",
     async (listener) => {
       const samsa = await startTestBroker(WITH_CONTROLLER);
       const ofKafka = new Set(OF_KAFKA[listener].split(' '));

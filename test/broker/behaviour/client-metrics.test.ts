@@ -49,7 +49,7 @@ describe('a client metrics payload', () => {
     ]);
   });
 
-  it('never makes the parser hang when it is truncated or corrupt', () => {
+  it('does not make the parser hang, even if it is truncated or corrupt', () => {
     const read = (bytes: Buffer) => {
       try {
         return decodeMetrics(bytes).length;
@@ -72,7 +72,7 @@ describe('a client metrics payload', () => {
     expect(() => decodeMetrics(field(1, field(2, metrics)))).toThrow('more than 20000');
   });
 
-  it('is rejected if its resource attributes are too many or too long', () => {
+  it('is rejected if it has too many resource attributes or if they are too long', () => {
     const many = (count: number) => pushWith(Array.from({ length: count }, (_, i) => [`key ${i}`, 'x']));
     expect(decodeMetrics(many(32))[0]?.attributes.size).toBe(32);
     expect(() => decodeMetrics(many(33))).toThrow('more than 32 attributes');
@@ -114,7 +114,7 @@ describe('client metric totals', () => {
     expect(values(totals)).toEqual([['b', 'm', 1]]);
   });
 
-  it('are limited in number for each client, so that one client cannot crowd out the others', () => {
+  it('are kept for a limited number of metrics per client, so that one client cannot crowd out the others', () => {
     const totals = new ClientMetricTotals();
     totals.add(
       'a',

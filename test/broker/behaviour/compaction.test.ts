@@ -68,6 +68,6 @@ it('compaction of the offsets topic retains the latest offset of every group', a
     ],
   });
   const left = [...batches(responses[0]!.partitions[0]!.records!)].flatMap((batch) => [...records(batch)]);
-  // The compacted range retains only the early group's commit and the busy group's latest commit.
+  // In the compacted part of the log, only the latest commit of each of the two groups remains.
   expect(left.filter(({ offset }) => offset < dirtyFrom).map(({ offset }) => offset)).toEqual([0, dirtyFrom - 1]);
 });

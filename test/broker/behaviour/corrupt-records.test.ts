@@ -137,7 +137,7 @@ test('a queue dead-letters a corrupt message without its value, and delivers the
   expect(warnings.join()).toContain(ERROR);
 });
 
-test('a coordinator does not load a corrupt batch', async () => {
+test('a coordinator does not load its state from a corrupt batch', async () => {
   const settings = { 'offsets.topic.num.partitions': '1' };
   const { broker, directory, stop } = await startTestBroker(settings);
   const client = broker.localClient();

@@ -85,7 +85,7 @@ test.each([
     { clock: new SystemClock(), random: systemRandom },
   );
   onTestFinished(() => client.close());
-  // -1 selects the cluster default.
+  // A replication factor of -1 selects the cluster default.
   const orders = { name: 'orders', numPartitions: 1, replicationFactor: -1 };
   const { topics } = await client.send(api.createTopics, {
     topics: [orders],

@@ -94,7 +94,7 @@ describe('starting with different disks as log directories', () => {
 
   const tried = choices.filter((_, index) => isTried(index, 16));
   it.each(tried.map((names) => [names.join(' + '), names] as const))(
-    'no records are lost with the disks [%s]',
+    'no records are lost when the log directories are [%s]',
     { tags: 'both' },
     async (_, names) => {
       for (const metadataLogDir of [undefined, ...PLACES.slice(1, names.length)]) await tryOut(names, metadataLogDir);

@@ -42,7 +42,7 @@ class Life {
   /** The steps taken so far, for failure messages. */
   readonly #steps: string[] = [];
   #count = 0;
-  /** Whether the broker has started with a stale copy of the metadata. */
+  /** Whether the broker has ever been started with a stale copy of the metadata log during this sequence. */
   #hasForked = false;
 
   constructor(random: Random) {
@@ -74,7 +74,10 @@ class Life {
     }
   }
 
-  /** Returns undefined if the broker refuses to start. Records produced during the run are added to `written`. */
+  /**
+   * Starts the broker with the named disks. Returns undefined if the broker refuses to start. Records produced during
+   * the run are added to `written`.
+   */
   async #start(
     names: readonly string[],
     settings: Record<string, string>,

@@ -105,7 +105,7 @@ describe('log directory failures', () => {
   ];
 
   it.each(faults)(
-    'a log directory that %s takes only its own partitions offline until it is repaired',
+    'when a log directory %s, only its own partitions go offline, until it is repaired',
     async (_, fault, settings) => {
       const fs = new MemoryFileSystem();
       const samsa = await start(fs, settings);
@@ -194,7 +194,7 @@ describe('log directory failures', () => {
     }
   });
 
-  it('the broker stops and suggests a fix if the failed directory holds the metadata log or was the last one online', async () => {
+  it('the broker stops and suggests a fix if the failed directory holds the metadata log or was the only log directory still online', async () => {
     const fs = new MemoryFileSystem();
     const { client, fatal } = await start(fs);
     await create(client);

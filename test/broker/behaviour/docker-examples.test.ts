@@ -68,7 +68,7 @@ const PLAINTEXT = {
 
 interface Example {
   readonly env: Readonly<Record<string, string>>;
-  /** The listener for clients on the host. */
+  /** The name of the listener that clients on the Docker host connect to. */
   readonly listener: string;
   /** The contents of /mnt/shared/config/server.properties. */
   readonly file?: string;

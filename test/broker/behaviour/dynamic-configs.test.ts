@@ -36,7 +36,7 @@ describe('a non-list broker config', () => {
   it.each([
     [2, 'append'],
     [3, 'subtract'],
-  ])('cannot be altered with a list operation (type %i)', async (operation, word) => {
+  ])('cannot be altered with the APPEND or SUBTRACT operation (operation type %i)', async (operation, word) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '', ['log.retention.ms', operation, '1'])).toEqual([
       INVALID_CONFIG,
@@ -205,7 +205,7 @@ describe('broker configs', () => {
     ['listener.name.plaintext.principal.builder.class', 'principal.builder.class'],
     ['listener.name.plaintext.ssl.engine.factory.class', 'ssl.engine.factory.class'],
     ['metric.reporters', 'metric.reporters'],
-  ])('reject an unknown class in %s', async (name, key) => {
+  ])('are rejected if %s names an unknown class', async (name, key) => {
     const client = await (await startTestBroker()).connect();
     expect(await alter(client, BROKER, '1', [name, SET, 'com.example.Shop'])).toEqual([
       INVALID_REQUEST,
@@ -213,7 +213,7 @@ describe('broker configs', () => {
     ]);
   });
 
-  it('accept the default class names of Apache Kafka', async () => {
+  it("are accepted if they name Apache Kafka's default classes", async () => {
     const client = await (await startTestBroker()).connect();
     const security = 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder';
     const changes: Change[] = [
@@ -224,7 +224,7 @@ describe('broker configs', () => {
     expect(await alter(client, BROKER, '1', ['metric.reporters', SET, ''])).toEqual([NONE, null]);
   });
 
-  it('apply connection limits to new connections until the limits are removed', async () => {
+  it('that limit connections apply to new connections until the limits are removed', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     const isAccepted = async () => {

@@ -162,7 +162,7 @@ describe('features', () => {
       'Invalid update version -1 for feature group.version. A feature version cannot be less than 0.',
     ],
   ])(
-    'are all left unchanged if a request also makes an invalid update of %s to level %i with upgrade type %i',
+    'are all left unchanged if one update in the request is invalid (%s, level %i, upgrade type %i)',
     async (feature, level, type, reason) => {
       const client = await (await startTestBroker()).connect();
       const both: [string, number, number][] = [

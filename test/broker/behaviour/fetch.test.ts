@@ -58,7 +58,7 @@ function values(stored: Buffer | null): string[] {
 }
 
 describe('a fetch', () => {
-  it('from the middle of a batch returns the whole batch', async () => {
+  it('that starts in the middle of a batch returns the whole batch', async () => {
     const { client } = await withTopic();
     await produce(client, ['a', 'b', 'c']);
     const response = await fetch(client, { offset: 1 });
@@ -138,7 +138,7 @@ describe('a fetch', () => {
     expect(response.records).toHaveLength(0);
   });
 
-  it('completes when the broker shuts down', async () => {
+  it('that is waiting for data completes when the broker shuts down', async () => {
     const { samsa, client } = await withTopic();
     const waiting = fetch(client, { maxWaitMs: NEVER_MS });
     await fetch(await samsa.connect());
@@ -146,7 +146,7 @@ describe('a fetch', () => {
     expect(response.errorCode).toBe(ErrorCode.NONE);
   });
 
-  it('completes when its topic is deleted', async () => {
+  it('that is waiting for data completes when its topic is deleted', async () => {
     const { samsa, client } = await withTopic();
     const waiting = fetch(await samsa.connect(), { maxWaitMs: NEVER_MS });
     await client.request(api.deleteTopics, 6, { topics: [{ name: 'orders' }], timeoutMs: NEVER_MS });
@@ -190,7 +190,7 @@ describe('a fetch', () => {
     expect(response.responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_ID);
   });
 
-  it('omits unchanged partitions within a fetch session', async () => {
+  it('in a fetch session omits unchanged partitions from its response', async () => {
     const { client, topicId } = await withTopic(2);
     const wanted = [0, 1].map((partition) => ({ partition, fetchOffset: 0, partitionMaxBytes: 1000 }));
     const first = await client.request(api.fetch, 13, {

@@ -19,7 +19,7 @@ function commitOf(name: string, generationId = -1) {
   return { groupId: 'g', generationIdOrMemberEpoch: generationId, memberId: '', topics: [{ name, partitions }] };
 }
 
-it('LeaveGroup returns the member error as the top-level error before version 3', async () => {
+it("before version 3, LeaveGroup returns the member's error as the top-level error", async () => {
   const client = await clientWithGroup();
   const request = { groupId: 'g', memberId: 'unknown' };
   expect(await client.request(api.leaveGroup, 2, request)).toMatchObject({ errorCode: ErrorCode.UNKNOWN_MEMBER_ID });
@@ -27,7 +27,7 @@ it('LeaveGroup returns the member error as the top-level error before version 3'
   expect(later).toMatchObject({ errorCode: 0, members: [{ errorCode: ErrorCode.UNKNOWN_MEMBER_ID }] });
 });
 
-it('JoinGroup returns an empty string for a missing protocol name before version 7', async () => {
+it('before version 7, JoinGroup returns an empty string if there is no protocol name', async () => {
   const client = await clientWithGroup();
   const request = { groupId: 'g', memberId: 'unknown', sessionTimeoutMs: NEVER_MS, protocolType: 'consumer' };
   const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];

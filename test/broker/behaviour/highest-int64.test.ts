@@ -17,7 +17,7 @@ function withoutLimits(catalogue: Readonly<Record<string, ConfigKey>>): Record<s
   return Object.fromEntries(longs.map(([name]) => [name, String(HIGHEST)]));
 }
 
-test('every broker and topic config of type long accepts the maximum int64, and records with nanosecond timestamps are then accepted', async () => {
+test('every broker and topic config of type long can be set to the maximum int64, after which records with timestamps in nanoseconds are accepted', async () => {
   const samsa = await startTestBroker(withoutLimits(brokerKeys));
   const client = await samsa.connect();
   const configs = Object.entries(withoutLimits(topicKeys)).map(([name, value]) => ({ name, value }));

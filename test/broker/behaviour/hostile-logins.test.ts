@@ -9,7 +9,7 @@ import { encodeFrame, RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
 const CONVERSATIONS = 1000;
-/** The name of the topics that unauthenticated clients try to create. */
+/** The topic name that unauthenticated clients use when they try to create a topic. */
 const STOLEN = 'stolen';
 
 function sized(frame: Buffer): Buffer {

@@ -22,7 +22,7 @@ function sized(frame: Buffer, size = frame.length): Buffer {
   return Buffer.concat([prefix, frame]);
 }
 
-/** Asserts that the broker responds and still has the previously acknowledged records. */
+/** Asserts that the broker still responds to requests and has not lost any acknowledged records. */
 async function expectAlive(samsa: TestBroker, client: RawClient, endOffset: number): Promise<void> {
   const { topics } = await client.request(api.listOffsets, 7, {
     replicaId: -1,

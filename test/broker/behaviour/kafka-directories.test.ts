@@ -1,6 +1,6 @@
 /**
- * Starts Samsa on data directories that Apache Kafka either wrote data to or only formatted. The README files in
- * test/golden describe them.
+ * Starts Samsa on data directories created by Apache Kafka. Some contain data, and others have only been formatted. The
+ * README files in test/golden describe them.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync } from 'node:fs';
@@ -137,22 +137,25 @@ describe('a data directory', () => {
   it.each([
     ['for a standalone quorum', 'standalone', {}, { 'kraft.version': 1 }],
     ['for static voters', 'static', { ...WITH_CONTROLLER, 'controller.quorum.voters': '1@localhost:9093' }, {}],
-  ])('formatted by kafka-storage 4.4.0 %s starts with its features and users', async (_, kind, settings, quorum) => {
-    const directory = unpacked(`formatted-directories/${kind}.tar.gz`);
-    let samsa = await startTestBroker(settings, directory);
-    for (const _life of ['first', 'second']) {
-      const client = await samsa.connect();
-      expect(await features(client)).toEqual({
-        'metadata.version': 33,
-        'eligible.leader.replicas.version': 1,
-        'group.version': 1,
-        'share.version': 2,
-        'streams.version': 1,
-        'transaction.version': 2,
-        ...quorum,
-      });
-      expect(await scramUsers(client)).toEqual([['alice', [{ mechanism: 1, iterations: 4096 }]]]);
-      samsa = await samsa.restart();
-    }
-  });
+  ])(
+    'that kafka-storage 4.4.0 formatted %s can be used to start a broker, which then has the formatted feature levels and users',
+    async (_, kind, settings, quorum) => {
+      const directory = unpacked(`formatted-directories/${kind}.tar.gz`);
+      let samsa = await startTestBroker(settings, directory);
+      for (const _life of ['first', 'second']) {
+        const client = await samsa.connect();
+        expect(await features(client)).toEqual({
+          'metadata.version': 33,
+          'eligible.leader.replicas.version': 1,
+          'group.version': 1,
+          'share.version': 2,
+          'streams.version': 1,
+          'transaction.version': 2,
+          ...quorum,
+        });
+        expect(await scramUsers(client)).toEqual([['alice', [{ mechanism: 1, iterations: 4096 }]]]);
+        samsa = await samsa.restart();
+      }
+    },
+  );
 });

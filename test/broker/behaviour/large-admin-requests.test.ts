@@ -20,7 +20,7 @@ describe(`with ${PARTS} entries in a request`, () => {
     'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   };
 
-  it('IncrementalAlterConfigs responds to an unauthorized client', { tags: 'both' }, async () => {
+  it('IncrementalAlterConfigs responds even if the client is unauthorized', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const resources = numbers.map((i) => ({ resourceType: 2, resourceName: String(i), configs: [] }));
     const { responses } = await client.request(INCREMENTAL_ALTER_CONFIGS, 1, {
@@ -29,7 +29,7 @@ describe(`with ${PARTS} entries in a request`, () => {
     expect(responses).toHaveLength(PARTS);
   });
 
-  it('DeleteTopics responds to an unauthorized client', { tags: 'both' }, async () => {
+  it('DeleteTopics responds even if the client is unauthorized', { tags: 'both' }, async () => {
     const client = await (await startTestBroker(withoutRights)).connect();
     const topics = numbers.map((i) => ({ name: String(i) }));
     const { responses } = await client.request([deleteTopicsRequest, deleteTopicsResponse], 6, { topics });

@@ -144,7 +144,7 @@ describe('a request with thousands of entries', () => {
     const samsa = await startTestBroker();
     const [client, other] = [await samsa.connect(), await samsa.connect()];
     await client.request(api.createTopics, 7, orders);
-    // The names total more than a megabyte.
+    // Together, the topic names take up more than a megabyte.
     const names = numbers.slice(0, 5000).map((i) => `${i}`.padStart(240, 'x'));
     const partition = { partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 };
     const fetched = client.request(api.fetch, 11, {

@@ -67,7 +67,7 @@ async function openLogs(fs: MemoryFileSystem): Promise<LogManager> {
 }
 
 describe('deleting many topics', () => {
-  it('does not delay other metadata changes', async () => {
+  it('does not delay unrelated metadata changes, such as creating another topic', async () => {
     const fs = new WatchedFileSystem();
     const client = await startBroker(fs);
     await create(client, TOPICS);

@@ -22,7 +22,7 @@ function ask(responseTurn: RequestContext['responseTurn']) {
 }
 
 describe('the Metadata response for all topics', () => {
-  it('shares its topic entries in memory between clients', async () => {
+  it('reuses the same topic entries in memory for all clients', async () => {
     const responses = await Promise.all([ask(() => true), ask(() => true)]);
     const [first, second] = responses.map((response) => response!.topics![0]);
     expect(first).toMatchObject({ name: 'orders' });

@@ -147,7 +147,7 @@ it('a node that lost only its metadata disk keeps its data and fetches the metad
   expect(nodes.brokers.get(2)!.credentials.image().topicsByName.has('t')).toBe(true);
 });
 
-it('a node without a leader logs that it is waiting for a majority of the controllers', async () => {
+it('a node that cannot find a quorum leader logs that it is waiting for a majority of the controllers', async () => {
   const nodes = new NewNodes(6);
   const voters = 'controller.quorum.voters=1@node1:9093,2@node2:9093,3@node3:9093';
   for (const id of [1, 2, 3]) nodes.boot(id, [voters]);
@@ -209,7 +209,7 @@ describe('a quorum', () => {
   });
 });
 
-it('a node identifies itself by its address when other controllers run on the same machine', async () => {
+it('a node recognizes its own entry in the controller list by its address, even if other controllers run on the same machine', async () => {
   const names = '127.0.0.1:9093,127.0.0.2:9093';
   const { config } = loadBrokerConfig({
     set: [`controller.quorum.bootstrap.servers=${names}`, 'listeners=PLAINTEXT://:9092,CONTROLLER://:9093'],

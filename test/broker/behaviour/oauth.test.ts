@@ -163,7 +163,7 @@ it.each([
   ['signed with an unknown key', 'its signing key is not in the key set of the identity provider'],
   ['that is not a JWT', 'it is malformed, or its algorithm is not allowed'],
   ['with a symmetric algorithm', 'it is malformed, or its algorithm is not allowed'],
-])('a token %s is rejected with a reason', async (what, reason) => {
+])('a token %s is rejected, and the error explains why', async (what, reason) => {
   const { settings, key } = await withProvider();
   const { oauth } = load(settings).config.listeners[0]!.sasl!.mechanisms[0]!;
   const check = tokenCheck(oauth!, new SimulatedClock(Date.now()), silentLogger);
@@ -339,7 +339,7 @@ describe('the Samsa client', () => {
     expect(verify('sha256', Buffer.from(`${header}.${payload}`), key, Buffer.from(signature, 'base64url'))).toBe(true);
   });
 
-  it('supports replication between nodes that authenticate with tokens', async () => {
+  it('can authenticate with tokens between nodes, so that replication works over OAUTHBEARER', async () => {
     const { settings, provider } = await withProvider();
     const shared = {
       ...settings,

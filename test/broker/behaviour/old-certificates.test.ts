@@ -51,7 +51,7 @@ async function clusterIdAt(port: number, tls: ClientTls): Promise<string | null>
   return (await connection.send(api.metadata, { topics: [] })).clusterId;
 }
 
-test('a listener presents legacy certificates, accepts them from clients and nodes, and logs their weaknesses', async () => {
+test('a listener can use a legacy certificate, accepts legacy certificates from clients and other nodes, and logs why they are weak', async () => {
   const { port, lines } = await start(broker);
   const client = { ...alice, ca: ca.cert, verifiesHostName: true };
   expect(await clusterIdAt(port, client)).toEqual(expect.any(String));
@@ -62,7 +62,7 @@ test('a listener presents legacy certificates, accepts them from clients and nod
   ]);
 });
 
-test('an HTTPS listener also presents legacy certificates', async () => {
+test('an HTTPS listener can use a legacy certificate', async () => {
   const { http } = await startHttp({
     ...{ listeners: 'PLAINTEXT://127.0.0.1:0', 'http.listeners': 'https://127.0.0.1:0' },
     ...stores(broker),

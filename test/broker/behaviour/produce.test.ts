@@ -135,7 +135,7 @@ describe('a Produce request', () => {
     expect(await produce(client, batch(['c']))).toMatchObject({ errorCode: 0, baseOffset: 2 });
   });
 
-  it('with acks=0 causes the broker to close the connection if it fails', async () => {
+  it('that fails with acks=0 causes the broker to close the connection', async () => {
     const { samsa, client } = await withTopic({ 'max.message.bytes': '200' });
     const refused = produce(client, batch(['x'.repeat(300)]), 9, 0);
     await expect(refused).rejects.toThrow('connection closed');
@@ -195,7 +195,7 @@ describe('an idempotent producer', () => {
     expect(ids.size).toBe(5);
   });
 
-  it('keeps its state across a broker restart', async () => {
+  it('has its producer state restored after a broker restart', async () => {
     const { samsa, client } = await withTopic();
     const { producerId } = await client.request(api.initProducerId, 4, { transactionalId: null });
     const first = () => batch(['a', 'b'], { producerId, producerEpoch: 0, baseSequence: 0 });

@@ -65,7 +65,7 @@ describe('the controller quorum', () => {
     }
   });
 
-  it('returns UNKNOWN_TOPIC_OR_PARTITION for other partitions', async () => {
+  it('returns UNKNOWN_TOPIC_OR_PARTITION for any partition other than the metadata log', async () => {
     const topics = [{ topicName: 'other', partitions: [{ partitionIndex: 0 }] }];
     const { topics: responded } = await client.request(describeQuorum, 2, { topics });
     expect(responded[0]!.partitions[0]!.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);

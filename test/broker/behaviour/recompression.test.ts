@@ -6,7 +6,7 @@ import type { RawClient } from '../../support/raw-client.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 import { NEVER_MS } from '../../support/timeouts.ts';
 
-/** Builds a test batch. Every third one is small enough to be recompressed synchronously. */
+/** Builds a test batch. Every third batch is small enough to be recompressed synchronously. */
 function sent(number: number): Buffer {
   const value = JSON.stringify({ number, text: 'a value that comes again '.repeat(number % 3 === 0 ? 1 : 3000) });
   const record = { timestamp: Date.now(), key: null, value: Buffer.from(value) };

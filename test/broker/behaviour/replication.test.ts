@@ -120,7 +120,7 @@ describe('a partition with a follower', () => {
     expect(await consume()).toEqual([1, 1]);
   });
 
-  it('includes the base offset of the appended records in a REQUEST_TIMED_OUT response', async () => {
+  it('reports the base offset of the appended records even if the Produce request fails with REQUEST_TIMED_OUT', async () => {
     const { produce, timingOut } = await withFollower();
     for (const baseOffset of [0, 1]) {
       expect(await timingOut(produce(SHORT_TIMEOUT_MS))).toMatchObject({
@@ -131,7 +131,7 @@ describe('a partition with a follower', () => {
     }
   });
 
-  it('returns REQUEST_TIMED_OUT for each partition if the timeout is 0', async () => {
+  it("fails a Produce request with REQUEST_TIMED_OUT if the request's timeout is 0", async () => {
     const { produceTo } = await withFollower();
     const errors = (await produceTo([0, 1], 0)).map(({ errorCode }) => errorCode);
     expect(errors).toEqual([ErrorCode.REQUEST_TIMED_OUT, ErrorCode.REQUEST_TIMED_OUT]);
@@ -207,7 +207,7 @@ describe('a partition with a follower', () => {
     expect(await deleted).toMatchObject({ errorCode: ErrorCode.NONE, lowWatermark: 1 });
   });
 
-  it("returns OFFSET_NOT_AVAILABLE after a leader change until the new leader's records are committed (MonotonicOffsetsAfterLeaderChange)", async () => {
+  it("returns OFFSET_NOT_AVAILABLE for offset lookups after a leader change, until the new leader's records are committed (MonotonicOffsetsAfterLeaderChange)", async () => {
     const { samsa, produce, follow, elect } = await withFollower();
     const client = await samsa.connect();
     const offsetOf = async (timestamp: number, replicaId = -1, version = 11) => {

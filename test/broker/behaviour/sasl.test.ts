@@ -145,7 +145,7 @@ test('a handshake for a disabled mechanism returns the enabled mechanisms and cl
   await client.closed;
 });
 
-test('one ApiVersions request is allowed before authentication; any other request closes the connection', async () => {
+test('one ApiVersions request is allowed before the SASL handshake; any other non-SASL request closes the connection', async () => {
   const { raw } = await startSasl();
   const client = await raw();
   const { apiKeys } = await client.request(api.apiVersions, 4, software);

@@ -145,7 +145,7 @@ test('a controller-only node presents its renewed certificate', { tags: 'long' }
   await eventually(async () => expect(await shown()).toBe(new X509Certificate(after.cert).serialNumber));
 });
 
-test('the log message about an unauthenticated node does not suggest making that node a super user', async () => {
+test('when a node connects without authenticating, the log message does not suggest making it a super user', async () => {
   const lines: string[] = [];
   const settings = { 'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer' };
   const samsa = await startTestBroker({ ...WITH_CONTROLLER, ...settings }, undefined, lines);

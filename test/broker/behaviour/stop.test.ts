@@ -85,7 +85,7 @@ describe('shutdown', () => {
         await started.stop();
         break;
       }
-      // The epoch is higher if the broker registered before it stopped.
+      // The stored epoch increases only if the broker managed to register before it was stopped.
       expect(epochOfCleanStop()).toBeGreaterThanOrEqual(epoch);
       epoch = Number(epochOfCleanStop());
     }

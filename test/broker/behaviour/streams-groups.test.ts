@@ -40,7 +40,7 @@ async function start(settings: Readonly<Record<string, string>> = {}, replicatio
   return { client, join, deny, describe };
 }
 
-it('the broker creates internal topics for a client with only topic-level CREATE permission, then assigns tasks', async () => {
+it("the broker creates a streams group's internal topics and assigns tasks, even if the client has CREATE permission only on those topics and not on the cluster", async () => {
   const { client, join, deny, describe } = await start(WITH_ACLS);
   await deny(AclOperation.CREATE, ResourceType.CLUSTER, CLUSTER_NAME);
   expect(await join()).toMatchObject({

@@ -78,7 +78,7 @@ describe('a telemetry client', () => {
     expect(unmatched).toMatchObject({ metrics: ['org.apache.kafka.'], pushIntervalMs: 60_000 });
   });
 
-  it('is asked for just "*" if a subscription covers all metrics, and gets a five-minute push interval if there is no subscription', async () => {
+  it('is asked only for "*" (all metrics) if any subscription covers all metrics, and gets a five-minute push interval if there is no subscription', async () => {
     const { metrics } = fixture({ all: { metrics: '*,a.' } });
     expect(await metrics.subscribe(ZERO, client)).toMatchObject({ metrics: ['*'], pushIntervalMs: 300_000 });
     const none = await fixture({}).metrics.subscribe(ZERO, client);
@@ -106,7 +106,7 @@ describe('a telemetry client', () => {
     expect([await push(), await push(true), await push(true)]).toEqual([null, null, 'INVALID_REQUEST']);
   });
 
-  it('gets an error for a stale subscription, an unknown codec or an oversized push', async () => {
+  it('gets an error if its push has an outdated subscription ID, uses an unknown compression codec, or is too large', async () => {
     const { metrics, clock, alter } = fixture({ all: { metrics: '*', 'interval.ms': '1000' } });
     const { clientInstanceId, subscriptionId } = await metrics.subscribe(ZERO, client);
     const push = (change: object) => {

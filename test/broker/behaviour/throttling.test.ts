@@ -75,7 +75,7 @@ describe('the fetch quota', () => {
     { topic: 'orders', partitions: [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }] },
   ];
 
-  it('gives a consumer that exceeds it an empty response, without closing its fetch session', async () => {
+  it('makes the broker send an empty response to a consumer that exceeds it, but leaves the fetch session open', async () => {
     const { samsa, admin, client } = await withQuota('consumer_byte_rate', 1);
     for (let i = 0; i < 2; i++) await produce(admin, 3000, 'other');
     const first = await client.request(api.fetch, 12, { maxWaitMs: 0, sessionEpoch: 0, topics: partitions(0) });
@@ -130,7 +130,7 @@ describe('a client over its partition mutation quota', () => {
   // At this rate, the token bucket allows a burst of 1.1 partitions.
   const RATE = 0.1;
 
-  it('is rejected by every API that mutates partitions', async () => {
+  it('gets an error from every API that creates or deletes partitions', async () => {
     const { samsa, client } = await withQuota('controller_mutation_rate', RATE, LONG_WINDOWS, new StoppedClock());
     expect(await create(client, 'large', 20)).toMatchObject({ throttleTimeMs: 0, topics: [{ errorCode: 0 }] });
     const refused = [{ errorCode: ErrorCode.THROTTLING_QUOTA_EXCEEDED }];

@@ -80,7 +80,7 @@ describe('a topic that is tiered by default', () => {
 });
 
 describe('a topic that sets remote.storage.enable=true', () => {
-  it('reports the config as a topic override, and as a default once the override is deleted', async () => {
+  it('reports that config as a topic override, and reports it as a default value once the override is deleted', async () => {
     const topic = await topicWith({ [ENABLE]: 'true' });
     expect([topic.created, await topic.described()]).toMatchObject(
       Array(2).fill({ value: 'true', configSource: TOPIC_CONFIG }),

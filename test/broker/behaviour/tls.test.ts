@@ -92,7 +92,7 @@ test('a client can connect over TLS, and receives the advertised addresses of th
   expect(brokers.map((each) => each.port)).toEqual([port]);
 });
 
-test('supported listener-prefixed TLS configs cause no warning', async () => {
+test('the broker logs no warning for supported TLS configs that have a listener prefix', async () => {
   const { warnings } = loadBrokerConfig({
     set: [
       'listeners=SSL://localhost:0',

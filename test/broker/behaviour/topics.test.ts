@@ -71,7 +71,7 @@ describe('a Metadata request', () => {
 });
 
 describe('topics', () => {
-  it('go offline if their log cannot be created, and the broker keeps running', async () => {
+  it('go offline if their logs cannot be created, but the broker keeps running', async () => {
     const samsa = await startTestBroker();
     const client = await samsa.connect();
     await writeFile(join(samsa.directory, 'orders-0'), 'in the way');
@@ -107,7 +107,7 @@ describe('topics', () => {
     expect(topics.map(({ name }) => name)).toEqual(['b', 'c']);
   });
 
-  it('reject DeleteRecords if they are internal topics', async () => {
+  it('that are internal reject DeleteRecords requests', async () => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.deleteRecords, 2, {
       topics: [{ name: '__consumer_offsets', partitions: [{ partitionIndex: 0, offset: -1 }] }],
@@ -115,7 +115,7 @@ describe('topics', () => {
     expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
   });
 
-  it('have readable configs immediately after creation', async () => {
+  it('can have their configs described immediately after they are created', async () => {
     const client = await (await startTestBroker()).connect();
     const { topics } = await client.request(api.createTopics, 7, {
       topics: [
@@ -273,7 +273,7 @@ describe('ApiVersions', () => {
     ['a request for an unsupported API', '0007000000000001ffff'],
     ['a request version that is too new', '0000000e00000001ffff00'],
     ['a removed request version', '0001000300000001ffff'],
-  ])('%s closes the connection that sent it, and no others', async (_what, hex) => {
+  ])('%s makes the broker close only the connection on which it was sent', async (_what, hex) => {
     const samsa = await startTestBroker();
     const other = await samsa.connect();
     await expect((await samsa.connect()).sendFrame(Buffer.from(hex, 'hex'))).rejects.toThrow('connection closed');

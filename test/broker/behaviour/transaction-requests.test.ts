@@ -108,7 +108,7 @@ describe('transactional requests', () => {
     expect(await describeId(client)).toMatchObject({ transactionState: 'Empty', topics: [] });
   });
 
-  it('from other brokers can ask to verify several transactions at once', async () => {
+  it('from other brokers can verify several transactions in a single request', async () => {
     const client = await ready();
     const producer = await init(client);
     await add(client, producer, 3, [{ name: 'orders', partitions: [1] }]);

@@ -171,7 +171,7 @@ describe('a partition with an open transaction', () => {
 });
 
 describe('a transactional batch', () => {
-  it('is rejected unless the request has a transactional ID and comes from a single producer', async () => {
+  it('is rejected if the request has no transactional ID or contains batches from more than one producer', async () => {
     const { client } = await withTopic();
     expect(await produce(client, 'a', { transactionalId: null })).toBe('TRANSACTIONAL_ID_AUTHORIZATION_FAILED');
     const of = (producerId: number) =>
@@ -262,7 +262,7 @@ describe('a transactional batch', () => {
     expect(await counts()).toEqual({ failures: before.failures + 1, times: before.times + 2 });
   });
 
-  it('fails with a retriable error if there is no coordinator', async () => {
+  it('is rejected with a retriable error if no transaction coordinator is available', async () => {
     const { client } = await withTopic();
     for (const version of [9, ADDED_BEFORE, ADDED_BY_BROKER]) {
       expect(await produce(client, 'a', { version })).toBe('NOT_ENOUGH_REPLICAS');

@@ -125,7 +125,7 @@ describe('TxnOffsetCommit', () => {
     expect(await commitAt(topicId, 0)).toBe('NONE');
   });
 
-  it('leaves its offsets pending across a broker restart until the transaction ends', async () => {
+  it('keeps the offsets pending until the transaction ends, even across a broker restart', async () => {
     const samsa = await startTestBroker(settings);
     client = await samsa.connect();
     await prepare();

@@ -111,7 +111,7 @@ const bodies: Record<number, (topicId: string) => Body[]> = {
   14: () => [{ groupId: 'g', memberId: 'x', generationId: 1, protocolType: 'consumer', protocolName: 'range' }],
   15: () => [{ groups: ['g', 'missing'], includeAuthorizedOperations: false }],
   16: () => [{}],
-  // This listener does not use SASL, so the response is an error.
+  // This listener does not use SASL, so the SaslHandshake request gets an error response.
   17: () => [{ mechanism: 'PLAIN' }],
   18: () => [{ clientSoftwareName: 'raw', clientSoftwareVersion: '1' }, {}],
   19: () => [

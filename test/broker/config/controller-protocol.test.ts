@@ -25,7 +25,7 @@ test('a broker does not assume that its controllers use PLAINTEXT', () => {
   expect(() => load(...broker, 'listeners=SSL://localhost:9092')).toThrow(REFUSAL);
 });
 
-test("the controller listener's security protocol must be set with --brokers, but not for a single broker", () => {
+test("the controller listener's security protocol must be set explicitly when --brokers starts several brokers, but not for a single broker", () => {
   const single = load('listeners=SASL_PLAINTEXT://localhost:9092');
   expect(() => planNodes(single, 3)).toThrow(REFUSAL);
 });

@@ -43,7 +43,7 @@ describe('validateGroupConfigs', () => {
       { 'errors.deadletterqueue.topic.name': '__dlq' },
       "errors.deadletterqueue.topic.name: DLQ topic name must not start with '__'",
     ],
-  ])('given %j returns the validation error %j', (configs, message) => {
+  ])('validates the configs %j with the result %j (null means valid)', (configs, message) => {
     expect(refusal(configs)).toBe(message);
   });
 

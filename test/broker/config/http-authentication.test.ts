@@ -36,7 +36,7 @@ describe('HTTP authentication', () => {
     expect(usersOf({ ...inside, ...one })).toEqual([['PLAIN', 'broker']]);
   });
 
-  test('prefers HTTP-specific users if any are configured', () => {
+  test('uses the users that are configured specifically for HTTP, if there are any', () => {
     const own = { 'listener.name.http.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
     expect(usersOf({ ...SASL, ...own })).toEqual([['PLAIN', 'carol']]);
     expect(usersOf({ 'sasl.enabled.mechanisms': 'PLAIN', ...own })).toEqual([['PLAIN', 'carol']]);
@@ -62,7 +62,7 @@ describe('HTTP authentication', () => {
     expect(usersOf(hidden)).toEqual([['SCRAM-SHA-256']]);
   });
 
-  test('rejects users configured under the listener name https, because they would have no effect', () => {
+  test('rejects a configuration that defines users under the listener name "https", because those users would have no effect', () => {
     const misplaced = { 'listener.name.https.plain.sasl.jaas.config': `${PLAIN} user_carol="c";` };
     expect(() => usersOf(misplaced)).toThrow(/listener\.name\.http\.plain\.sasl\.jaas\.config/);
   });

@@ -104,7 +104,7 @@ describe('loadBrokerConfig', () => {
     });
   });
 
-  test('names advertised.listeners in the error if listeners that were derived from it are invalid', () => {
+  test('mentions advertised.listeners in the error message if the listeners derived from that setting are invalid', () => {
     const env = { KAFKA_ADVERTISED_LISTENERS: 'localhost:9092' };
     expect(() => loadBrokerConfig({ env })).toThrow(
       /^advertised\.listeners=localhost:9092: .*expected NAME:\/\/host:port/,
@@ -183,7 +183,7 @@ describe('startup fails with a descriptive error', () => {
       [SASL, 'sasl.enabled.mechanisms=PLAIN'],
       /^PLAIN has no users configured: set listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config=.*PlainLoginModule required user_alice=/,
     ],
-    // The value contains passwords, so it is not shown.
+    // The invalid value contains passwords, so the error message must not include it.
     [
       [SASL, 'sasl.enabled.mechanisms=PLAIN', `${JAAS_OF_PLAIN}=a.PlainLoginModule required user_a="secret"`],
       /^listener\.name\.sasl_plaintext\.plain\.sasl\.jaas\.config cannot be parsed: JAAS config entry not terminated by semi-colon\. Use (?!.*secret)/,

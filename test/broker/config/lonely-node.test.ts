@@ -1,6 +1,6 @@
 /**
- * Tests configurations that are meant for a multi-node cluster but name no controllers. Apache Kafka 4 rejects all of
- * them.
+ * Tests configurations that are meant for a multi-node cluster but do not specify any controllers. Apache Kafka 4
+ * rejects all of them.
  */
 import { expect, test } from 'vitest';
 import { loadBrokerConfig } from '../../../src/broker/config/load-broker-config.ts';

@@ -33,11 +33,14 @@ const golden: readonly { readonly base64: string; readonly entries: Readonly<Rec
   readFileSync(join(import.meta.dirname, '../../golden/properties-files.json'), 'utf8'),
 );
 
-test.each(golden)('parses the file bytes $base64 as Java does', ({ base64, entries }) => {
-  expect(Object.fromEntries(parsePropertiesFile(Buffer.from(base64, 'base64'), 'a.properties').entries)).toEqual(
-    entries,
-  );
-});
+test.each(golden)(
+  'a properties file with the bytes $base64 (in base64) is parsed as Java parses it',
+  ({ base64, entries }) => {
+    expect(Object.fromEntries(parsePropertiesFile(Buffer.from(base64, 'base64'), 'a.properties').entries)).toEqual(
+      entries,
+    );
+  },
+);
 
 describe('a UTF-8 path in a properties file', () => {
   /** "é" is two bytes in UTF-8, which Java reads as "Ã©". */

@@ -25,7 +25,7 @@ describe('a tiered topic', () => {
     expect(() => validateTopicConfigs(broker, mapOf({ ...TIERED, ...configs }))).toThrow(message);
   });
 
-  it('cannot be an internal topic, and requires remote storage to be enabled on the broker', () => {
+  it('is rejected if it is an internal topic or if remote storage is not enabled on the broker', () => {
     expect(() => validateTopicConfigs(broker, mapOf(TIERED), { topic: '__share_group_state' })).toThrow(
       'internal topic',
     );

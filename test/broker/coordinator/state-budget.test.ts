@@ -132,14 +132,17 @@ const KINDS: readonly [kind: string, error: keyof typeof ErrorCode, add: Add][] 
   ['transactional IDs', 'POLICY_VIOLATION', async (client, id) => (await initProducer(client, id)).errorCode],
 ];
 
-it.each(KINDS)('a client that tries to fill the budget with %s is rejected with %s', async (_kind, error, add) => {
-  const { mallory, alice, lines } = await start();
-  const { count, errorCode } = await fill(mallory, add);
-  expect(errorCode).toBe(ErrorCode[error]);
-  expect(count).toBeGreaterThan(10);
-  expect(await add(alice, 'of-alice')).toBe(ErrorCode.NONE);
-  expect(lines.filter((line) => /User:mallory.*samsa\.coordinator\.max\.state\.bytes/.test(line))).toHaveLength(1);
-});
+it.each(KINDS)(
+  'a client that keeps adding %s to exhaust the state budget is rejected with %s',
+  async (_kind, error, add) => {
+    const { mallory, alice, lines } = await start();
+    const { count, errorCode } = await fill(mallory, add);
+    expect(errorCode).toBe(ErrorCode[error]);
+    expect(count).toBeGreaterThan(10);
+    expect(await add(alice, 'of-alice')).toBe(ErrorCode.NONE);
+    expect(lines.filter((line) => /User:mallory.*samsa\.coordinator\.max\.state\.bytes/.test(line))).toHaveLength(1);
+  },
+);
 
 describe('a client that has used up its share of the state budget', () => {
   it('can still overwrite its existing offsets, but cannot add new offsets or attach long metadata', async () => {
@@ -205,7 +208,7 @@ describe('a client that has used up its share of the state budget', () => {
   });
 });
 
-it("task offsets that exceed the client's state budget are ignored, and the heartbeat still succeeds", async () => {
+it("task offsets in a streams group heartbeat are ignored if they exceed the client's state budget, and the heartbeat still succeeds", async () => {
   const { mallory } = await start();
   const retained = async (groupId: string, count: number) => {
     const { memberEpoch } = await joinStreams(mallory, groupId);

@@ -77,7 +77,7 @@ describe('append', () => {
   it.each([
     ['on the event loop', undefined],
     ['in the thread pool', slowWrites],
-  ])('is not affected by a listener that throws, when the write runs %s', async (_, writes) => {
+  ])('still succeeds if a listener throws (the write runs %s)', async (_, writes) => {
     const onStorageFailure = vi.fn();
     const { log } = await openLog({}, { onStorageFailure, ...(writes && { writes: writes() }) });
     const thrown = new Error('a bug in the listener');
@@ -141,7 +141,7 @@ describe.each([
     },
   ],
 ])('a read %s', (_, source) => {
-  it('stops at the last complete batch that its isolation level allows it to see', async () => {
+  it('stops after the last complete batch that is visible at the requested isolation level', async () => {
     const bench = await openLog();
     await append(bench.log, batch(['a', 'b']));
     await append(bench.log, batch(['c', 'd']));
@@ -268,7 +268,7 @@ describe('segments', () => {
     expect((await readAll(byIndex.log)).length).toBe(8);
   });
 
-  it('have their indexes trimmed to the exact size once sealed', async () => {
+  it('have their index files trimmed to the size of their contents once they are no longer active', async () => {
     const { fs, log } = await openLog({ indexIntervalBytes: 0, segmentBytes: batch(['v0']).length * 3 });
     for (const each of values('v', 4)) await append(log, batch([each]));
     await log.flush();

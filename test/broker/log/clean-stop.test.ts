@@ -9,7 +9,7 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 import { NOW } from './fixture.ts';
 
 const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ';
-/** Enough logs that shutdown flushes them together instead of one by one. */
+/** A number of logs that is large enough for shutdown to flush them together instead of one by one. */
 const MANY = 50;
 const SEEDS = [1, 2, 3, 4, 5];
 
@@ -17,7 +17,7 @@ describe.each([
   ['a few logs', 3],
   ['many logs', MANY],
 ])('a clean shutdown with new records in %s', (_, count) => {
-  it.each(SEEDS)('loses nothing when the power fails right afterwards (seed %i)', async (seed) => {
+  it.each(SEEDS)('loses no records if the power fails right afterwards (seed %i)', async (seed) => {
     const disk = new Disk(seed);
     let logs = await disk.start();
     await fill(logs, count, 1);
@@ -36,7 +36,7 @@ describe.each([
   });
 
   it.each(SEEDS)(
-    'loses no flushed records when the power fails at any step (seed %i)',
+    'loses no flushed records if the power fails at any step of the shutdown (seed %i)',
     { tags: 'long' },
     async (seed) => {
       // Two records fill a segment. Startup reads the first segment's epochs from the checkpoint file.

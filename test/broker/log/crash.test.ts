@@ -39,7 +39,7 @@ async function load(
   });
   const log = await logs.getOrCreate(TP, TOPIC_ID);
   await check(log, run);
-  // Forget the records lost in the crash; the client restarts as a new producer.
+  // Remove the records that were lost in the crash from the expected results. The client restarts as a new producer.
   for (const offset of run.acknowledged.keys()) if (offset >= log.logEndOffset) run.acknowledged.delete(offset);
   run.flushedTo = log.recoveryPoint;
   const producerId = run.next++;
@@ -103,7 +103,7 @@ describe('crash recovery', () => {
     }
   });
 
-  it('with flush.messages=1, keeps records through a power failure if they were readable after an earlier kill -9', async () => {
+  it('with flush.messages=1, records that were recovered after a kill -9 also survive a later power failure', async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const fs = new MemoryFileSystem({ tracksDurability: true, random: seededRandom(seed) });
       await fs.makeDirectory('/data');

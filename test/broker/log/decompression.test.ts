@@ -71,7 +71,7 @@ describe('an excerpt of a compressed batch', () => {
     return { offsets: [...records(made)].map(({ offset }) => offset), nextOffset: made.nextOffset };
   };
 
-  it('starts and ends at the requested offsets', async () => {
+  it('contains exactly the requested range of offsets', async () => {
     const sent = compressed(KIB, { baseOffset: 100 });
     expect(await read(sent, 0, 100)).toEqual({
       offsets: [100, 101, 102, 103, 104, 105, 106, 107, 108, 109],

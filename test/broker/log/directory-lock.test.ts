@@ -18,7 +18,7 @@ test('either all log directories are locked or none are, and a crash leaves no s
   await third.release();
 });
 
-test('a directory with a failed disk is reported, and the others are still locked', async () => {
+test('if a log directory cannot be locked because its disk has failed, it is reported and the other directories are still locked', async () => {
   const fs = new MemoryFileSystem();
   fs.inject({ operation: 'write', path: /^\/broken/, code: 'EROFS' });
   const { failed, release } = await lockDirectories(['/one', '/broken'], fs, silentLogger);

@@ -23,7 +23,7 @@ function namesIn(fs: MemoryFileSystem, pattern: RegExp): string[] {
     .sort();
 }
 
-it('a follower that must truncate committed records to match its leader first saves them to disk, in one file per segment', async () => {
+it('before a follower truncates committed records to match its leader, it saves them to disk, in one file per segment', async () => {
   const { log, fs, bytes } = await filled();
   log.updateHighWatermark(6);
   await new Follower({ log, mayBeElected: false }, 1, () => {}).outOfRange({ logStartOffset: 0, logEndOffset: 1 });
@@ -49,7 +49,7 @@ it('if the power fails at any step of a truncation, every record is still either
   }
 });
 
-it('a full disk blocks the truncation of committed records, but not of uncommitted ones', async () => {
+it('a full disk prevents the truncation of committed records, which must be saved first, but not the truncation of uncommitted records', async () => {
   const { log, fs, bytes, all } = await filled();
   fs.capacityBytes = 1024 ** 2;
   // Leave enough disk space to save only the first of the three files.

@@ -58,41 +58,44 @@ function read(log: Log, from: number, maxBytes: number, isolation: Isolation, ma
 }
 
 describe('file region reads', () => {
-  it.each([1, 2, 3])('return complete batches from the requested offset, within the limits (seed %i)', async (seed) => {
-    const random = seededRandom(seed);
-    const { log } = await filledLog(random);
-    const stored = await storedBatches(log);
-    const isolations: Isolation[] = ['logEnd', 'highWatermark', 'lastStable'];
-    let regions = 0;
-    let aborted = 0;
-    for (let i = 0; i < 300; i++) {
-      log.updateHighWatermark(Math.floor(random.float() * (log.logEndOffset + 1)));
-      const isolation = isolations[i % 3]!;
-      const bound = isolation === 'lastStable' ? log.lastStableOffset : log.highWatermark;
-      const from = Math.floor(random.float() * log.logEndOffset);
-      const maxBytes = Math.floor(random.float() * 700_000);
-      const response = await read(log, from, maxBytes, isolation, true);
-      const wanted = wantedOf(stored, from, bound, maxBytes);
-      if (response.region === undefined) {
-        expect(wanted.length).toBeLessThan(128 * 1024);
-        continue;
+  it.each([1, 2, 3])(
+    'return complete batches, starting at the requested offset and staying within the size and offset limits (seed %i)',
+    async (seed) => {
+      const random = seededRandom(seed);
+      const { log } = await filledLog(random);
+      const stored = await storedBatches(log);
+      const isolations: Isolation[] = ['logEnd', 'highWatermark', 'lastStable'];
+      let regions = 0;
+      let aborted = 0;
+      for (let i = 0; i < 300; i++) {
+        log.updateHighWatermark(Math.floor(random.float() * (log.logEndOffset + 1)));
+        const isolation = isolations[i % 3]!;
+        const bound = isolation === 'lastStable' ? log.lastStableOffset : log.highWatermark;
+        const from = Math.floor(random.float() * log.logEndOffset);
+        const maxBytes = Math.floor(random.float() * 700_000);
+        const response = await read(log, from, maxBytes, isolation, true);
+        const wanted = wantedOf(stored, from, bound, maxBytes);
+        if (response.region === undefined) {
+          expect(wanted.length).toBeLessThan(128 * 1024);
+          continue;
+        }
+        regions++;
+        expect(response.records).toEqual([]);
+        const bytes = await contentOf(response.region);
+        expect(bytes.length).toBe(response.sizeInBytes);
+        expect(bytes.equals(wanted)).toBe(true);
+        expect(response.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
+        const inMemory = await read(log, from, bytes.length, isolation, false);
+        // Skip the comparison if the in-memory read stopped at an earlier offset, which can happen because it starts at
+        // an index entry.
+        if (inMemory.nextOffset !== response.nextOffset) continue;
+        expect(response.abortedTransactions).toEqual(inMemory.abortedTransactions);
+        if ((response.abortedTransactions?.length ?? 0) > 0) aborted++;
       }
-      regions++;
-      expect(response.records).toEqual([]);
-      const bytes = await contentOf(response.region);
-      expect(bytes.length).toBe(response.sizeInBytes);
-      expect(bytes.equals(wanted)).toBe(true);
-      expect(response.nextOffset).toBe([...batches(bytes)].at(-1)!.nextOffset);
-      const inMemory = await read(log, from, bytes.length, isolation, false);
-      // Skip the comparison if the in-memory read stopped at an earlier offset, which can happen because it starts at
-      // an index entry.
-      if (inMemory.nextOffset !== response.nextOffset) continue;
-      expect(response.abortedTransactions).toEqual(inMemory.abortedTransactions);
-      if ((response.abortedTransactions?.length ?? 0) > 0) aborted++;
-    }
-    expect(regions).toBeGreaterThan(50);
-    expect(aborted).toBeGreaterThan(0);
-  });
+      expect(regions).toBeGreaterThan(50);
+      expect(aborted).toBeGreaterThan(0);
+    },
+  );
 
   it('fall back to in-memory reads above the high watermark, where records can still be truncated', async () => {
     const { log } = await filledLog(seededRandom(4));

@@ -24,7 +24,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(4)).toBeNull();
   });
 
-  it('that becomes the leader starts its new epoch after any writes that are still in flight', async () => {
+  it('that becomes the leader starts its new epoch at the offset that follows its in-flight writes', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const writing = fs.hold('write');
@@ -72,7 +72,7 @@ describe('a follower', () => {
     expect(log.endOffsetForEpoch(2)).toEqual({ leaderEpoch: 2, endOffset: 1 });
   });
 
-  it('rejects offsets that it already has, and out-of-order batches', async () => {
+  it('rejects batches that are out of order or whose offsets are already in its log', async () => {
     const { log } = await openLog();
     await log.appendAsFollower(batch(['a', 'b']));
     await expect(log.appendAsFollower(batch(['b'], { baseOffset: 1 }))).rejects.toThrow('next offset is 2');

@@ -98,7 +98,7 @@ test('recovery from an interrupted compaction does not delete unrelated files in
 });
 
 test.each(['after the delay', 'at the next start'])(
-  'deleting a log %s removes only the log’s own files',
+  'when a log is deleted %s, only the log’s own files are removed',
   async (when) => {
     const { clock, fs, open, write, files } = disk();
     const logs = await open();

@@ -12,7 +12,10 @@ export class HeldFileSystem extends MemoryFileSystem {
   #held: Operation | undefined;
   #heldPaths = /^/;
 
-  /** Blocks an operation on matching files; resolves once a call is blocked. */
+  /**
+   * Starts blocking the given operation on files whose path matches `paths`. Resolves as soon as a call has been
+   * blocked.
+   */
   async hold(operation: Operation, paths = /^/): Promise<void> {
     this.#held = operation;
     this.#heldPaths = paths;

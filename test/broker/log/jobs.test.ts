@@ -42,7 +42,7 @@ describe('the built worker', () => {
     expect(await converted(sent, 'lz4')).toEqual(right);
   });
 
-  it('propagates Kafka errors, including record errors', async () => {
+  it('propagates Kafka errors to the main thread, including errors for individual records', async () => {
     await expect(converted(batch(values('v', 50)), 'lz4', 100)).rejects.toMatchObject({
       name: 'KafkaError',
       error: 'MESSAGE_TOO_LARGE',

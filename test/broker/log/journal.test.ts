@@ -183,7 +183,7 @@ describe('after a power failure with flush.messages=1, the log', () => {
     expect(found).toEqual(['a', ...values('v', 100)]);
   });
 
-  it('does not regain records that were truncated', async () => {
+  it('does not contain records that were truncated before the failure', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, 'a', 'b', 'c');
@@ -203,7 +203,7 @@ describe('after a power failure with flush.messages=1, the log', () => {
   it.each([
     ['a re-created topic', 'AAAAAAAAAAAAAAAAAAAAAQ'],
     ['a replica that was removed and added again', TOPIC_ID],
-  ])('does not regain its old records if it now belongs to %s', async (_, topicId) => {
+  ])("does not get the previous log's records back from the journal if it now belongs to %s", async (_, topicId) => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'b', 'c', 'd');
     await machine.logs.delete([TP]);
@@ -255,7 +255,7 @@ describe('an append with flush.messages=1', () => {
     expect(await valuesIn(log)).toEqual([...earlier, 'b']);
   });
 
-  it('stops using the journal once flush.messages is raised', async () => {
+  it('does not use the journal once flush.messages has been raised above 1', async () => {
     const machine = new Machine();
     const log = await machine.start();
     await write(log, ...values('v', 10));
@@ -368,7 +368,7 @@ describe('journal replay', () => {
     expect(machine.lines.join()).not.toMatch(/corrupt/);
   });
 
-  it('reports a corrupt block that is followed by valid blocks, and saves the records from those blocks', async () => {
+  it('reports a corrupt block that is followed by valid blocks, and saves the records from the valid blocks', async () => {
     const machine = new Machine();
     await write(await machine.start(), 'a', 'rotten', 'after');
     const rot = async () => machine.overwrite(JOURNAL, await machine.find('rotten'), Buffer.from('R'));
@@ -377,7 +377,7 @@ describe('journal replay', () => {
     expect(String(await machine.fs.readFile('/data/orders-0/00000000000000000002.log.lost'))).toContain('after');
   });
 
-  it('keeps a corrupt journal, and reports it until the operator deletes it', async () => {
+  it('keeps a corrupt journal file on disk, and reports it until the operator deletes it', async () => {
     const machine = new Machine();
     const kept = `${JOURNAL}.damaged`;
     for (const path of [kept, `${kept}-2`]) {
@@ -404,7 +404,7 @@ describe('journal replay', () => {
     const other = await machine.logs.getOrCreate(OTHER, TOPIC_ID);
     const third = await machine.logs.getOrCreate({ ...TP, partition: 2 }, TOPIC_ID);
     for (const each of [log, other, third]) await write(each, 'a');
-    // The appends that arrive during a flush share the next block.
+    // Appends that arrive while a flush is in progress are written together in the next journal block.
     const held = machine.fs.hold('write', /journal$/);
     const writes = [write(third, 'b')];
     await held;

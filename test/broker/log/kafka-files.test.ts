@@ -45,7 +45,7 @@ afterEach(() => {
 
 describe('a log written by Kafka', () => {
   it.each(['codecs-0', 'txn-0'])(
-    '(%s) gets identical index and other auxiliary files when they are rebuilt from its .log file',
+    'gets the same indexes and other auxiliary files as Kafka wrote when they are rebuilt from its .log file (%s)',
     async (name) => {
       const directory = copyOf(name, (file) => file.endsWith('.log'));
       const log = await open(directory, false);
@@ -61,7 +61,7 @@ describe('a log written by Kafka', () => {
   it.each([
     ['codecs-0', 500],
     ['txn-0', 132],
-  ])('(%s) opens without a scan after a clean shutdown, and accepts new appends', async (name, end) => {
+  ])('opens without a recovery scan after a clean shutdown, and accepts new appends (%s)', async (name, end) => {
     const directory = copyOf(name);
     const log = await open(directory, true);
     expect([log.logStartOffset, log.logEndOffset, log.latestEpoch()]).toEqual([0, end, 0]);

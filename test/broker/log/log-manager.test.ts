@@ -30,7 +30,7 @@ const text = async (fs: MemoryFileSystem, path: string) => (await fs.readFile(pa
 const names = async (fs: MemoryFileSystem, path: string) => (await fs.list(path)).map(({ name }) => name).sort();
 
 describe('LogManager', () => {
-  it('creates a log only once, with its topic ID', async () => {
+  it("creates a partition's log only once, and stores the topic ID with it", async () => {
     const { fs, open } = bench();
     const logs = await open();
     const [first, second] = await Promise.all([logs.getOrCreate(ORDERS, TOPIC_ID), logs.getOrCreate(ORDERS, TOPIC_ID)]);
@@ -259,7 +259,7 @@ describe('LogManager', () => {
     expect(kept.filter((name) => found.includes(name))).toEqual(kept);
   });
 
-  it('makes the topic ID durable before the first record, so that a log that belongs to a deleted topic can be recognized', async () => {
+  it('flushes the topic ID to disk before writing the first record, so that after a crash it can tell whether a log belongs to a deleted topic', async () => {
     const fs = new MemoryFileSystem({ tracksDurability: true });
     const { open } = bench({ fs });
     await fs.makeDirectory('/data');
@@ -447,7 +447,7 @@ describe('LogManager', () => {
     expect(await fs.exists('/data/.kafka_cleanshutdown')).toBe(false);
   });
 
-  it('does not continue a deletion after close() has resolved', async () => {
+  it('does no more work on a pending log deletion after close() has resolved', async () => {
     const { clock, fs, open } = bench();
     const logs = await open();
     await logs.getOrCreate(ORDERS, TOPIC_ID);

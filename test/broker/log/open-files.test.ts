@@ -36,7 +36,7 @@ async function slowly(file: File, turns: number): Promise<number> {
 }
 
 describe('the cache of open files', () => {
-  it('keeps files open, and opens a file only once for concurrent users', async () => {
+  it('keeps files open after use, and opens a file only once if several callers request it concurrently', async () => {
     const { shared, state, files } = await counted(1, 4);
     expect(shared[0]!.current).toBeUndefined();
     await Promise.all([1, 2, 3].map((turns) => shared[0]!.use((file) => slowly(file, turns))));

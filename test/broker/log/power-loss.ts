@@ -49,8 +49,8 @@ class Ledger {
   producerId: number;
   readonly tp: TopicPartition;
   /**
-   * Snapshots of the log's entries, indexed by offset: one from before each truncation, followed by the current one.
-   * The older snapshots are kept because a crash can undo a truncation that was not flushed.
+   * Snapshots of the log's entries: one taken before each truncation, followed by the current one. Each snapshot is an
+   * array indexed by offset. The older snapshots are kept because a crash can undo a truncation that was not flushed.
    */
   versions: Entry[][] = [[]];
   acknowledgedTo = 0;

@@ -44,7 +44,7 @@ describe('a log with preallocate=true', () => {
     expect((await readAll(again)).length).toBe(PER_SEGMENT + 3);
   });
 
-  it('is empty after a crash that happens before the first write', async () => {
+  it('is empty after recovery if the broker crashed before the first write', async () => {
     const { fs, log, reopen } = await openLog(config);
     await fill(log, 0, 1);
     await log.truncateTo(0);
@@ -67,7 +67,7 @@ describe('a log with preallocate=true', () => {
     expect(await readAll(again)).toEqual(before);
   });
 
-  it('trims a sealed segment before later records are acknowledged', async () => {
+  it('trims the unused space from a rolled segment before it acknowledges records in later segments', async () => {
     const { fs, log, reopen } = await openLog(config);
     await fill(log, 0, PER_SEGMENT);
     const mend = fs.inject({ operation: 'truncate', path: /0{20}\.log/, code: 'EIO' });

@@ -68,7 +68,7 @@ const errorOf = (promise: Promise<unknown>) =>
   );
 
 describe('appends that are recompressed in a worker', () => {
-  it('are written in arrival order relative to small appends, regardless of which is ready first', async () => {
+  it('keep their arrival order relative to small appends that need no worker, even if those are ready first', async () => {
     const { log, executor } = await bench();
     const infos = Promise.all(
       [large('a'), batch(['b']), large('c'), large('d'), batch(['e'])].map((each) => append(log, each)),
@@ -104,7 +104,8 @@ describe('appends that are recompressed in a worker', () => {
     executor.held[2]!.fail(new ExecutorError('WORKER_DIED', 'the worker thread died'));
     executor.held[1]!.finish();
     executor.held[0]!.finish();
-    // Header and checksum errors take precedence, as they do without a worker.
+    // Errors in the batch header or checksum are reported in preference to other errors, just as they are when no
+    // worker is used.
     expect([await first, await corrupt, await third, await fourth]).toEqual([
       0,
       'CORRUPT_MESSAGE',
@@ -193,7 +194,7 @@ describe('appends that are recompressed in a worker', () => {
     expect(await lost).toBe('KAFKA_STORAGE_ERROR');
   });
 
-  it('produce the same result as appends without a worker for any sequence of operations', {
+  it('produce the same log as appends that use no worker, for any sequence of operations', {
     tags: 'both',
   }, async () => {
     for (const seed of seeds(3, 15)) {

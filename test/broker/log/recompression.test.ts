@@ -42,7 +42,7 @@ describe('a topic with compression.type set to', () => {
     expect(found[0]!.sizeInBytes).toBe(batch(VALUES).length);
   });
 
-  it('a codec never recompresses a batch that already uses that codec, and never compresses transaction markers', async () => {
+  it('a specific codec does not recompress batches that already use that codec, and does not compress transaction markers', async () => {
     const { log } = await openLog({ compressionType: 'gzip', compressionLevels: { gzip: 9 } });
     const sent = batch(VALUES, { compression: 'gzip', level: 1, producerId: 1, producerEpoch: 0, baseSequence: 0 });
     const body = Buffer.from(sent.subarray(BATCH_HEADER_BYTES));
@@ -66,7 +66,7 @@ describe('a topic with compression.type set to', () => {
     expect(sizes[1]).toBeLessThan(sizes[0]!);
   });
 
-  it('a codec preserves the LogAppendTime timestamp in a recompressed batch and in the append result', async () => {
+  it('a specific codec preserves the LogAppendTime timestamp, both in the recompressed batch and in the append result', async () => {
     const { log } = await openLog({ compressionType: 'zstd', messageTimestampType: 'LogAppendTime' });
     const info = await append(log, batch(VALUES, { timestamp: 5 }));
     expect(info.logAppendTimeMs).toBe(NOW);
@@ -74,7 +74,7 @@ describe('a topic with compression.type set to', () => {
     expect(made).toMatchObject({ timestampType: 'LogAppendTime', maxTimestamp: NOW, compression: 'zstd' });
   });
 
-  it('a codec rejects a batch that exceeds max.message.bytes after recompression', async () => {
+  it('a specific codec rejects a batch that exceeds max.message.bytes after recompression', async () => {
     const sent = batch(VALUES, { compression: 'gzip' });
     const { log } = await openLog({ compressionType: 'uncompressed', maxMessageBytes: sent.length });
     await expect(append(log, sent)).rejects.toMatchObject({ error: 'MESSAGE_TOO_LARGE' });

@@ -103,7 +103,7 @@ describe('recovery', () => {
     expect(await readAll(await reopen())).toHaveLength(20);
   });
 
-  it('scans nothing after a clean shutdown', async () => {
+  it('does not scan any segment after a clean shutdown', async () => {
     const { log, fs, reopen } = await openLog({ segmentBytes: 2000, indexIntervalBytes: 100 });
     for (const value of values('v', 100)) await append(log, batch([value]));
     await log.close();
@@ -115,20 +115,23 @@ describe('recovery', () => {
     expect((await readAll(again, 90)).length).toBe(11);
   });
 
-  it.each([0, 1])('flushes nothing at shutdown for an unmodified log with %i records', async (count) => {
-    const { log, fs, reopen } = await openLog();
-    for (const value of values('v', count)) await append(log, batch([value]));
-    await log.close();
-    const again = await reopen({ wasCleanlyClosed: true });
-    // A leader starts a new epoch at startup.
-    again.beginEpoch(7, 'leader');
-    const flushes: string[] = [];
-    for (const operation of ['sync', 'syncDirectory'] as const) {
-      fs.inject({ operation, code: 'EIO', onStruck: () => void flushes.push(operation) });
-    }
-    await again.close();
-    expect(flushes).toEqual([]);
-  });
+  it.each([0, 1])(
+    'does not cause a flush at the next shutdown if the log is not modified afterwards (log with %i records)',
+    async (count) => {
+      const { log, fs, reopen } = await openLog();
+      for (const value of values('v', count)) await append(log, batch([value]));
+      await log.close();
+      const again = await reopen({ wasCleanlyClosed: true });
+      // A leader starts a new epoch at startup.
+      again.beginEpoch(7, 'leader');
+      const flushes: string[] = [];
+      for (const operation of ['sync', 'syncDirectory'] as const) {
+        fs.inject({ operation, code: 'EIO', onStruck: () => void flushes.push(operation) });
+      }
+      await again.close();
+      expect(flushes).toEqual([]);
+    },
+  );
 
   it('runs even after a clean shutdown if the files are inconsistent', async () => {
     for (const spoil of ['tail', 'index']) {
@@ -235,7 +238,7 @@ describe('recovery', () => {
       await expect(again.read(1, limits)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
       expect(Buffer.concat((await again.read(0, limits)).records).length).toBe(size);
       expect(await readAll(again, 2)).toEqual([2, 3, 4].map((at) => [at, `v${at}`]));
-      // Also covers a file that is truncated while the log is open.
+      // Reads must also fail if the file is truncated while the log is open.
       await fs.writeFile(LAST, bytes.subarray(0, size + 40));
       await expect(again.read(1, limits)).rejects.toMatchObject({ error: 'CORRUPT_MESSAGE' });
       await again.abandon();

@@ -65,7 +65,7 @@ describe('deleteOldSegments', () => {
   it('does not delete a segment too early because its time index is corrupt', async () => {
     const { log, fs, reopen } = await tenBatches({ retentionMs: 60_000 });
     await log.close();
-    // Corrupt the last entry's timestamp to be 200 days too early.
+    // Corrupt the last time index entry so that its timestamp is 200 days too early.
     const path = `${DIRECTORY}/00000000000000000000.timeindex`;
     const bytes = await fs.readFile(path);
     bytes[bytes.length - 12 + 3]! -= 4;
@@ -102,7 +102,7 @@ describe('deleteOldSegments', () => {
 });
 
 describe('incrementLogStartOffset', () => {
-  it('hides records immediately, and rejects an offset above the high watermark', async () => {
+  it('hides the records below the new start offset immediately, and rejects an offset above the high watermark', async () => {
     const { log } = await tenBatches({});
     log.updateHighWatermark(6);
     expect(() => log.incrementLogStartOffset(7)).toThrowError(

@@ -135,7 +135,7 @@ it('a damaged index is rebuilt from the log', async () => {
   await again.close();
 });
 
-it('a rebuilt time index has the max timestamp, even if that timestamp is not in the last batch', async () => {
+it("a rebuilt time index contains the segment's highest timestamp, even if that timestamp is not in the last batch", async () => {
   const { log, fs, reopen } = await openLog({ segmentBytes: 3 * value(0).length });
   for (const index of [10, 50, 20, 60]) await append(log, value(index));
   await log.close();

@@ -83,7 +83,7 @@ describe('the checkpointed recovery point', () => {
   });
 
   it.each(['after a roll', 'from an explicit flush() call'])(
-    'is not advanced past a truncation by a concurrent flush %s',
+    'is not moved beyond the truncation offset by a flush that runs concurrently with the truncation (flush %s)',
     async (flush) => {
       const announced: number[] = [];
       const onTruncation = async (_: number, recoveryPoint: number) => void announced.push(recoveryPoint);
@@ -137,7 +137,7 @@ describe('index files', () => {
     await again.close();
   });
 
-  it('are deleted with a segment that is removed while they are being written', async () => {
+  it('are deleted if their segment is removed while they are being written', async () => {
     const { log, fs, clock, names } = await bench({ retentionBytes: BATCH_BYTES, fileDeleteDelayMs: 1000 });
     const release = fs.hold(/index$/);
     for (const value of values('', 4)) await append(log, batch([value]));

@@ -24,7 +24,7 @@ describe('TailCache', () => {
     expect(cache.read(4, 100, 1e6, true)).toMatchObject({ sizeInBytes: 3 * SIZE, nextOffset: 10 });
   });
 
-  it('stops caching a log once its unread bytes exceed twice the per-log limit', () => {
+  it("stops caching a log's appends once the cached bytes that nobody has read exceed twice the per-log limit", () => {
     const budget = new TailBudget(1e6, 3 * SIZE);
     const cache = new TailCache(budget);
     for (let offset = 0; offset < 12; offset += 2) cache.append(offset, offset + 2, at(offset));
@@ -36,7 +36,7 @@ describe('TailCache', () => {
     expect(cache.read(14, 100, 1e6, true)).toMatchObject({ sizeInBytes: SIZE, nextOffset: 16 });
   });
 
-  it('drops small coordinator appends that are never read, but keeps them if a follower is reading', async () => {
+  it('drops small appends from a coordinator if nobody reads them, but keeps them if a follower is reading', async () => {
     const tailBudget = new TailBudget();
     const { log } = await openLog({}, { tailBudget });
     for (let count = 0; count < 100; count++) await append(log, batch(['a', 'b']), 'coordinator');

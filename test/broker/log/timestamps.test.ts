@@ -82,7 +82,7 @@ describe('offsetOfMaxTimestamp', () => {
     expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 4, timestamp: NOW + 90 });
   });
 
-  it('returns the first record if none has a timestamp', async () => {
+  it('returns the first record if no record has a timestamp', async () => {
     const { log } = await openLog();
     for (let at = 0; at < 2; at++) await append(log, buildBatch([{ timestamp: -1, key: null, value: null }]));
     expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 0, timestamp: -1 });

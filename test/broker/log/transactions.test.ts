@@ -54,7 +54,7 @@ describe('a transaction marker', () => {
     await expect(end(log, 3)).rejects.toMatchObject(refusedWith('INVALID_PRODUCER_EPOCH'));
   });
 
-  it("from a retried request does not end the producer's next transaction", async () => {
+  it("that is resent by a retry does not end the producer's next transaction", async () => {
     const { log } = await openLog();
     await append(log, transactional(3, 0));
     await end(log, 4);
@@ -88,7 +88,7 @@ describe('a transaction marker', () => {
     await expect(end(log, 4, V2, 4)).rejects.toMatchObject(refusedWith('TRANSACTION_COORDINATOR_FENCED'));
   });
 
-  it('is accepted by followers if their leader accepted it', async () => {
+  it('is accepted by a follower if the leader has accepted it', async () => {
     const leader = await openLog();
     await append(leader.log, transactional(3, 0));
     await end(leader.log, 4);
@@ -112,7 +112,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 0, 1);
   });
 
-  it('is rejected if a marker arrived before the coordinator’s response', async () => {
+  it('is rejected if a transaction marker arrived before the coordinator responded to the verification request', async () => {
     const { log } = await openLog();
     const verification = begin(log, 0);
     await end(log, 1);
@@ -122,7 +122,7 @@ describe('the first batch of a transaction', () => {
     expect(() => begin(log, 0)).toThrow('smaller than the last seen epoch 1');
   });
 
-  it('is rejected if a marker with the same epoch arrived before the coordinator’s response (transaction.version 0)', async () => {
+  it('is rejected if a marker with the same epoch arrived before the coordinator responded to the verification request (transaction.version 0)', async () => {
     const { log } = await openLog();
     const verification = begin(log, 0, 0, false);
     await end(log, 0, {});
@@ -138,7 +138,7 @@ describe('the first batch of a transaction', () => {
     await write(log, 1, 0);
   });
 
-  it('must have sequence 0 if each transaction has a new epoch', async () => {
+  it('must have sequence number 0 if the producer uses a new epoch for each transaction', async () => {
     const { log } = await openLog();
     begin(log, 0, 2)?.end();
     await expect(write(log, 0, 2)).rejects.toMatchObject(refusedWith('OUT_OF_ORDER_SEQUENCE_NUMBER'));

@@ -79,7 +79,7 @@ describe('a leader rejects', () => {
     await expect(append(small, batch(['a']))).rejects.toMatchObject({ error: 'RECORD_LIST_TOO_LARGE' });
   });
 
-  it('records without a key on a compacted topic, and identifies them', async () => {
+  it('records without a key on a compacted topic, and reports which records they are', async () => {
     const { log } = await openLog({ cleanupPolicy: new Set(['compact', 'delete']) });
     const records = [Buffer.from('k'), null, null].map((key) => ({ timestamp: NOW, key, value: null }));
     await expect(append(log, buildBatch(records, { compression: 'gzip' }))).rejects.toMatchObject({
@@ -89,7 +89,7 @@ describe('a leader rejects', () => {
     await append(log, buildBatch(records.slice(0, 1), { compression: 'gzip' }));
   });
 
-  it('out-of-range timestamps, but not missing ones', async () => {
+  it('records whose timestamps are out of range, but accepts records without a timestamp', async () => {
     const { log } = await openLog({ messageTimestampBeforeMaxMs: 1000, messageTimestampAfterMaxMs: 500 });
     await append(log, batch(['a'], { timestamp: NOW - 1000 }));
     await append(log, batch(['a'], { timestamp: NOW + 500 }));
@@ -168,14 +168,14 @@ describe('a producer', () => {
     });
   });
 
-  it('that retries a batch within the same tick receives a result for both attempts once the batch is written', async () => {
+  it('that retries a batch in the same event loop tick gets a result for both attempts once the batch is written', async () => {
     const { log } = await openLog();
     const [first, second] = await Promise.all([append(log, produced(7, 0, ['a'])), append(log, produced(7, 0, ['a']))]);
     expect([first.isDuplicate, second.isDuplicate, second.baseOffset]).toEqual([false, true, 0]);
     expect(log.logEndOffset).toBe(1);
   });
 
-  it('is rejected if it skips sequence numbers, unless the log does not know it yet, in which case it may start at any sequence number', async () => {
+  it('is rejected if it skips sequence numbers, but may start at any sequence number if the log has no state for it', async () => {
     const { log } = await openLog();
     await append(log, produced(7, 10, ['a']));
     await expect(append(log, produced(7, 12, ['b']))).rejects.toMatchObject({ error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' });
@@ -270,7 +270,7 @@ function flipped(bytes: Buffer): Buffer {
   return bytes;
 }
 
-/** A bitwise CRC-32C, independent of the code under test. */
+/** Sets the batch's checksum using a bitwise CRC-32C implementation that is independent of the code under test. */
 function withChecksum(bytes: Buffer): Buffer {
   let crc = ~0;
   for (const byte of bytes.subarray(21)) {

@@ -49,7 +49,7 @@ describe("a node's data directories", () => {
     expect(readFileSync(metaProperties(), 'utf8')).toBe(before);
   });
 
-  it('are formatted only after the metadata directory, so that a crash cannot leave them unusable', async () => {
+  it('are formatted only after the metadata directory has been formatted, so that a crash cannot leave them unusable', async () => {
     const other = join(test.directory, 'other');
     const isFinished: boolean[] = [];
     class Observed extends NodeFileSystem {
@@ -93,7 +93,7 @@ describe("a node's data directories", () => {
     });
   });
 
-  it('are rejected if only the metadata directory is new', async () => {
+  it('are rejected if the metadata directory is new but the other directories are not', async () => {
     await (await test.start()).close();
     const added = join(test.directory, 'added');
     await expect(test.start({ logDirs: [test.logDir, added], metadataLogDir: added })).rejects.toThrow(

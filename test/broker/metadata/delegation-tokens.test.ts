@@ -70,7 +70,7 @@ describe('a delegation token', () => {
     });
   });
 
-  it('cannot be renewed or expired by the user who requested it on behalf of another owner', async () => {
+  it('cannot be renewed or expired by a user who only requested it on behalf of its owner', async () => {
     const { hmac } = await requestsTo(node.controller).createToken({ ...alice, requester: 'User:gateway' });
     const change = { principal: 'User:gateway', hmac, periodMs: HOUR };
     const refused = { error: 'DELEGATION_TOKEN_OWNER_MISMATCH' };
@@ -97,7 +97,7 @@ describe('a delegation token', () => {
     expect(tokens()).toEqual([]);
   });
 
-  it('is deleted by a metadata reset', async () => {
+  it('is deleted when the cluster metadata is reset', async () => {
     await requestsTo(node.controller).createToken(alice);
     expect(tokens()).toHaveLength(1);
     await requestsTo(node.controller).reset();

@@ -40,7 +40,7 @@ describe("a broker's log directories", () => {
     await assign([{ topicId: topicId(), partition: 0, directoryId: second }]);
     expect(test.node.image().offset).toBe(offset);
     await assign([{ topicId: topicId(), partition: 0, directoryId: first }]);
-    // The leader and its epoch are unchanged.
+    // Assigning the replica to a directory does not change the leader or the leader epoch.
     expect(partition(0)).toMatchObject({ directories: [first], leader: 1, leaderEpoch: epochs.leaderEpoch });
   });
 

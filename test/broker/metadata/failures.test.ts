@@ -35,7 +35,7 @@ describe('a failed write to the metadata log', () => {
     expect([...test.node.image().topicsByName.keys()]).toEqual(['before']);
   });
 
-  it('discards all pending changes', async () => {
+  it('causes all pending metadata changes to be discarded', async () => {
     const { controller, clusterId } = test.node;
     const before = test.node.image();
     test.log.failure = new Error('EIO');

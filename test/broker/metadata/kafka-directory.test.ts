@@ -68,11 +68,11 @@ describe('a data directory written by Apache Kafka', () => {
     ]);
   });
 
-  it('is resumed with the next quorum epoch, broker epoch and leader epochs', async () => {
+  it('lets Samsa continue from where Kafka stopped, with the next quorum epoch, broker epoch and leader epochs', async () => {
     const node = await test.startBroker();
     expect(node.quorum.epoch).toBe(2);
-    // Offsets 182 to 184 start the epoch and rewrite the voters, whose port changed. Offset 185 registers the
-    // controller.
+    // The records at offsets 182 to 184 start the new quorum epoch and update the voter set, because the voter's port
+    // has changed. The record at offset 185 registers the controller.
     expect(test.life.epoch).toBe(186);
     const partition = node.image().topicsByName.get('plain')?.partitions.get(0);
     expect(partition).toMatchObject({

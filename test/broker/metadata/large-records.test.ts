@@ -40,7 +40,7 @@ describe('a request that generates a record too large for a metadata log batch',
     expect(Array.from(test.node.image().scramCredentials.values(), (each) => each.user)).toEqual(['small']);
   });
 
-  it('succeeds once the record is reduced to just within the limit', async () => {
+  it('succeeds if it is made just small enough for the record to fit', async () => {
     const { controller } = test.node;
     expect(await requestsTo(controller).alterScramCredentials(user('large', MAX_BATCH_BYTES - 1024))).toEqual([
       { user: 'large', error: null },

@@ -106,7 +106,7 @@ describe('a metadata image', () => {
     expect(loading.image.topicsByName.has('t')).toBe(false);
   });
 
-  it('skips a record of an unknown type', async () => {
+  it('ignores metadata records of an unknown type', async () => {
     const loading = loader();
     loading.commit(batch(0, { frame: Buffer.from([1, 0x7f, 0, 0]) }, feature('x', 1)), 1);
     await loading.until(upTo(1));

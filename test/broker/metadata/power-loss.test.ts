@@ -24,7 +24,7 @@ class Ledger {
     const found = new Set(node.image().topicsByName.keys());
     for (const name of this.present) if (!this.unheard.has(name)) expect(found).toContain(name);
     for (const name of found) expect(this.present.has(name) || this.unheard.has(name)).toBe(true);
-    // After the restart, it is known whether each unacknowledged change took effect.
+    // The restart has revealed whether each unacknowledged change took effect, so no outcome is uncertain any more.
     this.unheard.clear();
     this.present.clear();
     for (const name of found) this.present.add(name);

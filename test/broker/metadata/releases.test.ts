@@ -37,7 +37,7 @@ describe('a cluster formatted for an older release', () => {
       ...{ quorum: { kind: 'standalone' }, metadataVersion, features: new Map(), scram: [], ignoreFormatted: false },
     });
 
-  it('keeps its leaders after the upgrade that adds directory IDs', async () => {
+  it('keeps its partition leaders after an upgrade to a metadata.version that has directory IDs', async () => {
     await format(BEFORE_DIRECTORIES);
     const node = await test.startBroker({ openLog: openRaftLog });
     const { controller } = node;
@@ -61,7 +61,7 @@ describe('a cluster formatted for an older release', () => {
     await test.node.close();
   });
 
-  it('registers the controller after the upgrade that adds controller registration', async () => {
+  it('registers its controller after an upgrade to a metadata.version that supports controller registration', async () => {
     await format(BEFORE_CONTROLLERS);
     const node = await test.startBroker({ openLog: openRaftLog });
     expect(node.image().controllers.size).toBe(0);

@@ -34,7 +34,10 @@ class Connection {
 let test: TestNode;
 let node: MetadataNode;
 let connection: Connection;
-/** A stub for the check of whether another broker's port is closed, which indicates that its process has exited. */
+/**
+ * Stubs the check for whether another broker's process has exited, which the real code detects by finding the broker's
+ * port closed.
+ */
 let hasEnded: () => Promise<boolean>;
 beforeEach(async () => {
   test = new TestNode();
@@ -205,7 +208,7 @@ describe('a reassignment', () => {
     expect(partition()).toMatchObject({ replicas: [SECOND, 1], addingReplicas: [], leader: 1 });
   });
 
-  it('can be prevented from changing the replication factor', async () => {
+  it('is rejected if it would change the replication factor and the request does not allow that', async () => {
     await heartbeat(await register());
     expect(await reassign([1, SECOND], false)).toBe('INVALID_REPLICATION_FACTOR');
     expect(await reassign([SECOND], false)).toBeNull();
@@ -323,7 +326,7 @@ describe('a broker that stops sending heartbeats', () => {
     expect(await register('AAAAAAAAAAAAAAAAAAAA0A')).toBeGreaterThan(brokerEpoch);
   });
 
-  it('is still fenced if the same controller is re-elected in the meantime', async () => {
+  it('is still fenced if the active controller is re-elected before the session expires', async () => {
     await heartbeat(await register());
     node.controller.revert();
     await node.controller.activate([]);
@@ -370,7 +373,7 @@ describe('a broker whose connection closes', () => {
     expect(await register(RESTARTED)).toBeGreaterThan(brokerEpoch);
   });
 
-  it('is not fenced if it reconnects in the meantime', async () => {
+  it('is not fenced if it reconnects while the controller is checking its port', async () => {
     const brokerEpoch = await register();
     await heartbeat(brokerEpoch);
     let response = (_hasEnded: boolean): void => {};
@@ -403,7 +406,7 @@ describe('a broker whose connection closes', () => {
 });
 
 describe('brokers whose sessions expire together', () => {
-  it('are not elected as leader to replace each other', async () => {
+  it("are not elected to take over each other's partitions", async () => {
     await heartbeat(await register());
     await heartbeat(await registerThird(), { brokerId: THIRD });
     await reassign([SECOND, THIRD]);
@@ -460,7 +463,7 @@ describe('a broker registration', () => {
     expect(await heartbeat(brokerEpoch, late)).toMatchObject({ isCaughtUp: true, isFenced: false });
   });
 
-  it('removes the broker from the ISR first if its last shutdown was unclean', async () => {
+  it('after an unclean shutdown first removes the broker from the ISR', async () => {
     await heartbeat(await register());
     await reassign([1, SECOND]);
     await alterIsr([1, SECOND]);

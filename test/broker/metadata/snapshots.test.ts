@@ -96,7 +96,7 @@ describe('metadata snapshots', () => {
     expect(Math.max(...sizes)).toBeLessThan(8 * 1024 * 1024 + 64 * 1024);
   });
 
-  it('are created only once the interval has elapsed and something has changed', async () => {
+  it('are created only if the snapshot interval has elapsed and the metadata has changed', async () => {
     const hourly = { ...defaultSnapshotConfig, maxIntervalMs: 3_600_000 };
     await test.startBroker({ openLog: openRaftLog, snapshotConfig: hourly });
     await test.clock.advance(3_599_000);

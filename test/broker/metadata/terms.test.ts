@@ -24,7 +24,7 @@ describe('a single-voter quorum', () => {
   it.each<[string, () => FileSystem]>([
     ['on disk', () => test.fs],
     ['in memory, so the quorum state is written first', () => new MemoryFileSystem()],
-  ])('keeps in-flight writes when its leader is re-elected (log %s)', async (_where, fileSystem) => {
+  ])('keeps in-flight writes when its leader is re-elected (the log is %s)', async (_where, fileSystem) => {
     await test.startBroker({ openLog: openRaftLog, fs: fileSystem() });
     const { controller, quorum } = test.node;
     const asked = requestsTo(controller).createTopics(topic('on-its-way'));
@@ -53,7 +53,7 @@ describe('a single-voter quorum', () => {
     await test.node.close();
   });
 
-  it('starts new epochs and responds to requests while a listener is still busy', async () => {
+  it('starts new epochs and responds to requests while a metadata listener is still busy', async () => {
     await test.startBroker();
     const { controller, quorum } = test.node;
     let goOn = (): void => {};

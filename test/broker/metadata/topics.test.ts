@@ -32,7 +32,7 @@ async function refusal(wanted: CreatableTopic): Promise<[string | undefined, str
 describe('createTopics', () => {
   beforeEach(() => test.startBroker());
 
-  it('responds once the topic is committed, and lets callers wait for the metadata listeners', async () => {
+  it('responds once the topic has been committed, and lets the caller wait until the metadata listeners have seen it', async () => {
     const seen: string[] = [];
     await test.node.addListener(async (_image, delta) => {
       await new Promise((resolve) => setImmediate(resolve));
@@ -218,7 +218,7 @@ describe('deleteTopics', () => {
     expect(test.node.image().configs(ConfigResourceType.TOPIC, 'a').size).toBe(0);
   });
 
-  it('rejects unknown and duplicate topics, and topics given by both name and ID', async () => {
+  it('rejects unknown topics, duplicate topics, and topics that are specified by both name and ID', async () => {
     await create(topic('a'), topic('b'));
     const id = test.node.image().topicsByName.get('b')!.id;
     const results = await requestsTo(test.node.controller).deleteTopics([

@@ -59,7 +59,7 @@ test.each([
   ).toBe(changes);
 });
 
-test('any sequence of voter changes ends, keeps the leader and a majority of ready voters, and puts voters on different machines if possible', () => {
+test('voter changes always terminate, never remove the leader, keep a majority of the voters ready, and place voters on different machines if possible', () => {
   const seat = fc.tuple(
     fc.constantFrom(...'abcdABCD'),
     fc.constantFrom('', '', '', '?', '!'),

@@ -165,7 +165,7 @@ describe('responses sent from files', () => {
     expect(other.socket.destroyed).toBe(false);
   });
 
-  test('trigger onSent and release their memory if the client disconnects', async () => {
+  test('call onSent and release their memory if the client disconnects', async () => {
     const { buffers, taken } = watchedBuffers();
     const region = regionOf(await openFile(), 0, 20e6);
     const gone: string[] = [];
@@ -251,7 +251,7 @@ describe('responses sent from files', () => {
     socket.destroy();
   });
 
-  test('are sent only once when queued right after the last chunk of the previous response', async () => {
+  test('are not sent twice if they are queued right after the last chunk of the previous response', async () => {
     const { client, socket } = await connection();
     const listener = { drained: vi.fn(), broke: vi.fn() };
     const writer = new ResponseWriter(socket, new BufferPool(), new Scheduler(new SystemClock()), listener);

@@ -82,7 +82,7 @@ describe('backpressure', () => {
       held.response(held.bodies[responded]!, 'done');
     }
     for (const client of clients) for (let index = 0; index < 10; index++) expect(await client.text()).toBe('done');
-    // This limit on memory use is far below the 12 MB that the clients sent.
+    // The memory in use must stay within this bound, which is far below the 12 MB that the clients sent.
     expect(highest).toBeLessThanOrEqual(limit + 200_000 + (connections + 1) * READ_BYTES);
     expect(highest).toBeGreaterThanOrEqual(limit);
     expect(server.queuedRequestBytes).toBe(0);
@@ -121,7 +121,7 @@ describe('backpressure', () => {
     ]);
   });
 
-  test('a partial request that trickles in while memory is exhausted times out after 30 seconds', async () => {
+  test('a request that arrives very slowly while request memory is exhausted times out after 30 seconds', async () => {
     const clock = new SimulatedClock();
     const { port, server, warnings } = await startServer(echo, {
       clock,
@@ -241,7 +241,7 @@ describe('request size validation:', () => {
 });
 
 describe('idle connections', () => {
-  test('are closed after connections.max.idle.ms without incoming data or a response', async () => {
+  test('are closed once no data has been received and no response has been sent for connections.max.idle.ms', async () => {
     const clock = new SimulatedClock();
     const { port, server } = await startServer(echo, { clock, limits: { connectionsMaxIdleMs: 10_000 } });
     const idle = await TestClient.connect(port);
@@ -275,7 +275,7 @@ describe('idle connections', () => {
     await client.closed;
   });
 
-  test('stay open forever when the limit is negative', async () => {
+  test('are never closed if connections.max.idle.ms is negative', async () => {
     const clock = new SimulatedClock();
     const { port } = await startServer(echo, { clock, limits: { connectionsMaxIdleMs: -1 } });
     const client = await TestClient.connect(port);

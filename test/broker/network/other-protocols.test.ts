@@ -61,7 +61,7 @@ test('an HTTP request to a Kafka listener gets a response that gives the address
   );
 });
 
-test('clients that keep retrying are logged once per minute per listener and protocol', async () => {
+test('the warning about clients that use the wrong protocol is logged at most once per minute for each listener and protocol', async () => {
   const clock = new SimulatedClock();
   const other = { ...plaintext, name: 'OTHER' };
   const { bound, logger } = await startServer(neverAsked, { clock, listeners: [plaintext, other] });

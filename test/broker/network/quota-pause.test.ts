@@ -96,7 +96,7 @@ test('a throttled request pauses the connection even if it has no response', asy
   expect(await client.text()).toBe('next');
 });
 
-test('if two requests each ask for a pause, the longer one applies, and in-flight requests still complete during it', async () => {
+test('if two requests each trigger a pause, the longer pause applies, and in-flight requests still complete while the connection is paused', async () => {
   const clock = new SimulatedClock();
   const turnOf = new Map<string, (ms: number) => void>();
   const held = new HeldRequests();

@@ -65,7 +65,7 @@ describe('requests', () => {
     expect([await client.text(), await client.text()]).toEqual(['response to slow', 'fast 2']);
   });
 
-  test('that get no response do not disturb the order of the other responses', async () => {
+  test('that need no response do not affect the order of the other responses', async () => {
     const held = new HeldRequests();
     const { port } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -144,7 +144,7 @@ describe('requests', () => {
     expect(await client.text()).toBe('two');
   });
 
-  test('that fail close the connection after earlier responses have been sent', async () => {
+  test('that fail cause the connection to be closed, but only after the earlier responses have been sent', async () => {
     const held = new HeldRequests();
     const { port, warnings } = await startServer(held.handler);
     const client = await TestClient.connect(port);
@@ -177,7 +177,7 @@ describe('requests', () => {
     expect(logger.lines.findLast(({ level }) => level === 'warn')?.fields).toMatchObject({ leftOut: 2 });
   });
 
-  test('close the connection if their response exceeds the maximum frame size', async () => {
+  test('whose response exceeds the maximum frame size cause the connection to be closed', async () => {
     const part = Buffer.alloc(2 ** 20);
     const { port, warnings } = await startServer(async () => Array.from({ length: 2 ** 11 }, () => part));
     const client = await TestClient.connect(port);
@@ -287,7 +287,7 @@ describe('requests', () => {
     expect(both.join('')).toMatch(/^1?(01)*0?$/);
   });
 
-  test('may build their response once all earlier requests have completed, and their handler is notified when it is sent', async () => {
+  test('are allowed to build their response once all earlier requests have completed, and their handler is notified when the response has been sent', async () => {
     const held = new HeldRequests();
     const events: string[] = [];
     const { port } = await startServer(async (frame, _connection, turn) => {
@@ -321,7 +321,7 @@ describe('requests', () => {
     expect(turns).toEqual([true, true]);
   });
 
-  test('may not build their response while the client has not read the earlier ones', async () => {
+  test('are not allowed to build their response until the client has read the earlier responses', async () => {
     const large = Buffer.alloc(32 * 1024 * 1024, 7);
     let turns = 0;
     const { port } = await startServer(async (_frame, _connection, turn) => {

@@ -83,7 +83,7 @@ describe('stop()', () => {
     });
     const busy = await TestClient.connect(port);
     const idle = await TestClient.connect(port);
-    // `b` is fully received but waits for `a`; the third request stays incomplete.
+    // Request `b` is received in full but has to wait for request `a`. The third request is never completed.
     busy.send(Buffer.concat([framed('a'), framed('b'), framed('third').subarray(0, 6)]));
     await held.started(1);
     const stopped = server.stop(60_000);
@@ -157,7 +157,7 @@ describe('stop()', () => {
 });
 
 describe('closing a connection', () => {
-  test('calls each onClose listener once, including listeners that are added after the close', async () => {
+  test('calls each onClose listener once, including listeners that are added after the connection has closed', async () => {
     const calls: string[] = [];
     let closed = (): void => {};
     const told = new Promise<void>((resolve) => {

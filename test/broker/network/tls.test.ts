@@ -52,7 +52,7 @@ async function clientHello(): Promise<Buffer> {
 }
 
 describe('a stalled handshake', () => {
-  test('is dropped to make room for a new connection when 1,024 handshakes are in progress, starting with the oldest', async () => {
+  test('is dropped, oldest first, when a new connection arrives while 1,024 handshakes are in progress', async () => {
     const { server, port, warnings } = await startServer(echo, { listeners: [ssl] });
     const clients = await Promise.all(Array.from({ length: 1024 }, () => TestClient.connect(port)));
     while (server.connectionCount < 1024) await new Promise(setImmediate);
@@ -114,7 +114,7 @@ describe('a TLS protocol violation closes only the offending connection', () => 
     return server;
   }
 
-  /** Sends bytes and disconnects. With `waits`, resolves only once the server has closed the connection. */
+  /** Sends bytes and disconnects. If `waits` is true, resolves only after the server has closed the connection. */
   async function say(port: number, bytes: Buffer, waits = false): Promise<void> {
     const client = await TestClient.connect(port);
     await client.sent(bytes).catch(() => {});

@@ -34,7 +34,7 @@ async function updatesAfter(...resources: readonly (readonly [type: number, name
   return updates;
 }
 
-it('a config change updates every affected resource exactly once', async () => {
+it('a config change causes the broker to update each affected resource exactly once', async () => {
   const { TOPIC, BROKER, GROUP } = ConfigResourceType;
   expect(await updatesAfter([TOPIC, 'b'])).toEqual(['b']);
   expect(await updatesAfter([TOPIC, 'c'], [TOPIC, 'a'])).toEqual(['c', 'a']);

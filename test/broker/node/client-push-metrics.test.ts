@@ -31,7 +31,7 @@ describe('pushed client metrics', () => {
     ]);
   });
 
-  test('produce a valid Prometheus scrape regardless of their names', async () => {
+  test('produce valid Prometheus output, whatever names the client gives them', async () => {
     const pushed = [
       sample('a.b', 1, { x: '1' }),
       sample('a_b', 2, { x: '1' }, 'gauge'),

@@ -37,7 +37,7 @@ function isTaken(name: string, value: string): boolean {
 }
 
 describe('a broker', () => {
-  it('keeps running with any config value that AlterConfigs accepts', { tags: 'long' }, () => {
+  it('keeps running after any config change that AlterConfigs accepts', { tags: 'long' }, () => {
     let count = 0;
     for (const name of altered) {
       for (const value of VALUES) {

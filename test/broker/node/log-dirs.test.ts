@@ -9,7 +9,8 @@ import { SimulatedClock } from '../../support/simulated-clock.ts';
 const TIMEOUT_MS = 30_000;
 
 /**
- * Sets up two log directories, of which `/b` has failed, and a controller that responds only when the test tells it to.
+ * Sets up two log directories, of which `/b` has failed, and a fake controller whose responses are triggered by the
+ * test.
  */
 function bench() {
   const clock = new SimulatedClock(0);

@@ -13,7 +13,7 @@ import { systemRandom } from '../../../src/common/platform/random.ts';
 import * as api from '../../support/apis.ts';
 import { startTestBroker } from '../../support/test-broker.ts';
 
-it('a broker uses sockets for requests to other brokers, but not for requests to itself', async () => {
+it('a broker uses network connections for requests to other brokers, but handles requests to itself in-process', async () => {
   const { broker, port, stop } = await startTestBroker();
   const served: number[] = [];
   const { config } = loadBrokerConfig({ set: ['node.id=7', 'log.dirs=/none'] });
@@ -70,7 +70,7 @@ function silentNodes() {
   return { client, ask, opened };
 }
 
-it('slow requests delay only requests on the same connection', async () => {
+it('a slow request delays only the other requests on the same connection', async () => {
   const { ask, opened } = silentNodes();
   const all = [ask(1, 'slow'), ask(1, 'slow'), ask(1, 'heartbeats'), ask(2, 'slow')];
   await expect.poll(() => opened.length).toBe(3);

@@ -45,7 +45,7 @@ describe('a replica without a leader', () => {
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['follower', 3, leader.leaderEpoch]);
   });
 
-  it('moves to a later epoch in which it is reported to be the leader, but does not start acting as leader', async () => {
+  it('advances to a later epoch in which another node reports it as the leader, but does not start acting as the leader', async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.respond('fetch', emptyFetch(view(1, 4, 'FENCED_LEADER_EPOCH')));
     expect([node.raft.state, node.raft.leaderId, node.raft.epoch]).toEqual(['unattached', -1, 4]);
@@ -82,7 +82,7 @@ describe('a follower', () => {
     [[2, 3, 1], 50],
     [[2, 3], 100],
   ])(
-    'delays its election according to its position among the preferred successors %j (%i ms)',
+    "waits before starting an election, depending on its position in the leader's list of preferred successors (list %j: %i ms)",
     async (successors, backoffMs) => {
       const node = await start({ voters: [1, 2, 3, 4], snapshotId: SNAPSHOT });
       await node.follow(4, 2);
@@ -172,7 +172,7 @@ describe('a leader', () => {
     expect(await node.fetch(2, { maxWaitMs: 50 })).toBeUndefined();
   });
 
-  it("returns its snapshot's epoch as the diverging epoch to a replica whose log diverges at the log start offset", async () => {
+  it("reports its snapshot's epoch as the diverging epoch if a replica's log diverges at the log start offset", async () => {
     const node = await start({ snapshotId: SNAPSHOT });
     await node.follow(2, 3);
     await node.lead();

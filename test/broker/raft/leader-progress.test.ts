@@ -19,7 +19,7 @@ function leader(nowMs = 1000): LeaderProgress {
 }
 
 describe('the high watermark', () => {
-  it('is the highest offset that a majority has flushed, provided that this includes a record from the current epoch', () => {
+  it('is the highest offset that a majority of the voters has flushed, provided that the flushed records include one from the current epoch', () => {
     const progress = leader();
     expect(progress.flushed(15, voters(1, 2, 3))).toBe(false);
     // The records are replicated to a majority, but all of them are from earlier epochs, so nothing is committed yet.
@@ -31,7 +31,7 @@ describe('the high watermark', () => {
     expect(progress.highWatermark).toBe(15);
   });
 
-  it('never decreases, regardless of what a replica reports', () => {
+  it('never decreases, even if a replica reports a lower offset', () => {
     const progress = leader();
     progress.flushed(20, voters(1, 2, 3));
     progress.fetched(key(2), 20, 20, 1001, voters(1, 2, 3));

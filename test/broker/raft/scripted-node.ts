@@ -35,7 +35,7 @@ interface ScriptedOptions {
   readonly endpoints?: ReturnType<typeof endpoints>;
 }
 
-/** A delay longer than any simulated disk operation. */
+/** A delay that is longer than any simulated disk operation takes. */
 const DISK_MS = 10;
 
 export const keyOf = (id: number): ReplicaKey => ({ id, directoryId: directoryOf(id) });
@@ -156,7 +156,7 @@ export class ScriptedNode {
     );
   }
 
-  /** Makes the node the leader, and advances its high watermark into the new epoch. */
+  /** Makes the node the leader, and advances its high watermark past the first record of the new epoch. */
   async lead(): Promise<void> {
     const { raft } = this;
     // Grant the pre-vote first, and then the actual vote.

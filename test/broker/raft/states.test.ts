@@ -16,7 +16,7 @@ const voters = (...ids: number[]): Voters =>
   }));
 
 describe('a quorum state transition', () => {
-  it('must be listed in the transition table', () => {
+  it('is rejected unless it is listed in the transition table', () => {
     expect(() => assertTransition('candidate', 'leader')).not.toThrow();
     const forbidden: [QuorumStateName, QuorumStateName][] = [
       ['follower', 'leader'],
@@ -33,7 +33,7 @@ describe('a quorum state transition', () => {
     }
   });
 
-  it('to leader is possible only from candidate', () => {
+  it('to the leader state is allowed only from the candidate state', () => {
     const before = Object.entries(quorumTransitions).filter(([, next]) => next.includes('leader'));
     expect(before.map(([name]) => name)).toEqual(['candidate']);
   });
@@ -87,7 +87,7 @@ describe('a vote (KIP-595, KIP-996)', () => {
     expect(election.granting).toEqual([1, 2, 3]);
   });
 
-  it('is lost when too few undecided voters remain for the candidate to reach a majority', () => {
+  it('fails once too few undecided voters remain for the candidate to reach a majority', () => {
     const election = new Votes(voters(1, 2, 3), key(1));
     election.record(2, false);
     expect(election.isRejected).toBe(false);
@@ -127,7 +127,7 @@ describe('voter sets in the log', () => {
     expect([history.voters, history.kraftVersion]).toEqual([voters(1), 1]);
   });
 
-  it('can be trimmed without losing the voter set that is in effect at the log start offset', () => {
+  it('can be trimmed from the in-memory history without losing the set that is in effect at the log start offset', () => {
     const history = new VoterHistory([]);
     history.add([{ type: 'kraftVoters', voters: voters(1) }], 2);
     history.add([{ type: 'kraftVoters', voters: voters(1, 2) }], 6);

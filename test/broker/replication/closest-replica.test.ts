@@ -37,7 +37,7 @@ it('a consumer reads from the most up-to-date replica in its rack', async () => 
   expect(closest(await followers(['there', 'here', 'here', 'here']))).toBe(4);
 });
 
-it('a consumer is not redirected to a replica that lacks the offset, is out of sync, or is unreachable', async () => {
+it('a consumer is not redirected to a replica that does not have the requested offset, is out of sync, or is unreachable', async () => {
   const replicas = await followers(['there', 'here', 'there', 'there']);
   expect([closest(replicas, 5), closest(replicas, 6)]).toEqual([2, undefined]);
   replicas.broker(2, { fenced: true });

@@ -96,7 +96,7 @@ describe('fetch sessions (KIP-227)', () => {
     ]);
   });
 
-  it('that have a single partition can update its fetch offset and add a second partition', () => {
+  it("with a single partition let the client update that partition's fetch offset and add a second partition", () => {
     const { context, open } = cache();
     const id = open(1);
     const moved = context(id, 1, [partition(0, 7)]);
@@ -167,7 +167,7 @@ describe('fetch sessions (KIP-227)', () => {
     expect(cache(10, random).open(1)).toBeGreaterThan(0);
   });
 
-  it('opened by a follower evict the smallest consumer session from a full cache', () => {
+  it('that a follower opens evict the smallest consumer session if the cache is full', () => {
     const { context, open } = cache(3);
     const ids = [open(2), open(1), open(3)];
     expect(context(0, 0, [partition(0)], [], true).settle([QUIET]).sessionId).toBeGreaterThan(0);

@@ -55,7 +55,10 @@ class Bench {
     await this.turn();
   }
 
-  /** Runs everything that takes no simulated time: appends, truncations, and the next request. */
+  /**
+   * Runs all pending work that takes no simulated time, such as appends, truncations and sending the next fetch
+   * request.
+   */
   async turn(): Promise<void> {
     for (let turns = 0; turns < 10; turns++) await this.replicas.clock.advance(0);
   }
@@ -96,7 +99,7 @@ async function following(): Promise<Bench> {
 const records = (baseOffset: number, ...values: string[]) => batch(values, { baseOffset, partitionLeaderEpoch: 1 });
 
 describe('a fetcher', () => {
-  it('sends each partition once per session, and again only when its fetch parameters change', async () => {
+  it('lists each partition in the first request of a fetch session, and lists it again only when its fetch parameters change', async () => {
     const bench = await following();
     const asked = { partition: 0, fetchOffset: 0, currentLeaderEpoch: 1, lastFetchedEpoch: -1, logStartOffset: 0 };
     expect(bench.waiting).toMatchObject([

@@ -48,7 +48,7 @@ describe('a follower', () => {
     await expect(follower.append(Buffer.alloc(0), 'client')).rejects.toMatchObject({ error: 'NOT_LEADER_OR_FOLLOWER' });
   });
 
-  it('serves consumers up to its log end offset, and rejects later offsets with NOT_LEADER_OR_FOLLOWER', async () => {
+  it('serves consumer fetches up to its log end offset, and rejects higher offsets with NOT_LEADER_OR_FOLLOWER', async () => {
     const replicas = await Replicas.open(2);
     await replicas.append('a');
     for (let round = 0; round < 3; round++) await replicas.follow(2);
@@ -97,7 +97,7 @@ describe('a follower', () => {
       await replicas.follow(1);
       ends.push(one.log.logEndOffset);
     }
-    // One log has epochs 1 and 3, the other 2 and 4.
+    // One replica's log contains leader epochs 1 and 3, and the other's contains epochs 2 and 4.
     expect(ends.slice(0, 2)).toEqual([3, 2]);
     expect(await readAll(one.log)).toEqual(await readAll(two.log));
     expect(await content(one)).toEqual(await content(two));
@@ -126,7 +126,7 @@ describe('a follower', () => {
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 1]);
   });
 
-  it('waits for an in-flight write, and resumes fetching after that batch', async () => {
+  it('waits for an in-flight write to finish, and then resumes fetching at the offset that follows the written batch', async () => {
     const fs = new HeldFileSystem();
     const { log } = await openLog({}, { fs, writes: new PooledWrites() });
     const follower = new Follower({ log, mayBeElected: false }, 1, () => {});

@@ -69,22 +69,25 @@ describe('ISR changes', () => {
     ['INVALID_UPDATE_VERSION', true],
     ['NOT_CONTROLLER', false],
     ['UNKNOWN_SERVER_ERROR', false],
-  ] as const)('that fail with %s are retried only if the error is retriable (fatal: %s)', async (error, isFinal) => {
-    const { clock, changes, change, requests, sent } = bench();
-    const altered = changes.alter(change(0));
-    requests[0]!.response(responseTo(requests[0]!.request, error));
-    if (isFinal) {
-      await expect(altered).rejects.toMatchObject({ error });
-      return;
-    }
-    await turn();
-    await clock.advance(49);
-    expect(sent()).toEqual([[0]]);
-    await clock.advance(1);
-    expect(sent()).toEqual([[0], [0]]);
-    requests[1]!.response(responseTo(requests[1]!.request));
-    await altered;
-  });
+  ] as const)(
+    'that fail with %s are either retried or abandoned, depending on the error (fatal: %s)',
+    async (error, isFinal) => {
+      const { clock, changes, change, requests, sent } = bench();
+      const altered = changes.alter(change(0));
+      requests[0]!.response(responseTo(requests[0]!.request, error));
+      if (isFinal) {
+        await expect(altered).rejects.toMatchObject({ error });
+        return;
+      }
+      await turn();
+      await clock.advance(49);
+      expect(sent()).toEqual([[0]]);
+      await clock.advance(1);
+      expect(sent()).toEqual([[0], [0]]);
+      requests[1]!.response(responseTo(requests[1]!.request));
+      await altered;
+    },
+  );
 
   it('are retried after 50 ms when the whole request fails, together with newly queued changes', async () => {
     const { clock, changes, change, requests, sent } = bench();

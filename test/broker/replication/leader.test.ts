@@ -197,7 +197,7 @@ describe('ISR shrinking', () => {
     expect(leader.log.highWatermark).toBe(10);
   });
 
-  it('keeps a follower that has caught up to where the leader’s log ended at its previous fetch (ShouldNotShrinkIsrIfPreviousFetchIsCaughtUp)', async () => {
+  it('keeps a follower that has fetched all the records that the leader had at the time of its previous fetch (ShouldNotShrinkIsrIfPreviousFetchIsCaughtUp)', async () => {
     const replicas = await withTen(2);
     await replicas.clock.advance(20_000);
     await replicas.fetch(2, { fetchOffset: 5 });
@@ -330,7 +330,7 @@ describe('a follower fetch', () => {
     expect(log.highWatermark).toBe(0);
   });
 
-  it('returns the diverging epoch (LastFetchedOffsetValidation)', async () => {
+  it('returns the diverging epoch if the follower’s log differs from the leader’s (LastFetchedOffsetValidation)', async () => {
     const replicas = await Replicas.open(2, { isr: [1], leaderEpoch: 0 });
     for (const [leaderEpoch, count] of [
       [0, 2],
@@ -471,7 +471,7 @@ describe('an append with acks=all', () => {
     return { responses, leader, append };
   }
 
-  it('is acknowledged when all in-sync replicas have it', async () => {
+  it('is acknowledged when all in-sync replicas have its records', async () => {
     const replicas = await Replicas.open(3);
     const first = await appendAll(replicas, 'a');
     const second = await appendAll(replicas, 'b');
@@ -522,7 +522,7 @@ describe('an append with acks=all', () => {
     expect(responses).toEqual(['committed']);
   });
 
-  it('gets no callback after forget() has been called for it', async () => {
+  it('does not invoke its callback after forget() has been called', async () => {
     const replicas = await Replicas.open(2);
     const { leader, append, responses } = await appendAll(replicas, 'a');
     leader.forget(append);

@@ -32,7 +32,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it.each([5, 10])('does not revert to the old log after all %i records were deleted', async (end) => {
+  it.each([5, 10])('does not bring back the old copy of the log after all %i records were deleted', async (end) => {
     const lives = new Lives(false, 1);
     await lives.begin();
     await write(await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a')), [], 5);

@@ -247,7 +247,7 @@ describe('a move to another log directory', () => {
     await lives.logs.close();
   });
 
-  it('keeps accepting appends if a last-minute truncation forces the copy to start over', async () => {
+  it('does not block appends if the log is truncated just before the move completes and copying has to start over', async () => {
     const lives = new Lives(false, 1);
     await lives.begin();
     const log = await lives.logs.getOrCreate(ORDERS, TOPIC_ID, IDS.get('/a'));

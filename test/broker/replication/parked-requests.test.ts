@@ -11,7 +11,7 @@ function parked(clock = new SimulatedClock()) {
 }
 
 describe('parked (delayed) requests', () => {
-  it('complete exactly once when an event on a watched key satisfies their condition', async () => {
+  it('complete exactly once, when a key that they watch is checked and their condition is satisfied', async () => {
     const { clock, requests, completed, park } = parked();
     let isThere = false;
     park('fetch', ['a-0', 'a-1'], 500, () => isThere);

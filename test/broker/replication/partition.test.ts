@@ -94,7 +94,7 @@ describe('a re-elected leader', () => {
     expect(log.endOffsetForEpoch(2)).toEqual({ leaderEpoch: 2, endOffset: 2 });
   });
 
-  it('does not add a follower to the ISR until the follower has the records that are still being written', async () => {
+  it('does not add a follower to the ISR until the follower has also replicated the leader’s in-flight writes', async () => {
     const { fs, partition, append, brokers, proposals } = await bench();
     const follower = { id: 2, epoch: 102, fenced: false, inControlledShutdown: false };
     brokers.set(2, follower as BrokerRegistration);

@@ -72,7 +72,7 @@ export function ledBy(replicas: readonly number[], leaderEpoch: number): Partiti
 
 export class Replicas {
   readonly clock = new SimulatedClock();
-  /** The broker registrations in the metadata. Broker 1 has broker epoch 101. */
+  /** The broker registrations in the metadata. Each broker's epoch is 100 plus its ID. */
   readonly brokers = new Map<number, BrokerRegistration>();
   readonly partitions = new Map<number, Partition>();
   /** ISR changes that the controller has not responded to. */

@@ -18,7 +18,7 @@ const valuesIn = async (from: Pick<EmbeddedBroker, 'consume'>, topic: string) =>
 const eventually = (topic: string, from: Pick<EmbeddedBroker, 'consume'> = broker) =>
   expect.poll(() => valuesIn(from, topic), { timeout: POLL_TIMEOUT_MS });
 
-test('delayed messages arrive in order of due time, never early, and not at all if cancelled', async () => {
+test('delayed messages are delivered in order of due time and never early, and cancelled messages are not delivered', async () => {
   const jobs = broker.queue<number>('jobs');
   const last = await jobs.add(3, { at: new Date(broker.clock.now() + 3 * HOUR_MS) });
   const cancelled = await jobs.add(2, { delayMs: HOUR_MS });

@@ -152,7 +152,7 @@ test('reading __scheduled_messages requires both the ClusterAction and Read perm
   await expect.poll(fetch, { timeout: POLL_TIMEOUT_MS }).toBe(ErrorCode.NONE);
 });
 
-test('counts() requires no permission on the retry topic', async () => {
+test("a queue's counts() method requires no permission on the retry topic", async () => {
   const { jobs } = await restrictedQueue();
   await jobs.add(1);
   expect(await jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });

@@ -93,7 +93,7 @@ describe('an authorizer', () => {
     expect(asked.isAllowed(user('bob'), WRITE, TOPIC, 'orders')).toBe(false);
   });
 
-  it('picks up ACL changes', () => {
+  it('applies ACL changes to later authorization checks', () => {
     let entries = new Map<string, Acl>();
     const asked = new Authorizer({ acls: () => entries, superUsers: new Set(), allowIfNoAcl: false });
     expect(asked.isAllowed(alice, READ, TOPIC, 'orders')).toBe(false);

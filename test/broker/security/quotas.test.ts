@@ -108,7 +108,7 @@ describe('a producer', () => {
     expect(produce(100_000_000)).toBe(2_147_483_647);
   });
 
-  it('is paused every time it is throttled; every pause is counted, but only one is logged', () => {
+  it('has its connection paused every time it is throttled; all pauses are counted, but only one is logged', () => {
     const { produce, quotas, pauses, lines } = withQuotas([{ user: 'alice' }, { producer_byte_rate: 100 }]);
     for (const bytes of [1000, 100, 200]) produce(bytes);
     expect(pauses).toEqual([1000, 3000]);
@@ -161,7 +161,7 @@ describe('the request time quota', () => {
 });
 
 describe('partition mutations', () => {
-  it('may overdraw the token bucket once, and are then rejected until it refills', async () => {
+  it('may exceed the quota once, and are then rejected until the token bucket refills', async () => {
     const { begin, clock, pauses } = withQuotas([{ user: 'alice' }, { controller_mutation_rate: 2 }]);
     begin().mutate(30, true);
     expect(() => begin().mutate(1, true)).toThrow(expect.objectContaining({ error: 'THROTTLING_QUOTA_EXCEEDED' }));

@@ -62,7 +62,7 @@ it('a dead letter includes the original key and value if they fit within max.mes
     expect(headersOf(letters[0]!)).not.toHaveProperty('own');
   }));
 
-it('a new leader finishes the dead-lettering that the previous leader started', () =>
+it('a new partition leader finishes writing the dead letters that the previous leader left unfinished', () =>
   Scene.of({ group: COPYING }, async (scene) => {
     await scene.createTopic(DLQ, ENABLED);
     await scene.produce(1);

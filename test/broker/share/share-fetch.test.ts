@@ -33,7 +33,7 @@ describe('record acquisition', () => {
       expect(await b.take()).toBe('');
     }));
 
-  it('pauses once share.partition.max.record.locks is reached, until the oldest record is completed', () =>
+  it('pauses when share.partition.max.record.locks is reached, and resumes when the oldest record is completed', () =>
     Scene.of({ group: { 'share.partition.max.record.locks': '100' } }, async (scene) => {
       await scene.produce(50, 50, 50, 50);
       const [a, b] = [await scene.member(), await scene.member()];
@@ -115,7 +115,7 @@ describe('record acquisition', () => {
       },
     ));
 
-  it('with read_committed, waits for open transactions and skips aborted ones', () =>
+  it('waits for open transactions and skips aborted ones if the isolation level is read_committed', () =>
     Scene.of({ group: { 'share.isolation.level': 'read_committed' } }, async (scene) => {
       const options = {
         transactionalId: 't',

@@ -39,7 +39,7 @@ describe('share sessions', () => {
       expect(await later.say([0, 0, ACCEPT])).toBe('NONE');
     }));
 
-  it('serve new members from the altered offsets, even while an unresponsive member still has a session', () =>
+  it("let new members fetch from the group's altered offsets, even while an unresponsive member still has a session", () =>
     Scene.of({}, async (scene) => {
       await scene.produce(2);
       const silent = await scene.member();
@@ -49,7 +49,7 @@ describe('share sessions', () => {
       expect(await (await scene.member()).take()).toBe('1-1#1');
     }));
 
-  it('report only partitions that are new or have records or errors, and drop the partitions that the client asks to forget', () =>
+  it('omit a known partition from the response unless it has records or an error, and remove partitions that the client lists as forgotten', () =>
     Scene.of({ partitions: 2 }, async (scene) => {
       const a = await scene.member();
       const told = async (fields = {}) =>
@@ -70,7 +70,7 @@ describe('share sessions', () => {
       ]);
     }));
 
-  it('are limited in number, and excess requests are rejected after MaxWaitMs', () =>
+  it('are limited in number, and requests for additional sessions are rejected after MaxWaitMs', () =>
     Scene.of({ broker: { 'group.share.max.share.sessions': '1' } }, async (scene) => {
       const [a, b] = [await scene.member(), await scene.member()];
       await a.fetch();

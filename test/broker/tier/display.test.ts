@@ -5,7 +5,7 @@ import { startHttp } from '../../services/http/support.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fakeS3, listen } from './fake-s3.ts';
 
-test('the CLI and the HTTP API show local and remote data, and why uploads fail', async () => {
+test("the CLI and the HTTP API show a tiered topic's local and remote data, and the reason why its uploads are failing", async () => {
   const s3 = fakeS3();
   let hasBucket = false;
   const server = await listen((request, response) =>

@@ -79,7 +79,7 @@ describe('the remote metadata state', () => {
     expect(states()).toEqual(['a deleteStarted', 'b copyFinished', 'c copyStarted']);
   });
 
-  test('accepts a repeated record, and drops one that is out of order', () => {
+  test('accepts a duplicate metadata record, and ignores a record that is out of order', () => {
     const { start, move, states } = partition();
     expect(move('a', 'copyFinished')).toBe(false);
     expect([start('a'), start('a'), move('a', 'copyFinished'), move('a', 'copyFinished')]).not.toContain(false);

@@ -92,7 +92,7 @@ describe('S3 error handling', () => {
     await expect(store.put('a', bytesSource(Buffer.from('pay 100')))).rejects.toThrow('differ from what was written');
   });
 
-  test('a connection that breaks mid-response is reported', async () => {
+  test('a connection that breaks in the middle of a response causes an error', async () => {
     const store = await storeOn((request, response) => {
       response.writeHead(200, { 'content-length': 10 }).write('abc', () => request.socket.end());
     });
@@ -109,7 +109,7 @@ describe('S3 error handling', () => {
     expect([String(await store.read('a')), requests]).toEqual(['b', 6]);
   });
 
-  test('an unresponsive server times out, but throttling does not count toward the timeout', async () => {
+  test('a request to an unresponsive server times out, but time spent throttled does not count toward the timeout', async () => {
     const clock = new SimulatedClock();
     const s3 = fakeS3();
     const silentOnReads: Serve = (request, response) =>
@@ -205,7 +205,7 @@ describe('uploads', () => {
     expect([...uploads.keys()]).toEqual(['other']);
   });
 
-  test('can be deleted without permission to list multipart uploads', async () => {
+  test('can be deleted even if the credentials do not allow listing multipart uploads', async () => {
     const store = await storeOn(({ method }, response) => response.writeHead(method === 'DELETE' ? 204 : 403).end());
     await expect(store.delete('a')).resolves.toBeUndefined();
   });
@@ -276,7 +276,7 @@ describe('credentials', () => {
     expect(await signed()).toEqual(['key', 'eu-west-1', undefined]);
   });
 
-  test('are loaded from AWS_PROFILE, with its region', async () => {
+  test("are loaded from the profile named in AWS_PROFILE, along with that profile's region", async () => {
     writeFileSync(join(home, 'credentials'), '[tier]\naws_access_key_id = profiled\naws_secret_access_key = s\n');
     writeFileSync(join(home, 'config'), '[profile tier]\nregion = eu-north-1\n');
     expect(await (await signer({ AWS_PROFILE: 'tier' })).signed()).toEqual(['profiled', 'eu-north-1', undefined]);

@@ -101,7 +101,7 @@ describe("compatibility with Aiven's plugin", () => {
 });
 
 describe('remote segment reads', () => {
-  test('of the same block share one download, and reading one record downloads one block', async () => {
+  test('share one download if they need the same block, and download only one block for a single record', async () => {
     const { storage, run, upload, time } = await setUp();
     const { segment, log } = await upload(1, 10_000);
     const parts = await run(Promise.all([3000, 3100, 3200].map((at) => storage.read(segment, at, 100))));
@@ -111,14 +111,14 @@ describe('remote segment reads', () => {
     expect(storage.stats).toEqual({ downloadedBytes: 1000, misses: 3, hits: 1 });
   });
 
-  test('each receive their part of a shared download before its buffer is reused', async () => {
+  test('that share a download all receive their data before the download buffer is reused', async () => {
     const { storage, run, upload } = await setUp({ blockBytes: 32_768, cacheBytes: 0 });
     const { segment, log } = await upload(1, 100_000);
     const parts = await run(Promise.all([0, 20_000, 40_000, 60_000].map((at) => storage.read(segment, at, 20_000))));
     expect(Buffer.concat(parts).equals(log.subarray(0, 80_000))).toBe(true);
   });
 
-  test('in sequential order rarely wait for a download and never download a block twice, even across segments', async () => {
+  test('that are sequential rarely wait for a download and never download a block twice, even across segments', async () => {
     const { storage, run, upload, readAll, time } = await setUp();
     const [first, second] = [await upload(1, 40_000), await upload(2, 40_000)];
     const startMs = time.monotonic();

@@ -43,7 +43,7 @@ async function lopsided(replicas: number[], configs = {}) {
   return { cluster, client, samsa, partitions, moving, until, throttles, values, indexes };
 }
 
-test('cluster balance prints its plan and distributes replicas and leaders evenly, and running it again changes nothing', async () => {
+test('cluster balance prints its plan and distributes replicas and leaders evenly, and a second run changes nothing', async () => {
   const { cluster, samsa, partitions, until, throttles, values, indexes } = await lopsided([1, 2]);
   await cluster.produce(
     'orders',
@@ -122,7 +122,7 @@ test('cluster remove moves all replicas off a broker, can be resumed, and refuse
 
   expect((await samsa('cluster remove 4 --no-wait')).stdout).toContain('can be shut down');
   expect(await holders()).not.toContain(4);
-  // Creating this topic puts replicas on broker 4 again. They are moved to other brokers after it shuts down.
+  // Creating this topic puts replicas on broker 4 again. They are moved to other brokers after broker 4 has shut down.
   await samsa('topic create late -p 4 -r 3');
   await cluster.stop(4);
   expect(await samsa('cluster remove 4')).toMatchObject({

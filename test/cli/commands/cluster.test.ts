@@ -123,7 +123,7 @@ test.each([
   },
 );
 
-test('reports a partition below min.insync.replicas as a problem', () => {
+test('a partition with fewer in-sync replicas than min.insync.replicas is reported as a problem', () => {
   const minIsrs = new Map([['orders', '2']]);
   expect(
     partitionFindings([topic('orders', partition(1, [1, 2, 3], [1]))], minIsrs, brokers([1], [2, 3])),

@@ -69,7 +69,7 @@ describe('samsa topic', () => {
 });
 
 describe('samsa produce and consume', () => {
-  test('lines with keys are assigned to partitions by their murmur2 hash, and can be consumed again', async () => {
+  test('input lines with keys are partitioned by the murmur2 hash of the key, and can be read back with consume', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['topic', 'create', 't', '-p', '3']);
     const lines = Array.from({ length: 10 }, (_, i) => `k${i + 1}:v${i + 1}`);
@@ -162,7 +162,7 @@ describe('samsa produce and consume', () => {
     expect((await produced).code).toBe(0);
   });
 
-  test('tail prints the last messages of each partition, and then new ones', async () => {
+  test('tail prints the last messages of each partition, and then prints new messages as they arrive', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: '1\n2\n3\n' });
     expect((await cli(port, ['tail', 't', '-n', '2', '--no-follow'])).stdout).toBe('2\n3\n');
@@ -181,7 +181,7 @@ describe('samsa produce and consume', () => {
 });
 
 describe('samsa group', () => {
-  test('a member commits the messages it printed, and the group can be described, reset and deleted', async () => {
+  test('a member commits the offsets of the messages it printed, and the group can then be described, reset and deleted', async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\nb\nc\nd\n' });
     expect((await cli(port, ['consume', 't', '-G', 'g', '-c', '3'])).stdout).toBe('a\nb\nc\n');
@@ -243,14 +243,14 @@ describe('samsa group', () => {
     expect(missing.stderr).toMatch(/^samsa: UNKNOWN_TOPIC_OR_PARTITION: there is no topic nothing/);
   });
 
-  test('a member commits the printed messages and leaves the group when its output is closed', {
+  test('a member commits the offsets of the messages it printed and leaves the group when its output is closed', {
     tags: 'long',
   }, async () => {
     const { port } = await startTestBroker();
     await cli(port, ['produce', 't'], { stdin: 'a\nb\n' });
     const member = spawn(process.execPath, [MAIN, 'consume', 't', '-G', 'g', '-b', `127.0.0.1:${port}`]);
     await once(member.stdout, 'data');
-    // No more records arrive, so the member must detect the closed pipe without a failed write.
+    // No more records arrive, so no write will fail. The member has to detect the closed pipe by other means.
     member.stdout.destroy();
     expect(await once(member, 'exit')).toEqual([0, null]);
     const [group] = JSON.parse((await cli(port, ['group', 'describe', 'g', '--json'])).stdout);

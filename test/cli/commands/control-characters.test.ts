@@ -45,7 +45,7 @@ test('a name that contains a newline cannot add a table row or break column alig
   expect(pipe.text()).toBe('GROUP     STATE\na\\u000ab  Empty\n');
 });
 
-test("only Samsa's own colour codes reach a terminal unescaped", () => {
+test("Samsa's own colour codes are the only escape sequences that are written to a terminal unescaped", () => {
   // In newer Node.js versions, `styleText` checks the real standard output for colour support.
   vi.stubEnv('FORCE_COLOR', '1');
   onTestFinished(() => void vi.unstubAllEnvs());

@@ -71,7 +71,7 @@ describe('samsa doctor', () => {
     },
   );
 
-  test('diagnoses missing, wrong and correct credentials on a SASL listener', async () => {
+  test('distinguishes between missing, wrong and correct credentials on a SASL listener', async () => {
     const { port } = await startTestBroker({
       listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
       'sasl.enabled.mechanisms': 'PLAIN',
@@ -191,7 +191,7 @@ describe('samsa doctor', () => {
       expect(wrong.stderr).toContain('rsa-trust.jks cannot be used');
     });
 
-    test('detects a broker without TLS', async () => {
+    test('detects that the client is configured for TLS but the broker is not', async () => {
       const { port } = await startTestBroker();
       expect((await problem(port, 'security.protocol=SSL')).text).toContain("speaks Kafka's protocol, but without TLS");
     });

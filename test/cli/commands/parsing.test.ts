@@ -16,7 +16,7 @@ const message = {
 };
 
 describe('message format strings', () => {
-  // The expected output follows kcat(1), "FORMAT".
+  // The expected output is based on the "FORMAT" section of the kcat(1) man page.
   test.each([
     ['%t [%p] at %o: key %k: %s\\n', 't [3] at 42: key k: val\n'],
     ['%K,%S,%T,%h', '1,3,1700000000000,a=1,b=NULL'],
@@ -32,7 +32,7 @@ describe('message format strings', () => {
     expect(messageFormat('\\xff%%\\x25s')(message)).toEqual(Buffer.from('ff25' + '2573', 'hex'));
   });
 
-  test('an unknown placeholder causes an error that names it', () => {
+  test('an unknown placeholder causes an error whose message includes the placeholder', () => {
     expect(() => messageFormat('%s %q')).toThrow("'%q' is not a format token");
     expect(() => messageFormat('50%')).toThrow("'%' is not a format token");
   });

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { startBroker } from '../../../src/index.ts';
 import { cli } from './support.ts';
 
-test('without --mechanism, samsa user add and remove leave no old password behind', async () => {
+test('if --mechanism is omitted, no old password remains valid after samsa user add or samsa user remove', async () => {
   await using broker = await startBroker({ init: { users: [{ name: 'ada', password: 'old' }] } });
   const user = async (...args: string[]) => JSON.parse((await cli(broker.port, ['user', ...args, '--json'])).stdout);
   await user('add', 'ada', '--password', 'new', '--iterations', '5000');

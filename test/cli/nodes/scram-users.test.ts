@@ -47,7 +47,7 @@ test.each(['start', 'format'])('%s --brokers refuses to create a SCRAM cluster w
   expect(readdirSync(cwd)).toEqual(['server.properties']);
 });
 
-test('start --brokers suggests format --brokers for a directory that was formatted without that flag', async () => {
+test('start --brokers suggests running format --brokers if the directory was formatted without the --brokers flag', async () => {
   const { samsa } = await project();
   expect(await samsa(`format ${ADD_ALICE}`)).toMatchObject({ code: 0 });
   expect((await samsa('start --brokers 3')).output).toContain('samsa format --brokers');

@@ -43,7 +43,7 @@ test.each([
   ['require', 'esm'],
   ['require', 'cjs'],
 ] as const)(
-  'a worker that uses %s runs from an esbuild bundle in %s format and reads every codec',
+  'a worker that loads the library with %s runs from an esbuild bundle in %s format, and can read every compression codec',
   async (style, format) => {
     const name = `${style}-${format}`;
     const entry = join(directory, 'project', `${name}.js`);

@@ -25,7 +25,7 @@ test('a worker with concurrency 1 fetches from three partition leaders in turn a
   expect([...done, [held[0], 1]].sort()).toEqual([0, 1, 2].map((value) => [`${value}`, 1]));
 });
 
-test('waitForQueue waits for the messages on all partition leaders', async () => {
+test('waitForQueue waits until the messages on all partition leaders have been processed', async () => {
   const cluster = await start();
   const jobs = cluster.queue('jobs');
   await jobs.send([0, 1, 2].map((partition) => ({ partition, value: `${partition}` })));

@@ -128,7 +128,7 @@ test('a worker with long retry delays does not start without the Read permission
   await failureOf('long', options);
 });
 
-test('a worker reports the missing ACL if it would not be able to read the dead letters that are sent back for a retry', async () => {
+test('a worker reports the missing ACL if it lacks permission to read dead letters that are requeued for a retry', async () => {
   const options = { ...(await withoutRetryTopic('dead')), deadLetterTopic: 'dlq.dead' };
   await letAlice(AclOperation.ALL, ResourceType.TOPIC, 'dlq.dead');
   const worker = open('dead', options).process(() => {});

@@ -78,7 +78,7 @@ async function drain(name = 'jobs') {
   return seen.sort();
 }
 
-test('retrying dead letters concurrently redelivers each one only once, and only to the queue that it came from', async () => {
+test('concurrent calls to retry the dead letters redeliver each dead letter only once, and only to its original queue', async () => {
   await withDeadLetters([9], 'other');
   const jobs = await withDeadLetters([1, 2, 3]);
   const [first, second] = await jobs.deadLetters({ limit: 2 });
@@ -92,7 +92,7 @@ test('retrying dead letters concurrently redelivers each one only once, and only
   expect((await broker.queue('other').counts()).dead).toBe(1);
 });
 
-test('a client that crashes before committing a retry causes the job to be neither lost nor duplicated', async () => {
+test("a job is neither lost nor duplicated if the client crashes before it commits the job's retry", async () => {
   const crashing = await withDeadLetters([1]);
   const { finish } = Transaction.prototype;
   const spy = vi.spyOn(Transaction.prototype, 'finish').mockImplementationOnce(async function (this: Transaction) {
@@ -107,7 +107,7 @@ test('a client that crashes before committing a retry causes the job to be neith
   expect(await drain()).toEqual(['1 a 1']);
 });
 
-test('when dead letters have no copy of their original records, retrying them loads only a few megabytes of the originals at a time', async () => {
+test('retrying dead letters that do not include the original records loads only a few megabytes of those records at a time', async () => {
   const jobs = await withDeadLetters([0]);
   await jobs.discardDeadLetters('all');
   for (let offset = 1; offset <= 7; offset++) {

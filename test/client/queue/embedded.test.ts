@@ -46,7 +46,7 @@ test("message values are typed by the queue's type parameter, and concurrent add
   await expect.poll(() => seen).toEqual([0, 1, 2, 3]);
 });
 
-test('a long-running handler keeps its lock well beyond the lock duration', async () => {
+test('a long-running handler keeps its message locked for much longer than the lock duration', async () => {
   const jobs = broker.queue('jobs');
   const { running, handle, nth } = heldHandler();
   const worker = jobs.process(handle, { concurrency: 2 });

@@ -45,7 +45,7 @@ test('a job that keeps failing for six hours eventually completes, without delay
   expect(await broker.consume('jobs', { offset: 2101 })).toEqual([]);
 });
 
-test('a handler chooses the delay of its next attempt', async () => {
+test('a handler can choose the delay before the next attempt', async () => {
   const jobs = broker.queue('jobs');
   const worker = jobs.process(({ deliveryCount }) => {
     if (deliveryCount === 1) throw new Retry('rate limited', { delayMs: HOUR_MS });

@@ -10,7 +10,7 @@ import { GROUP, Scene, TOPIC } from '../../broker/share/scene.ts';
 
 const RECORD_LIMIT = 1;
 const JOBS = 200;
-/** A message far enough into the backlog that the worker is already prefetching when it gets there. */
+/** The position of a message that is far enough into the backlog for the worker to be prefetching by then. */
 const MIDDLE = 120;
 const OPTIONS = { broker: { 'offsets.topic.num.partitions': '1' } };
 const offsetsFrom = (first: number) => Array.from({ length: JOBS - first }, (_, at) => first + at);
@@ -45,7 +45,7 @@ async function fetchesFor(scene: Scene, settings: QueueOptions, options: WorkerO
 test('a fast handler gets many messages per fetch', () =>
   Scene.of(OPTIONS, async (scene) => expect(await fetchesFor(scene, {}, {})).toBeLessThan(JOBS / 3)));
 
-test('one slow handler call does not stop prefetching, but three in a row do', () => {
+test('prefetching continues after one slow handler call, but stops after three slow calls in a row', () => {
   const prefetch = new Prefetch(true);
   for (let count = 0; count < 100; count++) prefetch.handled(0);
   const isPrefetching = [1000, 1000, 1000].map((durationMs) => {
@@ -67,7 +67,7 @@ test.each([
 );
 
 test.each(['hangs', 'closes'])(
-  'if a worker %s, other workers receive its prefetched messages without an attempt being counted',
+  'if a worker %s, its prefetched messages go to other workers without using up a delivery attempt',
   (what) =>
     Scene.of(OPTIONS, async (scene) => {
       await scene.produce(JOBS);

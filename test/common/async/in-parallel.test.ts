@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { inParallel } from '../../../src/common/async/in-parallel.ts';
 
-test('inParallel() rejects with the first error, but only after the other items have finished', async () => {
+test('inParallel() rejects with the first error, but only after the work on the other items has finished', async () => {
   const ended: string[] = [];
   const run = async (item: string): Promise<void> => {
     if (item === 'bad') throw new Error('the disk failed');

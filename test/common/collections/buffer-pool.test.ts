@@ -50,7 +50,7 @@ describe('BufferPool', () => {
     expect(pool.take(64 * KIB).buffer).toBe(first.buffer);
   });
 
-  it('trim() frees only unused memory', () => {
+  it('frees only unused memory when trim() is called', () => {
     const pool = new BufferPool({ overwriteFreed: 0xdd });
     const [used, free] = [pool.take(64 * KIB), pool.take(64 * KIB)];
     pool.release(free);

@@ -57,7 +57,7 @@ test('FairMemory blocks a client that exceeds its share without blocking other c
   expect([memory.heldBytes, memory.available('a')]).toEqual([0, 800]);
 });
 
-test('poolClient() shortens principals that are so long that V8 would hash them by length alone', () => {
+test('poolClient() shortens very long principal names, which V8 would otherwise hash by their length alone', () => {
   const [a, b] = ['a', 'b'].map((last) => poolClient(`User:${'x'.repeat(16_400)}${last}`, '192.0.2.1'));
   expect(a!.length).toBeLessThan(16_384);
   expect(a).not.toBe(b);

@@ -11,7 +11,7 @@ const { coordinatorPartition }: Hashes = JSON.parse(
 );
 
 describe('the coordinator partition of a group', () => {
-  it('matches Apache Kafka', () => {
+  it('is the same partition that Apache Kafka would choose', () => {
     expect(coordinatorPartition.length).toBeGreaterThan(0);
     for (const { id, of50 } of coordinatorPartition) expect([id, partitionForKey(id, 50)]).toEqual([id, of50]);
   });

@@ -17,7 +17,7 @@ interface Role extends Traffic {
   readonly role: 'writer' | 'reader';
 }
 
-/** The sequence number and checksum that precede the seeded payload. */
+/** The size of the message header (a sequence number and a checksum), which precedes the pseudorandom payload. */
 const HEAD_BYTES = 8;
 
 class Messages {

@@ -4,7 +4,7 @@ import { ChannelReader, ChannelWriter, settled } from '../../../src/common/colle
 import { newRing } from '../../../src/common/collections/shared-ring.ts';
 
 describe('a shared channel', () => {
-  it('preserves the order of values and bytes of any size', async () => {
+  it('delivers values and byte arrays of any size in order', async () => {
     const item = fc.oneof(
       fc.record({
         value: fc.oneof(fc.string({ maxLength: 400 }), fc.bigInt(), fc.array(fc.double(), { maxLength: 60 })),

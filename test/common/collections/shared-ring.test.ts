@@ -35,7 +35,7 @@ describe('a shared ring', () => {
     expect(texts(reader.drain())).toEqual(['abc', 'ghijk']);
   });
 
-  it('fits a maximum-size message at any write position', () => {
+  it('has room for a maximum-size message at any write position', () => {
     for (let before = 0; before <= 24; before++) {
       const { writer, reader } = ring(64);
       expect(writer.maxMessageBytes).toBe(24);
@@ -63,7 +63,7 @@ describe('a shared ring', () => {
     expect(writer.reserve(25)).toBeUndefined();
   });
 
-  it('behaves like a list of messages', () => {
+  it('behaves like a simple in-memory queue of messages', () => {
     const step = fc.oneof(
       fc.record({ offer: fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 4 }) }),
       fc.record({ next: fc.integer({ min: 1, max: 4 }) }),
@@ -183,7 +183,7 @@ describe('a shared ring between threads', () => {
     for (let step = steps.next(); ; step = steps.next(await reader.some())) if (step.done === true) return step.value;
   }
 
-  it('does not lose, tear or reorder messages between two blocking threads', {
+  it('does not lose, corrupt or reorder messages between two blocking threads', {
     tags: 'both',
   }, async () => {
     for (const seed of SEEDS) {
@@ -198,7 +198,7 @@ describe('a shared ring between threads', () => {
     }
   });
 
-  it('does not lose, tear or reorder messages between the event loop and a thread, in both directions concurrently', {
+  it('does not lose, corrupt or reorder messages that the event loop and a thread send to each other concurrently', {
     tags: 'both',
   }, async () => {
     for (const seed of SEEDS.map((each) => 100 + each)) {

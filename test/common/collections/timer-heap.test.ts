@@ -81,7 +81,7 @@ describe('timers in a heap', () => {
     expect(events).toEqual(['on time', 'heartbeat is read', 'session ends']);
   });
 
-  it('support delays that are a fraction of a millisecond, also with a simulated clock', async () => {
+  it('support delays of a fraction of a millisecond, even with a simulated clock', async () => {
     for (const delayMs of [0.1, 0.7, 33.3, 1e-9]) {
       const clock = new SimulatedClock();
       const timers = new TimerHeap(clock);

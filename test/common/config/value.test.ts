@@ -37,19 +37,22 @@ const golden: Case[] = gunzipSync(readFileSync(new URL('../../golden/config-valu
 const facts = JSON.parse(readFileSync(new URL('../../golden/facts.json', import.meta.url), 'utf8'));
 
 describe('the config catalogue', () => {
-  test.each([...catalogues.keys()])('%s keys, types, defaults, importance and limits match Kafka 4.4.0', (area) => {
-    const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
-      name,
-      { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
-    ]);
-    const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
-      name,
-      { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
-    ]);
-    expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(kafkas));
-  });
+  test.each([...catalogues.keys()])(
+    'has the same %s keys, types, defaults, importance levels and limits as Kafka 4.4.0',
+    (area) => {
+      const ours = Object.entries(catalogues.get(area)!).map(([name, key]) => [
+        name,
+        { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
+      ]);
+      const kafkas = Object.entries<ConfigKey>(facts[area]).map(([name, key]) => [
+        name,
+        { type: key.type, default: key.default, importance: key.importance, valid: key.valid || undefined },
+      ]);
+      expect(Object.fromEntries(ours)).toEqual(Object.fromEntries(kafkas));
+    },
+  );
 
-  test('every default is a valid value for its key', () => {
+  test('has a valid default value for every key', () => {
     for (const keys of catalogues.values()) {
       for (const [name, key] of Object.entries(keys)) {
         if (key.default !== null && key.default !== undefined && key.default !== '') parseValue(name, key, key.default);
@@ -69,7 +72,7 @@ describe('parseValue', () => {
     expect(differing).toEqual([]);
   });
 
-  test('keeps the exact text of a 64-bit integer above 2^53, and rounds its numeric value', () => {
+  test('keeps the exact text of a 64-bit integer above 2^53, although its numeric value is rounded', () => {
     expect(parseValue('retention.ms', topicKeys['retention.ms'], '9223372036854775807')).toEqual({
       value: 2 ** 63,
       text: '9223372036854775807',

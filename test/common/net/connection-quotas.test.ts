@@ -35,7 +35,7 @@ function withLimits(
 it("new connections that exceed the broker's connection creation rate are delayed, unless they come from other brokers", async () => {
   const { connect, admitted, refused, clock } = withLimits({ maxCreationRate: 5 });
   connect(900);
-  // A new listener may accept a burst of up to ten quota windows' worth of connections.
+  // A new listener may accept an initial burst of connections, up to the total allowed in ten quota windows.
   expect(admitted.length).toBe(50);
   connect(100, brokers);
   expect(admitted.length).toBe(150);
@@ -60,7 +60,7 @@ it("a listener's limits apply only to that listener", () => {
   expect(refused).toEqual(['listener.name.clients.max.connections of 2 is reached']);
 });
 
-it('brokers can connect when clients have exhausted max.connections', () => {
+it('brokers can still connect after clients have used up all the connections that max.connections allows', () => {
   const { connect, admitted, refused } = withLimits({ maxConnections: 1 });
   connect(2);
   connect(1, brokers);

@@ -19,7 +19,7 @@ describe('when file descriptors run out, a file operation', () => {
     expect([opened, idle]).toEqual(['open', []]);
   });
 
-  test('fails if no handler for descriptor shortages is registered, or if the error has another cause', async () => {
+  test('fails without waiting if no handler for descriptor shortages is registered, or if the error is unrelated to descriptors', async () => {
     const wait = new DescriptorWait();
     await expect(wait.run(() => Promise.reject(emfile))).rejects.toBe(emfile);
     wait.onShortage(async () => false);

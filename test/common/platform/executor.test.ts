@@ -99,7 +99,7 @@ describe('a worker thread executor', () => {
     expect(copies.map(({ length }) => length)).toEqual([0]);
   });
 
-  it('starts a thread for the first job, reuses it for later jobs, and terminates it when idle', async () => {
+  it('starts a thread for the first job, reuses it for later jobs, and terminates the thread once it is idle', async () => {
     const executor = workers({ idleMs: 50 });
     expect(executor.threadCount).toBe(0);
     for (let n = 0; n < 20; n++) await executor.run(double, n);
@@ -151,7 +151,7 @@ describe('a worker thread executor', () => {
     expect(executor.threadCount).toBe(1);
   });
 
-  it('on abort, cancels a queued job and discards the result of a running job', async () => {
+  it('cancels a queued job that is aborted, and discards the result of a running job that is aborted', async () => {
     const executor = workers({ threads: 1 });
     const { words, open, holding } = latch();
     const controller = new AbortController();
@@ -186,7 +186,7 @@ describe('a worker thread executor', () => {
     ]);
   });
 
-  it('close() fails all jobs immediately, including a job that blocks its thread', async () => {
+  it('fails all jobs immediately on close(), including a job that is blocking its thread', async () => {
     const executor = workers({ threads: 1 });
     const { words, holding } = latch();
     const outcomes = Promise.allSettled([executor.run(hold, words), executor.run(double, 1)]);

@@ -78,7 +78,7 @@ describe.each<[string, FileSystem]>([
     await expect(fs.openSealed(`${root}/sealed`)).rejects.toMatchObject({ code: 'ENOENT' });
   });
 
-  it('reads cached bytes without waiting, but never past the end or beyond the cached range', async () => {
+  it('reads cached bytes synchronously, but never past the end of the file or of the cached range', async () => {
     await fs.makeDirectory(root);
     const file = await fs.open(`${root}/cached`, { create: true });
     const bytes = Buffer.alloc(300_000, 'a page that is not the next one; ');
@@ -174,7 +174,7 @@ describe('the in-memory file system', () => {
     expect(String(await fs.readFile('/f'))).toBe('early');
   });
 
-  it('throws an error when a fault has been injected', async () => {
+  it('throws an error from an operation for which a fault has been injected', async () => {
     const fs = new MemoryFileSystem();
     await fs.writeFile('/f', 'x');
     const stop = fs.inject({ operation: 'write', path: /^\/f$/, code: 'ENOSPC', times: 1 });

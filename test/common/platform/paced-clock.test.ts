@@ -27,7 +27,7 @@ function clocks(...delaysMs: number[]) {
   return { inner, paced, firedMs, timers };
 }
 
-test('follows the inner clock while the event loop runs', async () => {
+test('the paced clock follows the clock that it wraps while the event loop is running', async () => {
   const { inner, paced, firedMs, timers } = clocks(103, 7, 50, 1000);
   timers[2]!.cancel();
   await inner.advance(200);
@@ -35,7 +35,7 @@ test('follows the inner clock while the event loop runs', async () => {
   expect([paced.now(), paced.monotonic()]).toEqual([inner.now(), 200]);
 });
 
-test('stands still while the event loop is blocked, then catches up in steps so that no timer is skipped', async () => {
+test('the paced clock stops while the event loop is blocked, and then catches up in steps so that no timer is skipped', async () => {
   const { inner, paced, firedMs } = clocks(750, 500, 60_000);
   const startMs = paced.now();
   inner.block(3000);
@@ -47,7 +47,7 @@ test('stands still while the event loop is blocked, then catches up in steps so 
   expect([paced.now(), paced.monotonic()]).toEqual([inner.now(), 6000]);
 });
 
-test('does not fall behind the inner clock when no timer is pending', () => {
+test('the paced clock does not fall behind the clock that it wraps when no timer is pending', () => {
   const { inner, paced, timers } = clocks(750);
   timers[0]!.cancel();
   inner.block(3000);

@@ -28,7 +28,7 @@ describe.each([
   ['worker threads', () => workers()],
   ['the event loop', () => new InlineSandbox()],
 ])('a sandbox on %s', (_, create) => {
-  test('clones values, preserves error classes, and keeps its cache between tasks', async () => {
+  test('clones the values that it passes, preserves the classes of errors, and keeps its cache between tasks', async () => {
     const sandbox = create();
     expect(await sandbox.run(echo, new Map([[1n, Buffer.of(7)]]), alice)).toEqual(new Map([[1n, Uint8Array.of(7)]]));
     expect(await sandbox.run(cached, 'first', alice)).toBe('first');
@@ -38,7 +38,7 @@ describe.each([
     expect(await sandbox.run(cached, 'second', alice)).toBe('first');
   });
 
-  test('does not run a task that is aborted or submitted after close()', async () => {
+  test('does not run a task that has been aborted, or that is submitted after close()', async () => {
     const sandbox = create();
     const signal = AbortSignal.abort(new Error('gone'));
     await expect(sandbox.run(spin, null, { ...alice, signal })).rejects.toThrow('gone');
@@ -67,7 +67,7 @@ test('a thread is replaced when its tasks have retained too much memory in total
   expect(threads.at(-1)).not.toBe(threads[0]);
 });
 
-test('tasks still run and time out when memory cannot be measured for lack of file descriptors', async () => {
+test('tasks still run, and their timeouts still apply, if a shortage of file descriptors prevents measuring memory use', async () => {
   const sandbox = workers();
   const measure = vi.spyOn(process, 'memoryUsage');
   onTestFinished(() => measure.mockRestore());

@@ -30,7 +30,7 @@ async function world() {
   return { time, network, a, b, servers, dial };
 }
 
-test('TCP segments are delayed in both directions', async () => {
+test('the simulated network delays TCP segments in both directions', async () => {
   const { time, dial } = await world();
   const { socket, log } = dial();
   socket.write('hello');

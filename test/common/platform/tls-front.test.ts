@@ -16,7 +16,7 @@ function accepted(ends: { remotePort: number }): Socket {
   return Object.assign(silent, { remoteAddress: '10.0.0.1', localAddress: '10.0.0.2', ...ends }) as unknown as Socket;
 }
 
-test('a connection that reuses the ports of a closing connection gets its own handshake', async () => {
+test('a new connection gets its own TLS handshake even if it uses the same ports as a connection that is still closing', async () => {
   const clock = new SimulatedClock();
   const front = new TlsFront(tls, clock);
   const told: string[] = [];

@@ -16,7 +16,7 @@ import { AUDIENCE, ISSUER, signingKey } from '../../support/identity-provider.ts
 import { RawClient } from '../../support/raw-client.ts';
 import { inTime, PROGRAMMING_ERROR } from '../support.ts';
 
-/** The resident memory limit of the process; see test/README.md. */
+/** The limit on the broker process's resident memory (see test/README.md). */
 export const MEMORY_LIMIT_MIB = 1024;
 export const PASSWORD = 'secret';
 const COLLISION_WATCH = 'test/fuzz/broker/collision-watch.mjs';

@@ -25,7 +25,9 @@ async function campaign(): Promise<boolean> {
       seed: { type: 'string', default: '1' },
       /** The number of fuzzing rounds that run concurrently. */
       clients: { type: 'string', default: '8' },
-      /** Prints error counts per API, which show how far the inputs get through request validation. */
+      /**
+       * If set, the campaign prints error counts per API, which show how far the inputs get through request validation.
+       */
       counts: { type: 'boolean', default: false },
     },
   });

@@ -13,7 +13,7 @@ const topic = 'healthy';
 export interface Health {
   readonly count: number;
   readonly failures: number;
-  /** Combined latency of the write and the read. */
+  /** The 99th percentile of the time taken to write a record and read it back. */
   readonly p99Ms: number;
   readonly maxMs: number;
 }

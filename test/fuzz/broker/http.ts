@@ -143,7 +143,7 @@ export const websocket = (broker: BrokerProcess, random: FuzzRandom): Promise<vo
         const opcode = isBinary ? 2 : 1;
         if (random.oneIn(10)) return frameOf(random.below(256), payload);
         if (!random.oneIn(5)) return frameOf(0x80 | opcode, payload);
-        // Split the message into two fragments, with a ping frame between them.
+        // Split the message into two WebSocket fragments, and send a ping frame between them.
         return Buffer.concat([
           frameOf(opcode, payload.subarray(0, 3)),
           frameOf(0x89, bytes),

@@ -111,7 +111,7 @@ function damagedRecord(random: FuzzRandom, bytes: Buffer): Buffer {
 export async function tls(broker: BrokerProcess, random: FuzzRandom): Promise<void> {
   const socket = connect(broker.ports.SSL!, '127.0.0.1').on('error', () => {});
   const closed = new Promise((resolve) => socket.on('close', resolve));
-  // The first write is the ClientHello, the second completes the handshake, and the third carries requests.
+  // The first write is the TLS ClientHello, the second completes the handshake, and the third contains Kafka requests.
   let writesLeft = random.below(4);
   const between = new Duplex({
     read() {},

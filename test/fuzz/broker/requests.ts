@@ -20,7 +20,10 @@ const byKey = new Map<number, { request: Message; response: Message }>(
 );
 /** The API keys that brokers serve. Controller APIs are covered by `nodes.fuzz.test.ts`. */
 const KEYS = [...byKey].filter(([, { request }]) => request.listeners?.includes('broker')).map(([key]) => key);
-/** JoinGroup and SyncGroup wait for other members, so each gets its own connection. */
+/**
+ * The API keys of JoinGroup and SyncGroup. These requests wait for other members, so each is sent on its own
+ * connection.
+ */
 const WAITING = [11, 14];
 /** Corrupting a request to one of these APIs could stop the broker or create thousands of partitions. */
 const DANGEROUS = [19, 33, 37, 44, 49, 57, 64, 80, 81, 88, 94];
@@ -92,7 +95,7 @@ class Round {
     });
   }
 
-  /** @param waits the values for timeout and wait fields */
+  /** @param waits the candidate values for the request's timeout and wait time fields */
   make(key: number, waits: Values): Made {
     const random = this.#random;
     const { request } = byKey.get(key)!;
@@ -108,7 +111,7 @@ class Round {
     const fixed = { ...waits, ...HARMLESS_BY_API[key] };
     this.#known = { ...this.#known, byName, fixed, oddness: random.one([3, 10, 30, 100]) };
     const body: Record<string, unknown> = { ...bodyOf(random, request.fields, version, this.#known) };
-    // Only validate changes to broker configs and default quotas, because applying them would also affect the
+    // Set `validateOnly` on changes to broker configs and default quotas, because applying them would also affect the
     // well-behaved client.
     if ([33, 44, 49].includes(key) && /"resourceType":[48]\b|"entityName":null/.test(JSON.stringify(body))) {
       body.validateOnly = true;
@@ -199,7 +202,8 @@ function roundOf(keysOf: (random: FuzzRandom) => () => number, damage: Damage) {
       const apart: Promise<unknown>[] = [];
       const failures: unknown[] = [];
       const failed = (failure: unknown) => failures.push(failure);
-      // With a window of 1, each request can use values from earlier responses. A larger window tests pipelining.
+      // The window is the number of requests in flight. With a window of 1, each request can use values from earlier
+      // responses; a larger window tests pipelining.
       const window = random.one([1, 1, 4, 16]);
       const sent: Promise<unknown>[] = [];
       const alone = async (use: (other: RawClient) => unknown) => {
@@ -241,7 +245,8 @@ export const batches = roundOf(ofLogs, damagedBatch);
 export const compressed = roundOf(ofLogs, compressedBatch);
 
 /**
- * Sends one request per API, with one field that is very long, heavily repeated or expensive to expand (`variants.ts`).
+ * Sends one request per API. In each request, one field is very long, is repeated many times, or is expensive to
+ * process (see `variants.ts`).
  */
 export const hostileFields = (broker: BrokerProcess, random: FuzzRandom): Promise<void> =>
   withScene(broker, random, async (scene) => {

@@ -35,7 +35,7 @@ export interface HostileSchema {
   readonly schema: string;
   /** A value that is expensive to validate or to encode with the schema. */
   readonly value: unknown;
-  /** The number of records in each request that contain the value. Defaults to 1. */
+  /** How many records with this value are sent in each request. Defaults to 1. */
   readonly records?: number;
 }
 

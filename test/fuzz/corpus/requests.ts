@@ -49,7 +49,7 @@ const CONFIG_VALUES = [
   ...['0', '1', '0.5', '100', '50000', '2147483647', '0:1', 'client_id=.*'],
 ];
 
-/** A consumer protocol message, as embedded in JoinGroup and SyncGroup. */
+/** Generates a consumer protocol message of the kind that is embedded in JoinGroup and SyncGroup requests. */
 const embedded = (message: Message, known: () => Known) => (random: FuzzRandom) => {
   const version = random.below(4);
   const writer = new Writer();

@@ -77,7 +77,7 @@ describe.each(CODECS)('a batch with compression %s', (compression) => {
     );
   });
 
-  it('is ignored if it is incomplete', () => {
+  it('is ignored if only part of it is present in the buffer', () => {
     const whole = buildBatch(simple(3), { compression });
     const two = Buffer.concat([whole, whole]);
     for (let length = 0; length < two.length; length++) {
@@ -149,7 +149,7 @@ describe('batch header setters', () => {
     expect(batch.isValid()).toBe(true);
   });
 
-  it('apply LogAppendTime to every record until the timestamp type is changed back', () => {
+  it('make every record report the log append time, until the timestamp type is changed back to CreateTime', () => {
     const batch = one(buildBatch(simple(3), { compression: 'lz4' }));
     batch.setMaxTimestamp('LogAppendTime', 5_000_000_000_000);
     expect(batch).toMatchObject({
@@ -245,7 +245,7 @@ describe('malformed batches', () => {
     expect(() => [...records(batch)]).toThrowError(invalid);
   });
 
-  it('an impossible header count is rejected before any header is allocated', () => {
+  it('an impossibly large header count is rejected before memory is allocated for any header', () => {
     const whole = buildBatch([{ timestamp: 0, key: null, value: null }]);
     const hostile = Buffer.concat([
       whole.subarray(0, 61),
@@ -260,7 +260,7 @@ describe('malformed batches', () => {
     expect(() => [...records(batch)]).toThrowError(expect.objectContaining({ error: 'UNSUPPORTED_COMPRESSION_TYPE' }));
   });
 
-  it('a batch that decompresses beyond the limit is rejected', () => {
+  it('a batch whose decompressed size exceeds the limit is rejected', () => {
     const bomb = [{ timestamp: 0, key: null, value: Buffer.alloc(1 << 20) }];
     for (const compression of CODECS.slice(1)) {
       const batch = one(buildBatch(bomb, { compression }));

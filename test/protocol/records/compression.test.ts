@@ -30,8 +30,8 @@ const invalid = expect.objectContaining({ error: 'INVALID_RECORD' });
 const tooLarge = expect.objectContaining({ error: 'MESSAGE_TOO_LARGE' });
 
 /**
- * Generates a mix of repetitive and random data. Sizes range from zero to several compression blocks, whichever codec
- * is used.
+ * Generates a mix of repetitive and random data, in sizes that range from zero bytes to several compression blocks for
+ * any codec.
  */
 const data = fc
   .tuple(fc.uint8Array({ maxLength: 300 }), fc.integer({ min: 1, max: 1500 }), fc.uint8Array({ maxLength: 300 }))
@@ -207,7 +207,7 @@ describe('lz4', () => {
     );
   });
 
-  it('decompresses matches that overlap their own output, for every small match offset', () => {
+  it('decompresses back-references that overlap the bytes they produce, for every small offset', () => {
     for (let period = 1; period < 12; period++) {
       for (const length of [...Array.from({ length: 30 }, (_, at) => 5 + at), 47, 300]) {
         const bytes = Buffer.concat([

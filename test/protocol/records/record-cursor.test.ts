@@ -70,7 +70,7 @@ describe('a record cursor', () => {
     );
   });
 
-  it('rejects exactly the same input as records()', () => {
+  it('rejects exactly the same batches as the records() function', () => {
     const change = fc.record({
       at: fc.nat(),
       to: fc.oneof(fc.nat({ max: 255 }), fc.constantFrom(0, 1, 0x7f, 0x80, 0xff)),

@@ -69,7 +69,7 @@ describe('frame splitter', () => {
     expect(found).toEqual(['first', '', 'third']);
   });
 
-  test('preserves order when chunks are pushed before earlier frames are consumed', () => {
+  test('returns frames in order even if new chunks are pushed before earlier frames have been consumed', () => {
     const splitter = new FrameSplitter(MAX);
     const stream = Buffer.concat(['a', 'bb', 'ccc'].map((body) => framed(Buffer.from(body))));
     splitter.push(stream.subarray(0, 6));

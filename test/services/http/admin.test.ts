@@ -33,7 +33,7 @@ function as(authorization: string, { url }: TestHttp) {
 }
 
 describe('configs', () => {
-  test('of a topic include their source, unit, allowed values and explanation', async () => {
+  test('of a topic are listed with their source, unit, allowed values and description', async () => {
     const http = await withTopic({ 'segment.bytes': '100 MB' });
     expect(await configOf(http, '/topics/t', 'segment.bytes')).toMatchObject({
       ...{ value: '104857600', source: 'topic', isSet: true, inherited: '1073741824', unit: 'bytes' },
@@ -49,7 +49,7 @@ describe('configs', () => {
     expect(await configOf(http, '/topics/t', 'remote.storage.enable')).toMatchObject({ hasEffect: true });
   });
 
-  test('can be previewed, changed and removed', async () => {
+  test('can be changed or removed, and a change can be previewed first', async () => {
     const { call } = await withTopic();
     const change = async (value: unknown, preview?: boolean) =>
       (await call('PATCH', '/topics/t/configs', { configs: { 'retention.ms': value }, preview })).body;
@@ -249,7 +249,7 @@ describe('with authentication and ACLs', () => {
   });
 });
 
-test('a broker returns its metrics history only when DescribeConfigs requests it by name', async () => {
+test('a broker returns its metrics history only if a DescribeConfigs request explicitly asks for it', async () => {
   const client = await (await startHttp()).connect();
   const describe = async (configurationKeys: string[] | null) => {
     const resources = [{ resourceType: 4, resourceName: '1', configurationKeys }];

@@ -28,7 +28,7 @@ describe('HTTP authentication', () => {
     expect((await ask(http, '/topics', BOB)).status).toBe(200);
   });
 
-  test('is not required if no listener requires it, and never for health checks', async () => {
+  test('is optional if no listener requires it, and is never required for health checks', async () => {
     const open = await startHttp();
     expect((await ask(open, '/topics')).status).toBe(200);
     expect((await ask(open, '/topics', basic('nobody', 'x'))).status).toBe(200);
@@ -95,7 +95,7 @@ describe('HTTP authentication', () => {
     expect(JSON.stringify(lines)).not.toMatch(/alice|hunter2/);
   });
 
-  test('causes one warning to be logged if it is used over plain HTTP on a non-loopback address', async () => {
+  test('logs a single warning if it is used over plain HTTP on a non-loopback address', async () => {
     const warnings: string[] = [];
     const warn = (_: object, message: string): void => void warnings.push(message);
     const logger: Logger = { debug: () => {}, info: () => {}, warn, error: warn, child: () => logger };
@@ -227,7 +227,7 @@ describe('the request principal', () => {
     ]);
   });
 
-  test('determines the namespace of idempotency keys', async () => {
+  test('scopes idempotency keys, so that different users do not share them', async () => {
     const http = await startSasl();
     const produce = (who: string, value: string) =>
       ask(http, '/produce', who, { topic: 't', value }, { 'idempotency-key': 'k' });
@@ -237,7 +237,7 @@ describe('the request principal', () => {
     expect([again.headers.get('idempotency-replayed'), again.body.offsets[0].offset]).toEqual(['true', 0]);
   });
 
-  test('determines the namespace of REST Proxy consumer instances', async () => {
+  test('scopes REST Proxy consumer instances, so that different users do not share them', async () => {
     const http = await startSasl();
     const make = (who: string) => ask(http, '/consumers/readers', who, { name: 'c' });
     expect((await make(ALICE)).status).toBe(200);

@@ -4,7 +4,7 @@ import type { LocalClient } from '../../../src/client/local/local-client.ts';
 import type { Principal } from '../../../src/common/security/principal.ts';
 import { Connections } from '../../../src/services/http/server/connections.ts';
 
-test('a connection caches local clients for its 64 most recent users, and closes each client once', () => {
+test('an HTTP connection caches a local client for each of its 64 most recent users, and closes each client exactly once', () => {
   const closed: string[] = [];
   const localClient = ({ principal }: { principal?: Principal }) =>
     ({ close: () => closed.push(principal!.name) }) as unknown as LocalClient;

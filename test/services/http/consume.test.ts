@@ -34,7 +34,7 @@ async function produce({ call }: TestHttp, records: readonly object[]): Promise<
 const numbers = (count: number, from = 0): string[] => Array.from({ length: count }, (_, at) => `${from + at}`);
 
 describe('order=newest', () => {
-  test('returns the newest messages first, and the next page has older ones', async () => {
+  test('returns the newest messages first, and older messages on the following pages', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 1 });
     expect(await pages(http, 'order=newest')).toEqual([[]]);
@@ -59,7 +59,7 @@ describe('order=newest', () => {
     expect(await pages(http, 'order=newest&max=4&offset=1000')).toEqual(expected);
   });
 
-  test('merges partitions by timestamp, and keeps the order within each', async () => {
+  test('merges partitions by timestamp, and preserves the order of messages within each partition', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't', partitions: 3 });
     const at = (partition: number, ...times: number[]) =>
@@ -100,7 +100,7 @@ describe('the since parameter', () => {
   });
 });
 
-test('a time range can be read in either order, paged and searched', async () => {
+test('the messages in a time range can be read oldest or newest first, paginated and searched', async () => {
   const http = await startHttp();
   await http.call('POST', '/topics', { name: 't', partitions: 3 });
   const times = [1000, 2000, 3000, 4000, 5000, 6000];

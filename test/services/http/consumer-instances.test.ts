@@ -4,8 +4,8 @@ import { ALICE, BOB, startSasl } from './logins.ts';
 import { startHttp, type TestHttp } from './support.ts';
 
 /**
- * One client may use at most half of the 1,000 instance slots, because it can add an instance only while it has fewer
- * instances than there are free slots.
+ * The number of consumer instances that one client can create, which is half of the 1,000 slots. A client can add an
+ * instance only while it has fewer instances than there are free slots.
  */
 const HALF = 500;
 

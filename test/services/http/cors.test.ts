@@ -44,7 +44,7 @@ test.each([
   ['the 404 response for an unknown path', '/nowhere', 404],
   ['a REST Proxy response', '/v3/clusters', 200],
   ['server-sent events', '/topics/there/stream', 200],
-])('an allowed origin can read %s', async (_, path, status) => {
+])('a page from an allowed origin can read %s', async (_, path, status) => {
   const http = await startHttp(ALLOWED);
   await http.call('POST', '/topics', { name: 'there' });
   const gone = new AbortController();

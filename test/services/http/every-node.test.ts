@@ -51,7 +51,7 @@ test('every broker of a cluster serves all topics over HTTP', { tags: 'long' }, 
     expect(newest.messages.map(({ value }: { value: string }) => value).sort()).toEqual([...written].sort());
     const { topics } = await get('/topics?sizes=true');
     const orders = topics.find(({ name }: { name: string }) => name === 'orders');
-    // Each transaction adds one marker to each partition, and the markers are included in the count.
+    // The count includes transaction markers: each transaction writes one to each partition.
     expect(orders.written).toBe(written.length + 3 * (written.length / 6));
     expect(orders.bytes).toBeGreaterThan(0);
     expect((await get('/broker')).id).toBe(nodeId);

@@ -72,7 +72,7 @@ describe('JSON is stored verbatim', () => {
     expect((await broker.records('t'))[0]?.value?.toString('hex')).toBe('00000000011200ab54a98ceb1f0ad3');
   });
 
-  test('so requests that differ only in a large number have different idempotency fingerprints', async () => {
+  test('when it is fingerprinted for idempotency, so requests that differ only in a large number are treated as different', async () => {
     const produce = (id: string) =>
       send('/produce', `{"topic":"t","value":{"json":${id}}}`, { 'idempotency-key': 'k' });
     expect((await produce('9007199254740992')).status).toBe(200);
@@ -102,7 +102,7 @@ describe('JSON is returned verbatim', () => {
     expect(JSON.parse(await consumeV2())).toMatchObject({ error_code: 50_002 });
   });
 
-  test('so a decoded message whose schema ID is in a header can be produced again', async () => {
+  test('when it is decoded using a schema ID from a header, so that the message can be produced again', async () => {
     await ask('POST /subjects/t-value/versions', avro(['city']));
     await broker.produce('t', { value: '\x08Graz', headers: { __value_schema_id: '\0\0\0\0\x01' } });
     await samsa('produce t --json --schema t-value', (await samsa('consume t -e --json --decode')).stdout);

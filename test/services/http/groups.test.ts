@@ -31,7 +31,7 @@ async function commit({ broker }: TestHttp, group: string, ...offsets: number[])
 async function join({ url }: TestHttp, group: string): Promise<string> {
   const socket = await Client.open(`${url}/topics/t/consume/ws?group=${group}&offset=earliest`);
   const frames = await socket.until(({ type }) => type === 'assigned');
-  // Strip the epoch prefix.
+  // Remove the epoch prefix from the member ID.
   return frames.at(-1).member.replace(/^\d+:/, '');
 }
 
@@ -155,7 +155,7 @@ describe('POST /groups/{group}/offsets', () => {
     expect((await reset({ topic: 't', partition: 1 })).body).toEqual({ offsets: moves, changed: true });
   });
 
-  test('is rejected while the group has members, unless the request is only a preview', async () => {
+  test('is rejected while the group has members, unless the request only previews the change', async () => {
     const http = await withMessages(await startHttp());
     await join(http, 'readers');
     const reset = (preview: boolean) =>

@@ -81,7 +81,7 @@ test('all partitions in a read share one byte limit, and no partition is starved
   ]);
 });
 
-test("a queue leaves records that exceed a read's byte limit for a later read, without counting a delivery attempt", async () => {
+test('a queue defers records that exceed the byte limit of one read to a later read, without counting a delivery attempt', async () => {
   const http = await holding(new Array(60).fill(record('', 10_000)));
   const consumer = new ShareConsumer(http.broker.localClient({}).cluster, { groupId: 'q', topics: ['t'] });
   const attempts = new Map<string, number>();

@@ -49,7 +49,7 @@ test('IP addresses are accepted, as are host names that cannot be registered in 
   for (const host of own) expect([host, await statusFor(host, http)]).toEqual([host, 200]);
 });
 
-test('configured host names are accepted, and health checks accept any host', async () => {
+test('host names from the broker configuration are accepted, and health checks are accepted with any Host header', async () => {
   const http = await startHttp({ 'advertised.listeners': 'PLAINTEXT://kafka.example.dev:9092' });
   expect(await statusFor('kafka.example.dev', http)).toBe(200);
   expect(await statusFor('evil.example.com', http, {}, '/health')).toBe(200);

@@ -73,7 +73,7 @@ describe('connections', () => {
     await eventually(() => expect(flood.filter(({ destroyed }) => !destroyed)).toHaveLength(8));
   });
 
-  test('one user can fill 80% of the connection slots with streams and WebSockets without having them evicted', async () => {
+  test("one user's streams and WebSockets can occupy 80% of the connection slots without being evicted", async () => {
     const http = await startSasl({ 'http.max.connections': '10' });
     await http.broker.localClient().produce('t', [{ value: Buffer.from('x') }]);
     const streams: Socket[] = [];
@@ -142,7 +142,7 @@ describe('connections', () => {
     await closeOf(prober);
   });
 
-  test('TLS handshakes are evicted when the listener is full, and time out after 10 seconds', async () => {
+  test('pending TLS handshakes are evicted when the listener reaches its connection limit, and time out after 10 seconds', async () => {
     const ca = authority();
     const { cert, key } = ca.issue({ CN: 'broker' });
     const clock = new StoppedClock();

@@ -119,7 +119,7 @@ describe('produce and consume', () => {
     expect((await waiting).body.messages).toHaveLength(1);
   });
 
-  test('a request whose records are only partly written returns 207, with a result for each record', async () => {
+  test('a request returns 207, with a result for each record, if only some of its records are written', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 'half', partitions: 1 });
     const records = [{ value: 'a' }, { value: 'b', partition: 7 }];
@@ -203,7 +203,7 @@ describe('errors are returned as problem details that include the Kafka error na
     expect((await call('PUT', '/topics')).headers.get('allow')).toBe('GET, POST, PATCH');
   });
 
-  test('a body larger than http.request.max.bytes returns 413, with Content-Length or chunked', async () => {
+  test('a body larger than http.request.max.bytes returns 413, whether it has a Content-Length header or uses chunked encoding', async () => {
     const { call, url } = await startHttp({ 'http.request.max.bytes': '2000' });
     const body = { topic: 't', value: 'x'.repeat(3000) };
     expect((await call('POST', '/produce', body)).body).toMatchObject({ status: 413, error: 'MESSAGE_TOO_LARGE' });

@@ -64,7 +64,7 @@ describe('idempotency keys', () => {
     expect((await kept.once('mine', {}, response('second'), 'User:alice')).text).toBe('first');
   });
 
-  test('are always kept for in-flight requests, and dropped for failed requests', async () => {
+  test('are never evicted while their request is in flight, and are discarded if the request fails', async () => {
     const kept = new Idempotence({ maxBytes: 0, keepMs: 1000 }, new SimulatedClock());
     let resolve!: (outcome: { response: { status: number; text: string } }) => void;
     const promise = new Promise<{ response: { status: number; text: string } }>((fulfil) => {

@@ -57,7 +57,7 @@ test.each([
   '',
 ])('skeletonOf rejects %j', (text) => expect(() => [...skeletonOf(text, () => true, NO_LIMITS)]).toThrow(SyntaxError));
 
-test('a JSON skeleton omits values that are kept as raw text, and the omitted values do not count towards the parsing limits', () => {
+test('skeletonOf omits values that are kept as raw text, and the omitted values do not count towards the JSON parsing limits', () => {
   const json = '{"a": [{"v": [1, {"b": 2}]}, {"\\u0076": {} }], "v": [3]}';
   const within = (values: number, names: number) =>
     skeletonOf(json, (path) => ['a,0,v', 'a,1,v'].includes(path.join()), { values, names }).next().value;

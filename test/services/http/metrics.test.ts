@@ -33,7 +33,8 @@ describe('/metrics', () => {
     await call('GET', '/consume?topic=one&partition=0');
     const families = await scrape(url);
     expect(value(families, 'kafka_server_brokertopicmetrics_messagesin_total{topic="one"}')).toBe(3);
-    // Two batches with 61-byte headers. Each record has a length byte, six bytes of overhead and a one-byte value.
+    // There are two batches, each with a 61-byte header. Each record takes 8 bytes: a length byte, six bytes of
+    // overhead and a one-byte value.
     expect(value(families, 'kafka_server_brokertopicmetrics_bytesin_total{topic="one"}')).toBe(2 * 61 + 3 * 8);
     expect(value(families, 'kafka_server_brokertopicmetrics_bytesout_total{topic="one"}')).toBe(61 + 2 * 8);
     expect(value(families, 'kafka_server_brokertopicmetrics_totalproducerequests_total{topic="one"}')).toBe(2);

@@ -17,7 +17,7 @@ interface Batch {
 
 const BYTES = Buffer.alloc(40_000);
 
-/** A fake partition to fetch from. */
+/** A fake partition, from which the fake broker serves fetches. */
 class Partition {
   readonly batches: (readonly ConsumedMessage[])[] = [];
   readonly end: number;
@@ -127,7 +127,7 @@ const somePartitions = fc
   .map((all) => all.map(([batches, gapAtEnd], partition) => new Partition(partition, batches, gapAtEnd)));
 
 describe('the newest messages', () => {
-  test('are merged by timestamp without duplicates, whatever the offset gaps and batch boundaries', () =>
+  test('are merged across partitions by timestamp and without duplicates, regardless of offset gaps and batch boundaries', () =>
     fc.assert(
       fc.asyncProperty(somePartitions, fc.integer({ min: 1, max: 50 }), async (partitions, max) => {
         const pages = await new Broker(partitions).pages(max, Number.MAX_SAFE_INTEGER);

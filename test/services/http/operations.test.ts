@@ -67,7 +67,7 @@ test('operations can be previewed, and keep running after the request that start
   await shows('/cluster/throttles', NO_THROTTLES);
 });
 
-test('stopping an operation, or the broker that runs it, leaves no reassignments or throttles behind', {
+test('no reassignments or throttles are left behind when an operation is stopped, or when the broker that runs it shuts down', {
   tags: 'long',
 }, async () => {
   const { cluster, through, call, shows, ends } = await started(4);

@@ -36,7 +36,7 @@ describe('pipelined requests that are still pending when their connection closes
     expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0);
   });
 
-  test('close their streams, and never have more than one stream open at a time', async () => {
+  test('have their event streams closed, and at most one of those streams is open at any time', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     await http.call('POST', '/produce', { topic: 't', value: 'x'.repeat(1_000_000) });

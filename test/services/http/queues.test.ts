@@ -40,7 +40,7 @@ const awaitMessages = (max = 1) => receive(`?max=${max}&wait=${HTTP_NEVER_MS}`);
 const settle = ({ receipt }: { receipt: string }, outcome?: string) =>
   post('acknowledge', { receipts: [receipt], outcome });
 
-test("deleting a queue removes the queue settings but keeps the group's other configs", async () => {
+test('deleting a queue removes the queue settings but keeps the other configs of its share group', async () => {
   const ownConfigs = async () => (await cli(broker.port, ['config', 'get', 'group', 'jobs'])).stdout;
   await cli(broker.port, ['config', 'set', 'group', 'jobs', 'share.session.timeout.ms=50000']);
   await post('settings', { attempts: 3, retryDelayMs: 100, deadLetterTopic: 'dlq.jobs' });
@@ -52,7 +52,7 @@ test("deleting a queue removes the queue settings but keeps the group's other co
   expect(await ownConfigs()).toMatch(/^share\.session\.timeout\.ms=50000 .*\n$/);
 });
 
-test('deleting a share group keeps its configs unless it was set up as a queue', async () => {
+test("deleting a share group leaves the group's configs in place, unless the group was set up as a queue", async () => {
   await receive();
   await cli(broker.port, ['config', 'unset', 'group', 'jobs', 'share.isolation.level']);
   await broker.clock.advance(10_000);
@@ -89,7 +89,7 @@ describe('receiving messages, acknowledging them and extending their locks', () 
     expect((await get('/groups')).body.groups).toMatchObject([{ group: 'jobs', type: 'share', members: 1, lag: 2 }]);
   });
 
-  test('long-polling requests each receive one new or released message', async () => {
+  test('each waiting long-poll request receives one message when a message is added or released', async () => {
     const waiting = [awaitMessages(), awaitMessages(), awaitMessages()];
     await add('a', 'b');
     const [first] = await Promise.race(waiting);
@@ -238,7 +238,7 @@ test.each([
 describe('a WebSocket worker', () => {
   const connect = (query = '') => Client.open(`${broker.httpUrl}/queues/jobs/ws${query}`);
 
-  test('receives one message per permit, and its messages are released when it disconnects', async () => {
+  test('receives one message for each permit that it grants, and its messages are released when it disconnects', async () => {
     await add('a', 'b', 'c');
     const client = await connect();
     client.send({ type: 'permit', count: 2 });

@@ -52,7 +52,7 @@ function rest(
 const json = (records: unknown[]) => ({ type: JSON_V2, body: { records } });
 
 describe('REST Proxy v2: topics and producing', () => {
-  test('the quick start from the API reference works', async () => {
+  test("the quick start example from Confluent's API reference works", async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 'jsontest', partitions: 2, configs: { 'retention.ms': '5000' } });
     expect(await rest(http, 'POST', '/topics/jsontest', json([{ value: { foo: 'bar' } }]))).toMatchObject({
@@ -307,7 +307,7 @@ describe('REST Proxy v2: message delivery', () => {
     expect(await values(http, path)).toEqual(['b']);
   });
 
-  test('messages that were fetched together with a non-JSON message are not lost', async () => {
+  test('valid messages are not lost if they were fetched together with a message that is not valid JSON', async () => {
     const http = await startHttp();
     const text = (value: string) => ({ value });
     await http.call('POST', '/produce', { topic: 't', records: [text('"a"'), text('no JSON'), text('"c"')] });

@@ -37,7 +37,7 @@ describe('REST Proxy v3', () => {
     });
   });
 
-  test('topics can be created, described, expanded and deleted', async () => {
+  test('creates, describes and deletes topics, and adds partitions to them', async () => {
     const http = await startHttp();
     const topics = `${await clusterOf(http)}/topics`;
     const wanted = {
@@ -278,7 +278,7 @@ describe('REST Proxy v3: producing', () => {
     expect(response).toMatchObject({ status: 422, body: { error_code: 42_208, message } });
   });
 
-  test('a batch reports successes and failures separately', async () => {
+  test('the response to a batch lists successful and failed records separately', async () => {
     const http = await startHttp();
     await http.call('POST', '/topics', { name: 't' });
     const entries = [

@@ -58,7 +58,7 @@ function find(
   return search(reader, text, limits, { clock, slices: new Scheduler(clock).slices().begin(), sandbox, owner: 'a' });
 }
 
-test('a search stops after half a second, or after the requested wait time', async () => {
+test('a search stops after half a second by default, or after the wait time that the request specifies', async () => {
   expect(await find(new EndlessReader(100), 'other')).toEqual({ messages: [], searched: 50 });
   expect(await find(new EndlessReader(100), 'other', 2_000)).toEqual({ messages: [], searched: 200 });
 });
@@ -76,7 +76,7 @@ test('a search with an expensive pattern can stop partway through the fetched me
   expect(reader.offsets.get(0)).toBe(searched);
 });
 
-test('matching messages do not keep their batch buffers alive, and messages that were not examined are read again', async () => {
+test("a search's matches do not keep their batch buffers in memory, and any messages that it did not examine are read again later", async () => {
   const reader = new EndlessReader(1);
   const { messages, searched } = await find(reader, 'NEEDLE');
   expect([messages.length, searched, reader.offsets.get(0)]).toEqual([15, 15, 15]);

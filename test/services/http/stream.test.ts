@@ -62,7 +62,7 @@ describe('server-sent events', () => {
     expect(await reader.next()).toBeUndefined();
   });
 
-  test('are replaced by a problem details response if an error occurs before the first event', async () => {
+  test('are not sent if an error occurs before the first event; the client gets a problem details response instead', async () => {
     const { call } = await startHttp();
     await call('POST', '/topics', { name: 't' });
     expect((await call('GET', '/topics/none/stream')).body).toMatchObject({ status: 404 });
@@ -114,7 +114,7 @@ describe('server-sent events', () => {
     const second = await EventReader.open(path, id);
     values.push(...(await second.messages(312)).values);
     expect(values.map(Number).sort((a, b) => a - b)).toEqual(wanted);
-    // Node also accepts the header when all offsets have their maximum length.
+    // Node also accepts the header when every offset has the maximum number of digits.
     const longest = wanted.map((partition) => `${partition}:${Number.MAX_SAFE_INTEGER}`).join();
     const third = await EventReader.open(path, longest);
     expect(third.response.statusCode).toBe(416);

@@ -27,48 +27,51 @@ test.each([
   '__transaction_state',
   '__share_group_state',
   '__remote_log_metadata',
-])('%s is hidden, and cannot be deleted, emptied, expanded or given another cleanup policy', async (topic) => {
-  const { broker, call, samsa } = await started({ 'schema.registry.topic': 'our.schemas' });
-  await broker.createTopic(topic, COMPACTED);
-  await broker.createTopic('_mine');
-  const { topicId } = await broker.getTopicMetadata(topic);
-  const v3 = `/v3/clusters/${JSON.parse((await call('GET', '/v3/clusters')).text).data[0].cluster_id}/topics/${topic}`;
-  const configs = { 'cleanup.policy': 'compact,delete' };
-  const requests: Parameters<typeof call>[] = [
-    ['DELETE', `/topics/${topic}`],
-    ['DELETE', `/topics/${topic}/messages`],
-    ['PATCH', `/topics/${topic}`, { partitions: 60 }],
-    ['PATCH', `/topics/${topic}/configs`, { configs }],
-    ['PATCH', '/topics', { topics: [topic], partitions: 60 }],
-    ['PATCH', '/topics', { topics: [topic], configs }],
-    ['DELETE', v3],
-    ['PATCH', v3, { partitions_count: 60 }],
-    ['PUT', `${v3}/configs/cleanup.policy`, { value: 'compact,delete' }],
-    ['DELETE', `${v3}/configs/cleanup.policy`],
-  ];
-  // The controller itself rejects adding partitions to the tiered storage index topic.
-  const refusal = expect.stringMatching(`${topic} is a system topic|Cannot add partitions to __remote_log_metadata`);
-  for (const request of requests)
-    expect(await call(...request), request.join()).toEqual({ status: 400, text: refusal });
-  for (const line of [
-    `topic delete _mine ${topic}`,
-    `topic alter ${topic} -p 60`,
-    `topic alter ${topic} -c cleanup.policy=compact,delete`,
-    `config set topic ${topic} cleanup.policy=compact --subtract`,
-    `config unset topic ${topic} cleanup.policy`,
-  ]) {
-    expect(await samsa(line), line).toMatchObject({ code: 1, stderr: refusal });
-  }
-  await expect(broker.deleteTopic(topic)).rejects.toMatchObject({ error: 'INVALID_REQUEST', message: refusal });
-  expect(await broker.getTopicMetadata(topic)).toMatchObject({ topicId, partitions: [{}] });
+])(
+  'the system topic %s is hidden, and attempts to delete it, empty it, add partitions or change its cleanup policy are rejected',
+  async (topic) => {
+    const { broker, call, samsa } = await started({ 'schema.registry.topic': 'our.schemas' });
+    await broker.createTopic(topic, COMPACTED);
+    await broker.createTopic('_mine');
+    const { topicId } = await broker.getTopicMetadata(topic);
+    const v3 = `/v3/clusters/${JSON.parse((await call('GET', '/v3/clusters')).text).data[0].cluster_id}/topics/${topic}`;
+    const configs = { 'cleanup.policy': 'compact,delete' };
+    const requests: Parameters<typeof call>[] = [
+      ['DELETE', `/topics/${topic}`],
+      ['DELETE', `/topics/${topic}/messages`],
+      ['PATCH', `/topics/${topic}`, { partitions: 60 }],
+      ['PATCH', `/topics/${topic}/configs`, { configs }],
+      ['PATCH', '/topics', { topics: [topic], partitions: 60 }],
+      ['PATCH', '/topics', { topics: [topic], configs }],
+      ['DELETE', v3],
+      ['PATCH', v3, { partitions_count: 60 }],
+      ['PUT', `${v3}/configs/cleanup.policy`, { value: 'compact,delete' }],
+      ['DELETE', `${v3}/configs/cleanup.policy`],
+    ];
+    // The controller itself rejects adding partitions to the tiered storage index topic.
+    const refusal = expect.stringMatching(`${topic} is a system topic|Cannot add partitions to __remote_log_metadata`);
+    for (const request of requests)
+      expect(await call(...request), request.join()).toEqual({ status: 400, text: refusal });
+    for (const line of [
+      `topic delete _mine ${topic}`,
+      `topic alter ${topic} -p 60`,
+      `topic alter ${topic} -c cleanup.policy=compact,delete`,
+      `config set topic ${topic} cleanup.policy=compact --subtract`,
+      `config unset topic ${topic} cleanup.policy`,
+    ]) {
+      expect(await samsa(line), line).toMatchObject({ code: 1, stderr: refusal });
+    }
+    await expect(broker.deleteTopic(topic)).rejects.toMatchObject({ error: 'INVALID_REQUEST', message: refusal });
+    expect(await broker.getTopicMetadata(topic)).toMatchObject({ topicId, partitions: [{}] });
 
-  expect(await broker.topics()).toEqual(['_mine']);
-  expect(JSON.parse((await samsa('topic list --json')).stdout)).toMatchObject([{ topic: '_mine' }]);
-  expect((await samsa('topic list --internal')).stdout).toContain(topic);
-  const { topics } = JSON.parse((await call('GET', '/topics')).text);
-  expect(topics).toContainEqual(expect.objectContaining({ name: topic, internal: true }));
-  expect(topics).toContainEqual(expect.objectContaining({ name: '_mine', internal: false }));
-});
+    expect(await broker.topics()).toEqual(['_mine']);
+    expect(JSON.parse((await samsa('topic list --json')).stdout)).toMatchObject([{ topic: '_mine' }]);
+    expect((await samsa('topic list --internal')).stdout).toContain(topic);
+    const { topics } = JSON.parse((await call('GET', '/topics')).text);
+    expect(topics).toContainEqual(expect.objectContaining({ name: topic, internal: true }));
+    expect(topics).toContainEqual(expect.objectContaining({ name: '_mine', internal: false }));
+  },
+);
 
 test('a system topic can be repaired and reconfigured, and can be deleted with --force', async () => {
   const { broker, call, samsa } = await started();

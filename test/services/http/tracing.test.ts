@@ -63,7 +63,7 @@ describe('tracing over HTTP', () => {
     });
   });
 
-  test('consuming also creates a span', async () => {
+  test('a consume request also creates a span', async () => {
     const exporter = setUp();
     const { call } = await startHttp({}, { tracing: (await openTelemetry())! });
     await call('POST', '/produce', { topic: 't', value: 'x' });

@@ -16,7 +16,7 @@ async function withTopic() {
 }
 
 describe('samsa.binary.v1', () => {
-  test('is used if the client requests it; otherwise JSON is used', async () => {
+  test('is used if the client requests this subprotocol; otherwise JSON is used', async () => {
     const { url } = await withTopic();
     expect((await Client.open(`${url}/topics/t/produce/ws`, BINARY)).socket.protocol).toBe(BINARY);
     expect((await Client.open(`${url}/topics/t/produce/ws`, 'samsa.json.v1')).socket.protocol).toBe('samsa.json.v1');
@@ -79,7 +79,7 @@ describe('samsa.binary.v1', () => {
     );
   });
 
-  test('sends a group member its assignment', async () => {
+  test('notifies a group member of its partition assignment', async () => {
     const { url } = await withTopic();
     const client = await Client.open(`${url}/topics/t/consume/ws?group=readers`, BINARY);
     expect((await client.next())[0]).toEqual(hex('22 00000002 00000000 0000000000000000 00000001 0000000000000000'));

@@ -21,7 +21,7 @@ const message = (partition: number, offset: number): ConsumedMessage => ({
   value: Buffer.from(`${offset}`),
 });
 
-/** A fake socket that simulates a client that reads either everything that is sent to it or nothing at all. */
+/** A fake socket that simulates either a client that reads everything sent to it, or one that never reads. */
 class OpenSocket extends EventEmitter {
   readonly OPEN = 1;
   readyState = 1;
@@ -179,7 +179,7 @@ describe('the server’s abort signal holds no references to disconnected client
     expect(dependants(lasting.signal)).toBeGreaterThan(0);
   });
 
-  test('after 1,000 clients have disconnected in different ways', () => {
+  test('after 1,000 clients have disconnected, regardless of how they disconnected', () => {
     const stopping = new AbortController();
     setMaxListeners(0, stopping.signal);
     const clients = Array.from({ length: 1000 }, () => new EventEmitter());

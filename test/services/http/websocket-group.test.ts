@@ -105,7 +105,7 @@ const isMessage = ({ type }: { type: string }): boolean => type === 'message';
 
 describe('a group consumer', { tags: 'long' }, () => {
   test.each(PROTOCOLS)(
-    'using the %s protocol is assigned all partitions as the only member, and receives its position after a commit',
+    'using the %s protocol is assigned all partitions if it is the only member, and is sent its new position after a commit',
     async (protocol) => {
       const http = await withMessages(2, 4, { protocol });
       const client = await member(http);
@@ -213,7 +213,7 @@ describe('a group consumer', { tags: 'long' }, () => {
     expect(after.at(-1).offset.split(',')).toHaveLength(4);
   });
 
-  test('is notified of revoked partitions after its acknowledged messages are committed', async () => {
+  test('is notified that partitions were revoked only after the offsets of its acknowledged messages have been committed', async () => {
     let go = (): void => {};
     const gate = new Promise<void>((resolve) => (go = resolve));
     const onClient = (client: LocalClient): void => {

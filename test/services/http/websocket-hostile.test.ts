@@ -156,7 +156,7 @@ describe('frames count towards http.max.in.flight.bytes', { tags: 'long' }, () =
     await eventually(async () => expect(await metric(http, 'samsa_http_in_flight_bytes')).toBe(0));
   });
 
-  test('a record that exceeds the limit is rejected only after the responses to earlier frames that were still being written', async () => {
+  test('a record that exceeds the limit is rejected, but only after the earlier records have been written and their responses sent', async () => {
     let go = (): void => {};
     const gate = new Promise<void>((resolve) => (go = resolve));
     const onClient = (client: LocalClient): void => {

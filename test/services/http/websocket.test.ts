@@ -134,7 +134,7 @@ describe('a WebSocket consumer', () => {
     expect(waitsMs.map((ms, at) => ms >= 100 * 2 ** at - 2)).toEqual([true, true, true]);
   });
 
-  test('is subject to a limit on unacknowledged messages that also counts the messages it has rejected', async () => {
+  test('has a limit on unacknowledged messages, and messages that it has rejected count towards that limit', async () => {
     const { url } = await withMessages(1100);
     const client = await Client.consume(`${url}/topics/t/consume/ws?offset=earliest&ack=true`);
     client.send({ type: 'permit', count: 1000 });
@@ -192,7 +192,7 @@ describe('a WebSocket consumer', () => {
     expect((await client.next(2)).map(({ value }) => value).sort()).toEqual(['added', 'old']);
   });
 
-  test('is sent a server error rather than a client error if the broker fails', async () => {
+  test('is sent an error that is classified as a server error, not a client error, if the broker fails', async () => {
     const onClient = (client: LocalClient): void => {
       client.topicMetadata = async () => {
         throw new KafkaError('BROKER_NOT_AVAILABLE', 'not now');

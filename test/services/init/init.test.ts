@@ -58,7 +58,7 @@ async function configOf({ client }: EmbeddedBroker, resourceType: number, resour
 }
 
 describe('a broker', () => {
-  test('has the state declared in the documented example, both at startup and after a reset', async () => {
+  test("has the state that the documentation's example init file declares, both at startup and after a reset", async () => {
     const [, example] = /```yaml\n(.*?)```/s.exec(
       readFileSync(new URL('../../../docs/init.md', import.meta.url), 'utf8'),
     )!;
@@ -108,13 +108,16 @@ describe('a broker', () => {
     ['the seed records of one partition', [{ value: 'b', partition: 1 }], SEEDED],
     ['as many records as are declared for a partition', [{ value: 'x', partition: 1 }], ['1:0 x']],
     ["a client's records", [1, 1].map((partition) => ({ value: 'x', partition })), ['1:0 x', '1:1 x']],
-  ])('adds seed records only where it is safe, after an earlier run has left behind %s', async (_, left, expected) => {
-    const storage = { directory: directory() };
-    const first = await start({ storage, topics: { orders: 3 } });
-    await first.produce('orders', left);
-    await first.close();
-    expect(await contentOf(await start({ storage, init: { topics: [ORDERS] } }))).toEqual(expected);
-  });
+  ])(
+    'adds seed records only to partitions where it is safe to do so, if an earlier run left behind %s',
+    async (_, left, expected) => {
+      const storage = { directory: directory() };
+      const first = await start({ storage, topics: { orders: 3 } });
+      await first.produce('orders', left);
+      await first.close();
+      expect(await contentOf(await start({ storage, init: { topics: [ORDERS] } }))).toEqual(expected);
+    },
+  );
 
   test('does not write the seed records again after they are deleted, or when partitions are added', async () => {
     const storage = { directory: directory() };
@@ -207,7 +210,7 @@ describe('a broker', () => {
   test.each([
     ['completes a user that still has the declared password', 'declared', ['SCRAM-SHA-256', 'SCRAM-SHA-512']],
     ['does not give the declared password to a user that has another one', 'rotated', ['SCRAM-SHA-512']],
-  ])('a restart %s', async (_, password, expected) => {
+  ])('when restarted, %s', async (_, password, expected) => {
     const storage = { directory: directory() };
     const first = await start({ storage, init: { users: [{ name: 'ada', password, mechanisms: ['SCRAM-SHA-512'] }] } });
     await first.close();
@@ -220,7 +223,7 @@ describe('a broker', () => {
   test.each([
     ['has too few partitions', { partitions: 1 }, 'has no partition 1'],
     ['rejects them', { partitions: 3, configs: { 'cleanup.policy': 'compact' } }, 'key'],
-  ])('a restart skips the seed records if the existing topic %s', async (_, existing, warning) => {
+  ])('when restarted, skips the seed records if the existing topic %s', async (_, existing, warning) => {
     const storage = { directory: directory() };
     await (await start({ storage, init: { topics: [{ name: 'orders', ...existing }] } })).close();
     const broker = await start({ storage, init: { topics: [ORDERS] } });

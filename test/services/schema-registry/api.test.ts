@@ -79,7 +79,7 @@ describe('subjects', () => {
     expect(await response('POST /subjects/a?normalize=true', other)).toMatchObject({ id: 1 });
   });
 
-  test('metadata is part of a schema, and later versions inherit it', async () => {
+  test('metadata is part of a schema, and later versions of the subject inherit the metadata', async () => {
     const metadata = { properties: { major: '1' } };
     await response('PUT /config/a', { compatibilityGroup: 'major' });
     await register('a', { ...V1, metadata });
@@ -124,19 +124,22 @@ describe('references', () => {
       inner: proto('message Item {}'),
       outer: proto('import "item.proto"; message Order { Item i = 1; }'),
     },
-  ])('the referenced schema $name must exist and cannot be deleted', async ({ name, inner, outer }) => {
-    const references = [{ name, subject: 'item', version: 1 }];
-    expect(await code('POST /subjects/order/versions', outer)).toBe(42_201);
-    expect(await code('POST /subjects/order/versions', { ...outer, references })).toBe(42_201);
-    await register('item', inner);
-    await register('order', { ...outer, references: [{ ...references[0], version: -1 }] });
-    expect(await response('GET /schemas/ids/2')).toMatchObject({ ...outer, references });
-    expect(await response('GET /subjects/item/versions/1/referencedby')).toEqual([2]);
-    expect(await code('DELETE /subjects/item')).toBe(42_206);
-    await response('DELETE /subjects/order');
-    expect(await response('DELETE /subjects/item')).toEqual([1]);
-    expect(await code('DELETE /subjects/item?permanent=true')).toBe(42_206);
-  });
+  ])(
+    'a schema that is referenced as $name must already exist, and cannot be deleted while it is referenced',
+    async ({ name, inner, outer }) => {
+      const references = [{ name, subject: 'item', version: 1 }];
+      expect(await code('POST /subjects/order/versions', outer)).toBe(42_201);
+      expect(await code('POST /subjects/order/versions', { ...outer, references })).toBe(42_201);
+      await register('item', inner);
+      await register('order', { ...outer, references: [{ ...references[0], version: -1 }] });
+      expect(await response('GET /schemas/ids/2')).toMatchObject({ ...outer, references });
+      expect(await response('GET /subjects/item/versions/1/referencedby')).toEqual([2]);
+      expect(await code('DELETE /subjects/item')).toBe(42_206);
+      await response('DELETE /subjects/order');
+      expect(await response('DELETE /subjects/item')).toEqual([1]);
+      expect(await code('DELETE /subjects/item?permanent=true')).toBe(42_206);
+    },
+  );
 
   test('a lookup also finds an Avro schema if the request has its references inlined', async () => {
     const item = avro(['sku'], 'Item');
@@ -192,7 +195,7 @@ describe('compatibility levels', () => {
     expect(await response('GET /config/a?defaultToGlobal=true')).toEqual({ compatibilityLevel: 'BACKWARD' });
   });
 
-  test('an alias resolves to its subject', async () => {
+  test('a request for a subject alias is served from the subject that the alias points to', async () => {
     await register('a', V1);
     await response('PUT /config/b', { alias: 'a' });
     expect(await response('GET /subjects/b/versions/1')).toMatchObject({ subject: 'a' });
@@ -303,7 +306,7 @@ describe('access to the schema registry', () => {
   test.each([
     ['read-only', 422],
     ['off', 404],
-  ])('schema.registry=%s allows no changes', async (setting, status) => {
+  ])('schema.registry=%s rejects requests that would modify the registry', async (setting, status) => {
     const own = await startBroker({ configs: { 'http.listeners': 'http://127.0.0.1:0', 'schema.registry': setting } });
     onTestFinished(() => own.close());
     const askOwn = registryAt(own.httpUrl, { 'content-type': 'application/json' });

@@ -106,7 +106,7 @@ describe('Avro', () => {
     ['int', '8080808010'],
     ['long', 'ffffffffffffffffff7f'],
     [['null', { ...decimal, precision: 2 }], '020264'],
-  ])('%j: %s fails instead of decoding to a different value', (schema, hex) => {
+  ])('with schema %j, decoding %s fails instead of silently returning a different value', (schema, hex) => {
     expect(() => shown(avro(schema), hex)).toThrow();
   });
 
@@ -270,7 +270,7 @@ describe('Protobuf', () => {
     ['@Timestamp a = 1;', '0a06108094ebdc03'],
     ['@FieldMask a = 1;', '0a040a026142'],
     ['@Any a = 1;', '0a0412020801'],
-  ])('%s: %s fails instead of decoding to a different value', (fields, hex) => {
+  ])('with the field %s, decoding %s fails instead of silently returning a different value', (fields, hex) => {
     expect(() => shown(proto(fields), `00${hex}`)).toThrow();
   });
 

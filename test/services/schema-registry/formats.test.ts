@@ -133,7 +133,7 @@ describe.each([
 
 describe('Avro values', () => {
   const decimal = { type: 'bytes', logicalType: 'decimal', precision: 6, scale: 2 };
-  // The first five are examples from the Avro specification.
+  // The first five cases are examples from the Avro specification.
   test.each([
     ['long', -64, '7f'],
     ['long', 64, '8001'],
@@ -249,7 +249,7 @@ describe('hostile input', () => {
     expect(json(doubling('anyOf')).problemsReading(json(doubling('anyOf')))).toEqual([]);
   });
 
-  test('simple patterns do not cause backtracking, and decoding stops when it reaches its limit', () => {
+  test('simple regex patterns do not cause backtracking, and decoding stops when it reaches its limit', () => {
     expect(() => json({ pattern: '^(a+)+$' }).encode(`"${'a'.repeat(100)}!"`)).toThrow(/must match/);
     const billionNulls = Buffer.from('80a8d6b90700', 'hex');
     expect(() => avro({ type: 'array', items: 'null' }).decode(billionNulls, 1e6)).toThrow(

@@ -38,7 +38,7 @@ test('decoding a Protobuf message does not fill in its unset fields', async () =
   ]);
 });
 
-test('default values cannot expand a request beyond http.request.max.bytes', async () => {
+test('filling in schema default values cannot make a request grow beyond http.request.max.bytes', async () => {
   await register('a', avro([{ name: 'text', type: 'string', default: 'x'.repeat(100_000) }]));
   const records = times(1000, () => ({ value: '{}' }));
   const { status, body } = await ask('POST /produce', { topic: 't', records, valueSchema: { id: 1 } });

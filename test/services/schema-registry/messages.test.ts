@@ -35,16 +35,19 @@ describe('the HTTP API', () => {
     expect((await consume('format=base64')).messages[0].value).toEqual({ base64: GRAZ.toString('base64') });
   });
 
-  test.each(['oldest', 'newest'])('searches the fields of decoded values, %s first', async (order) => {
-    const records = [1, 2, 3].map((count) => ({ value: { json: { city: 'Kraków', count } } }));
-    await ask('POST /produce', { topic: 'orders', records, valueSchema: { subject: 'orders-value' } });
-    // A search times out after half a second, so freeze the clock.
-    const nowMs = new SystemClock().monotonic();
-    const stopped = vi.spyOn(SystemClock.prototype, 'monotonic').mockReturnValue(nowMs);
-    onTestFinished(() => stopped.mockRestore());
-    const found = await consume(`decode=true&order=${order}&search=${encodeURIComponent('count count:>2')}`);
-    expect(found.messages).toMatchObject([{ offset: 2, value: '{"city":"Kraków","count":3}', valueSchema }]);
-  });
+  test.each(['oldest', 'newest'])(
+    'searches the fields of decoded values when reading the %s messages first',
+    async (order) => {
+      const records = [1, 2, 3].map((count) => ({ value: { json: { city: 'Kraków', count } } }));
+      await ask('POST /produce', { topic: 'orders', records, valueSchema: { subject: 'orders-value' } });
+      // A search times out after half a second, so freeze the clock.
+      const nowMs = new SystemClock().monotonic();
+      const stopped = vi.spyOn(SystemClock.prototype, 'monotonic').mockReturnValue(nowMs);
+      onTestFinished(() => stopped.mockRestore());
+      const found = await consume(`decode=true&order=${order}&search=${encodeURIComponent('count count:>2')}`);
+      expect(found.messages).toMatchObject([{ offset: 2, value: '{"city":"Kraków","count":3}', valueSchema }]);
+    },
+  );
 
   test('decodes streamed messages', async () => {
     await broker.produce('orders', { value: GRAZ });
@@ -102,7 +105,7 @@ test('samsa produce encodes values with their schema, and samsa consume decodes 
   expect(JSON.parse((await samsa('consume orders -e --json --decode')).stdout)).toMatchObject({ valueSchema });
 });
 
-test('samsa produce refuses to write previously decoded messages without encoding them with their schema', async () => {
+test('samsa produce rejects messages that were decoded with a schema, unless it re-encodes them with that schema', async () => {
   const samsa = (args: string, stdin = '') => cli(broker.port, args.split(' '), { stdin });
   await broker.produce('orders', { key: GRAZ, value: GRAZ });
   const { stdout: decoded } = await samsa('consume orders -e --json --decode');

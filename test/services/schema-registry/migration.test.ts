@@ -37,7 +37,7 @@ describe('GUIDs', () => {
     expect(await send(`GET /schemas/guids/${guid}`)).toMatchObject({ schema: body.schema });
   });
 
-  test('IMPORT preserves a given GUID, stores it in the same field as Confluent, and never assigns it to another schema', async () => {
+  test("that are supplied in IMPORT mode are preserved, stored in the same field as in Confluent's registry, and never assigned to another schema", async () => {
     await send('PUT /mode', { mode: 'IMPORT' });
     expect(await register('a', { ...STRING, id: 7, guid: GUID })).toMatchObject({ id: 7, guid: GUID });
     expect(await send(`GET /schemas/guids/${GUID}`)).toMatchObject(STRING);
@@ -93,7 +93,7 @@ describe('a lookup or a repeated registration', () => {
     expect(await register('a', wanted)).toMatchObject({ id: 1, version: 1 });
   });
 
-  test('finds an older version that has no metadata, unless the config adds rules to it', async () => {
+  test("finds an older version that has no metadata, unless the registry's config adds rules to the schema", async () => {
     await register('a', V1);
     await register('a', { ...V2, metadata: OWNER });
     expect(await register('a', V1)).toMatchObject({ version: 1 });
@@ -187,7 +187,7 @@ describe('settings', () => {
     expect(await send('GET /config')).toEqual({ compatibilityLevel: 'FULL' });
   });
 
-  test('validateFields rejects a schema that uses a reserved field name or drops a name from the reserved list', async () => {
+  test('with validateFields enabled, a schema is rejected if it uses a reserved field name or removes a name from the reserved list', async () => {
     const reserving = (names: string) => ({ metadata: { properties: { 'confluent:reserved': names } } });
     await send('PUT /config', { validateFields: true });
     expect(await register('a', { ...V1, ...reserving('note, old') })).toMatchObject({ id: 1 });

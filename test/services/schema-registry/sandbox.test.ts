@@ -76,7 +76,7 @@ test('a timeout is not cached as the result of a task', async () => {
   expect([await identity(), await identity()]).toEqual([undefined, expect.any(String)]);
 });
 
-test("a task is retried after running out of memory, since other clients' schemas may have filled the heap", async () => {
+test("a task that runs out of memory is retried, because other clients' schemas may have filled the heap", async () => {
   expect(await failingOnce('OUT_OF_MEMORY')()).toEqual(expect.any(String));
 });
 

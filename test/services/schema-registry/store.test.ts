@@ -99,31 +99,35 @@ describe('the _schemas topic', () => {
     expect((await ask('POST /subjects/b/versions', V1)).body.id).toBe(43);
   });
 
-  test.for(seeds(2, 12))('yields the same state after compaction, seed %i', { tags: ['both'] }, async (seed) => {
-    let random = seed;
-    const below = (limit: number): number => {
-      random = (random * 48_271) % 2_147_483_647;
-      return (random >> 4) % limit;
-    };
-    for (let step = 0; step < 50; step++) {
-      const subject = `/subjects/${['a', 'b', ':.c:a'][below(3)]}`;
-      const permanent = `?permanent=${below(2) === 0}`;
-      const kind = below(5);
-      if (kind === 0) await ask(`DELETE ${subject}${permanent}`);
-      else if (kind === 1) await ask(`DELETE ${subject}/versions/${1 + below(3)}${permanent}`);
-      else await ask(`POST ${subject}/versions`, avro([optional(`f${below(5)}`)]));
-    }
-    const seen = async () => [
-      // Ignore the timestamps, because `load` gives the records new ones.
-      (await ask('GET /schemas?deleted=true&subjectPrefix=:*:')).body.map((each: object) => ({ ...each, ts: 0 })),
-      (await ask('POST /subjects/z/versions', V1)).body,
-    ];
-    const records = await recordsOf();
-    const before = await seen();
-    await load(compacted(records));
-    expect(compacted(records).length).toBeLessThan(records.length);
-    expect(await seen()).toEqual(before);
-  });
+  test.for(seeds(2, 12))(
+    'produces the same registry state before and after compaction (seed %i)',
+    { tags: ['both'] },
+    async (seed) => {
+      let random = seed;
+      const below = (limit: number): number => {
+        random = (random * 48_271) % 2_147_483_647;
+        return (random >> 4) % limit;
+      };
+      for (let step = 0; step < 50; step++) {
+        const subject = `/subjects/${['a', 'b', ':.c:a'][below(3)]}`;
+        const permanent = `?permanent=${below(2) === 0}`;
+        const kind = below(5);
+        if (kind === 0) await ask(`DELETE ${subject}${permanent}`);
+        else if (kind === 1) await ask(`DELETE ${subject}/versions/${1 + below(3)}${permanent}`);
+        else await ask(`POST ${subject}/versions`, avro([optional(`f${below(5)}`)]));
+      }
+      const seen = async () => [
+        // Ignore the timestamps, because `load` gives the records new ones.
+        (await ask('GET /schemas?deleted=true&subjectPrefix=:*:')).body.map((each: object) => ({ ...each, ts: 0 })),
+        (await ask('POST /subjects/z/versions', V1)).body,
+      ];
+      const records = await recordsOf();
+      const before = await seen();
+      await load(compacted(records));
+      expect(compacted(records).length).toBeLessThan(records.length);
+      expect(await seen()).toEqual(before);
+    },
+  );
 
   test.each([
     [{ numPartitions: 2, ...COMPACT }, /2 partitions/],
@@ -202,7 +206,7 @@ describe('several brokers', () => {
   }
 
   test.for(seeds(1, 3))(
-    'never assign an ID or version twice, even during leader failures, seed %i',
+    'never assign the same schema ID or version twice, even if partition leaders fail (seed %i)',
     { tags: ['both'] },
     async (seed) => {
       const cluster = await startCluster({ schemaRegistry: true, losesWrites: seed % 2 === 0 });

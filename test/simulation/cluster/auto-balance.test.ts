@@ -98,7 +98,7 @@ test(
 );
 
 test(
-  'balancing waits while a broker is down, and leaves cordoned brokers and manual reassignments alone',
+  'balancing pauses while a broker is down, and does not interfere with cordoned brokers or manual reassignments',
   long,
   async () => {
     const world = await threeNodes(1, 4);

@@ -38,7 +38,7 @@ async function wipe(world: GrowingCluster, id: number): Promise<void> {
 }
 
 test(
-  'raising the replication factor skips excluded brokers, and preserves min.insync.replicas even if interrupted',
+  'raising the replication factor places no replicas on excluded brokers, and preserves min.insync.replicas even if the command is interrupted',
   long,
   async () => {
     const world = await threeNodes(1, 1, OFF);
@@ -149,7 +149,7 @@ test('a replaced controller-only node becomes a voter again', long, async () => 
 });
 
 test(
-  "replacing a node reports any lost records, and is rejected if the node's empty replica could be elected leader",
+  "replacing a node reports any lost records, and the replacement is refused if the node's empty replica could be elected leader",
   long,
   async () => {
     const world = await threeNodes(1, 1, OFF);

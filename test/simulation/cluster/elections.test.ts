@@ -98,7 +98,7 @@ describe('after all brokers are killed', () => {
     },
   };
 
-  it.each(Object.entries(faults))('a replica %s is not eligible', async (_, damage) => {
+  it.each(Object.entries(faults))('a replica %s is not eligible to become leader', async (_, damage) => {
     const world = await Payments.start(3);
     world.killAll();
     await damage(world, 1);

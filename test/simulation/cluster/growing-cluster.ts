@@ -1,4 +1,7 @@
-/** A cluster with `samsa.auto.balance` on simulated machines, which join and leave while a producer writes. */
+/**
+ * A cluster that runs on simulated machines with `samsa.auto.balance` enabled. Nodes join and leave while a producer is
+ * writing.
+ */
 // Preload these lazily imported modules, because virtual time does not wait for imports.
 import '../../../src/broker/node/requests/sasl-listener.ts';
 import '../../../src/broker/node/balancing/auto-balancer.ts';
@@ -46,7 +49,7 @@ const SETTINGS = {
 
 const PLAIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required';
 const USERS = `${PLAIN} username="node" password="secret" user_node="secret" user_operator="secret";`;
-/** SASL and ACL settings. The users are `node`, who is allowed everything, and `operator`. */
+/** SASL and ACL settings. There are two users: `node`, who has all permissions, and `operator`. */
 export const SECURED = {
   'listener.security.protocol.map': 'PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
   'sasl.enabled.mechanisms': 'PLAIN',

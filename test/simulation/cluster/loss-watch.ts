@@ -1,6 +1,6 @@
 /**
- * Checks that every leader has all the records that earlier leaders committed. The only loss that is excused (ADR 0067)
- * is that of records that power failures have removed from the disk of every replica.
+ * Checks that every leader has all the records that earlier leaders committed. A loss is tolerated only if power
+ * failures have removed the records from the disk of every replica (ADR 0067).
  */
 import { type BatchView, records } from '../../../protocol/records/batch.ts';
 import type { Partition } from '../../../src/broker/replication/partition.ts';

@@ -118,8 +118,8 @@ export function checkDisks(
   for (const { id, machine } of nodes) {
     for (const { name, isDirectory } of machine.disk.startup.list(LOG_DIR)) {
       const isPartition = isDirectory && /-\d+$/.test(name) && !name.startsWith('__cluster_metadata');
-      // A power failure can leave a new log's directory empty, with nothing to prove that the broker owns it (ADR
-      // 0068).
+      // Ignore empty directories. A power failure can leave a new log's directory empty, in which case nothing proves
+      // that the broker owns it (ADR 0068).
       if (
         isPartition &&
         !assigned.get(name)?.includes(id) &&

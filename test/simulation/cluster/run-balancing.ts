@@ -24,7 +24,7 @@ export const plantedBalancingBugs = {
   },
 } satisfies PlantedBugs;
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs the balancing simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runBalancing(seed: number): Promise<void> {
   const world = await threeNodes(seed, 8, {
     'samsa.auto.balance.bytes.per.second': '20000',

@@ -41,7 +41,8 @@ export const SETTINGS = {
   'transaction.state.log.num.partitions': '2',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
   'log.roll.ms': '1000',
-  // Brokers compact independently, so with compaction the replicas would not be byte-identical.
+  // Disable compaction. Each broker compacts its logs independently, so the replicas would otherwise not be
+  // byte-identical.
   'log.cleaner.enable': 'false',
 };
 const ORDERS = 'orders';
@@ -158,8 +159,8 @@ export async function bootPrepared(world: BrokerCluster, ids: readonly number[],
 }
 
 /**
- * Throws a `Violation` if an invariant is broken.
- * @param troubleMs how long faults are injected
+ * Runs the cluster simulation with the given seed. Throws a `Violation` if an invariant is broken.
+ * @param troubleMs the length of the period during which faults are injected
  */
 export async function runCluster(seed: number, troubleMs = TROUBLE_MS, variant = PLAIN): Promise<ClusterRun> {
   const world = new WatchedCluster(seed, [1, 3000]);

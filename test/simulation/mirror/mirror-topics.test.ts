@@ -107,7 +107,7 @@ describe('a mirror topic', () => {
     expect(transactionState!.transactionState).toBe('CompleteAbort');
   });
 
-  it('must go through the promotion steps in order, and cannot become a mirror topic again', async () => {
+  it('can be promoted only by following the promotion steps in order, and cannot be turned back into a mirror topic afterwards', async () => {
     const { world, client, writer } = await start();
     const change = (name: string, value: string | null) =>
       world.finish(

@@ -94,12 +94,13 @@ describe('a mirror', () => {
     expect([[...log().config.cleanupPolicy], log().config.maxMessageBytes]).toEqual([['delete'], 1048588]);
   });
 
-  it('keeps a topic that was deleted from the source cluster, and allows it to be promoted without the force option', async () => {
+  it('keeps a topic that was deleted from the source cluster, and allows that topic to be promoted without the force option', async () => {
     const { world, source, destination, status, log } = await start();
     const link = await world.finish(source.any());
     await world.finish(link.send(DELETE_TOPICS, { timeoutMs: 1000, topics: [{ name: 'orders' }] }));
     await world.run(10_000);
-    // The topic is only reported as missing, because the source broker may simply have stale metadata.
+    // The status says that the topic is missing rather than deleted, because the source broker may simply have stale
+    // metadata.
     expect(await status()).toMatchObject({ lag: null, problems: [expect.stringContaining('orders is missing')] });
     expect(await world.metric('samsa_mirror_stalled')).toBe(1);
     await world.run(30_000);
@@ -135,7 +136,7 @@ describe('a mirror', () => {
     expect(await world.metric('samsa_mirror_metadata_age_seconds')).toBeLessThan(6);
   });
 
-  it('fails if already copied records were replaced in the source, after which only a forced promotion is possible', async () => {
+  it('fails if records that it has already copied are replaced in the source, and can then be promoted only with the force option', async () => {
     const { world, destination, produce, resume, status, log } = await start();
     await world.finish(stopMirror(destination, 'old'));
     await world.finish(world.logs('source', ORDERS)[0]!.truncateTo(1));

@@ -22,7 +22,7 @@ const LONG_MS = 300_000;
 const SETTINGS = { 'offsets.topic.num.partitions': '1', 'transaction.state.log.num.partitions': '1' };
 const TIMEOUTS = { 'request.timeout.ms': '3000', 'socket.connection.setup.timeout.ms': '1000' };
 
-/** The source's node IDs start at 1, and the destination's at 4. */
+/** A source cluster and a destination cluster. Node IDs start at 1 in the source, and at 4 in the destination. */
 export class TwoClusters extends BrokerCluster {
   static async start(seed: number, size: number, settings: Readonly<Record<string, string>> = {}) {
     const world = new TwoClusters(seed);

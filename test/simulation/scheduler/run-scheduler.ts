@@ -38,7 +38,7 @@ interface Scheduled {
   expected: 0 | 1 | undefined;
 }
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs the delayed message simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runScheduler(seed: number) {
   const world = new TroubledCluster(seed, [1, 2500]);
   await world.boot(IDS, undefined, SETTINGS);

@@ -59,7 +59,7 @@ it.each([
   },
 );
 
-it('brokers are exempt from client quotas when they store and deliver messages', async () => {
+it('brokers are exempt from client quotas when they store and deliver delayed messages', async () => {
   const world = await ObservedCluster.start([1, 2], SETTINGS);
   const link = await world.finish(world.client.any());
   const ops = [{ key: 'producer_byte_rate', value: 1, remove: false }];

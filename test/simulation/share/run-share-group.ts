@@ -64,7 +64,7 @@ export interface ShareGroupRun {
 
 let prepared: { readonly topicId: string; readonly disks: ReadonlyMap<number, MemoryFileSystem> } | undefined;
 
-/** Throws a `Violation` if an invariant is broken. */
+/** Runs the share group simulation with the given seed. Throws a `Violation` if an invariant is broken. */
 export async function runShareGroup(seed: number, troubleMs = TROUBLE_MS): Promise<ShareGroupRun> {
   prepared ??= await prepare();
   const { topicId, disks } = prepared;
@@ -192,7 +192,7 @@ function deadLetterOf({
   return { record, value: `${value}`, deliveryCount: Number(header('delivery.count')) };
 }
 
-/** The disks of a cluster that already has the topics, the group configs and empty group states. */
+/** Prepares the disks for a cluster in which the topics, the group configs and the empty group states already exist. */
 async function prepare(): Promise<NonNullable<typeof prepared>> {
   const world = new BrokerCluster(PREPARING_SEED);
   await world.boot(IDS, undefined, SETTINGS);

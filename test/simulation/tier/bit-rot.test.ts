@@ -231,7 +231,7 @@ describe('background scrubbing', () => {
     expect(bytesOn(world.leader())).toEqual(original);
   });
 
-  it('changes nothing if all copies are corrupt, and reports them', async () => {
+  it('reports the corruption and changes nothing if all copies are corrupt', async () => {
     const world = await TieredCluster.start({ brokers: 2, configs: NOT_TIERED, settings: SCRUB_OFTEN });
     await world.write(6);
     await emptyCaches(world);

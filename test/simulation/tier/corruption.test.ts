@@ -52,17 +52,20 @@ it.each([
   ['the base offset of the last batch', 15, 6, 1],
   ['a batch length', 5, 9, 1],
   ['a last offset delta', 5, 26, 1],
-])('a flipped bit in %s blocks consumers at that batch until the object is restored', async (_, batch, at, mask) => {
-  const world = await tieredWorld();
-  const restore = corrupt(world, 'log', flip(batch * BATCH_BYTES + at, mask));
-  expect((await world.fetch([0]))[0]!.values).toEqual([...world.written[0]!].slice(0, batch));
-  expect((await world.fetch([batch]))[0]).toMatchObject({ errorCode: ErrorCode.KAFKA_STORAGE_ERROR, values: [] });
-  expect(JSON.stringify(await world.within(tierFindings(world.client, [1])))).toContain(
-    `.log in simulated://bucket is corrupt: the batch at byte ${batch * BATCH_BYTES} has`,
-  );
-  restore();
-  expect(await world.readAll()).toEqual(world.written[0]);
-});
+])(
+  'a flipped bit in %s stops consumers from reading past that batch until the remote object is restored',
+  async (_, batch, at, mask) => {
+    const world = await tieredWorld();
+    const restore = corrupt(world, 'log', flip(batch * BATCH_BYTES + at, mask));
+    expect((await world.fetch([0]))[0]!.values).toEqual([...world.written[0]!].slice(0, batch));
+    expect((await world.fetch([batch]))[0]).toMatchObject({ errorCode: ErrorCode.KAFKA_STORAGE_ERROR, values: [] });
+    expect(JSON.stringify(await world.within(tierFindings(world.client, [1])))).toContain(
+      `.log in simulated://bucket is corrupt: the batch at byte ${batch * BATCH_BYTES} has`,
+    );
+    restore();
+    expect(await world.readAll()).toEqual(world.written[0]);
+  },
+);
 
 it('a corrupt block in the cache file is downloaded again', async () => {
   const world = await tieredWorld();

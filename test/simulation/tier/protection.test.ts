@@ -70,7 +70,7 @@ it('records cannot be deleted from the remote log metadata topic', async () => {
   expect(topics[0]!.partitions[0]!.errorCode).toBe(ErrorCode.INVALID_TOPIC_EXCEPTION);
 });
 
-it('resetting a broker deletes all of its objects from the store, without a grace period', async () => {
+it('resetting a broker immediately deletes all of its objects from remote storage, without a grace period', async () => {
   const world = await TieredCluster.start({ settings: { 'samsa.remote.storage.delete.grace.ms': '0' } });
   await world.write(9);
   await world.tiered();

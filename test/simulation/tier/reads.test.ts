@@ -42,7 +42,7 @@ it('one fetch returns remote records from several partitions', async () => {
   expect(found.map(({ values }) => values.length)).toEqual([4, 3, 2]);
 });
 
-it('a slow store does not delay local records, and a later fetch returns the remote records', async () => {
+it('slow remote storage does not delay a fetch of local records, and a later fetch returns the remote records', async () => {
   const world = await TieredCluster.start({ partitions: 2 });
   await world.write(5);
   await world.write(1, { partition: 1 });
@@ -159,7 +159,7 @@ it('a remote storage failure causes a retriable error and does not take the loca
   expect(await world.readAll()).toEqual(world.written[0]);
 });
 
-it('remote reads use at most half of the fetch memory, and release it', async () => {
+it('remote reads use at most half of the fetch memory, and release that memory when they finish', async () => {
   const world = await TieredCluster.start({ partitions: 8, settings: { 'samsa.fetch.max.in.flight.bytes': '8000' } });
   const partitions = [0, 1, 2, 3, 4, 5, 6, 7];
   for (const partition of partitions) await world.write(5, { partition });

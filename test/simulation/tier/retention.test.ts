@@ -22,7 +22,7 @@ it('local.retention.bytes keeps the newest segments on disk, and a record that i
   expect((await world.fetch([7]))[0]!.errorCode).toBe(ErrorCode.OFFSET_OUT_OF_RANGE);
 });
 
-it('an old active segment is sealed and copied, and is deleted from the store after retention.ms', async () => {
+it('an active segment that is old enough is sealed and uploaded, and is deleted from remote storage after retention.ms', async () => {
   const configs = { 'local.retention.bytes': '-1', 'local.retention.ms': '120000', 'retention.ms': '600000' };
   const world = await TieredCluster.start({ configs });
   await world.write(6);

@@ -91,8 +91,8 @@ export async function runTieredCluster(seed: number, troubleMs?: number): Promis
 }
 
 /**
- * The contiguous batches from offset 0 in fully uploaded segments. Reads the store directly, ignoring the remote log
- * metadata.
+ * Returns the contiguous batches, starting at offset 0, that are in fully uploaded segments. Reads the store directly,
+ * ignoring the remote log metadata.
  */
 function storedBefore(
   { store }: BrokerCluster,

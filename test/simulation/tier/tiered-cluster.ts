@@ -24,7 +24,7 @@ export const TIER_SETTINGS = {
   'rlmm.config.remote.log.metadata.topic.num.partitions': '2',
   'log.segment.delete.delay.ms': '0',
 };
-/** Heartbeats and fetches are infrequent, so that simulating an hour is fast. */
+/** Settings that make heartbeats and fetches infrequent, so that an hour of virtual time can be simulated quickly. */
 const QUIET = {
   'broker.heartbeat.interval.ms': '10000',
   'broker.session.timeout.ms': '30000',

@@ -107,7 +107,7 @@ it('detects writes that are stored in a different order from the one in which th
   expect(check({ transactions: [concurrent, second], finalReads })).toEqual([]);
 });
 
-it('detects reordered writes within a transaction, even if they were in flight together', () => {
+it('detects reordered writes within a transaction, even if they were in flight at the same time', () => {
   const writes = [write('a1', -1, 1, { acknowledgedAt: 4 }), write('a2', -1, 2, { acknowledgedAt: 5 })];
   expect(check({ transactions: [transaction('A', writes)], finalReads: [read({ 0: 'a2', 1: 'a1' })] })).toEqual([
     'reordering: a1 is behind a later write of A in p-0',

@@ -79,8 +79,8 @@ export function deduplicatedWrites(finalReads: readonly Read[], transactions: re
 }
 
 /**
- * If there are any faults, throws a `Violation` that lists the first fault of each kind, because one bug often breaks
- * several guarantees.
+ * If `faults` is not empty, throws a `Violation` that lists the first fault of each kind. Several kinds are listed
+ * because one bug often breaks several guarantees.
  */
 export function throwIfAny(faults: readonly string[]): void {
   const byKind = new Map(faults.toReversed().map((fault) => [fault.split(':')[0], fault]));

@@ -34,7 +34,7 @@ export class RecordedTransaction implements Transaction {
     this.#event = event;
   }
 
-  /** @param send resolves with the base offset of the values */
+  /** @param send sends the values, and resolves with the offset of the first one */
   async write(
     partition: string,
     values: readonly { readonly value: string; readonly copyOf?: string }[],
@@ -50,7 +50,7 @@ export class RecordedTransaction implements Transaction {
     }
   }
 
-  /** @param send resolves with the outcome as known to the producer */
+  /** @param send requests the commit, and resolves with the outcome as far as the producer knows it */
   async commit(send: () => Promise<Outcome>): Promise<Outcome> {
     this.commitAt = this.#event();
     this.outcome = 'unknown';

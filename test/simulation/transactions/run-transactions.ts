@@ -18,7 +18,8 @@ const SETTINGS = {
   'transaction.state.log.num.partitions': '2',
   'offsets.topic.num.partitions': '1',
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': '500',
-  // Make transactions span segments, and make the cleaner compact old segments of the internal topics.
+  // Roll segments often, so that transactions span several segments and the log cleaner compacts old segments of the
+  // internal topics.
   'log.roll.ms': '700',
   'log.cleaner.backoff.ms': '500',
   'log.cleaner.min.cleanable.ratio': '0.01',

@@ -1,7 +1,7 @@
 /**
- * Transactional clients that write, read and copy messages as carelessly as possible. They abort transactions, pause
- * until a transaction times out, give up on requests that still reach the broker afterwards, and start a replacement
- * producer while the old one is still running as a zombie.
+ * Transactional clients that write, read and copy messages, and deliberately misbehave while doing so. They abort
+ * transactions, pause until a transaction times out, give up on requests that still reach the broker afterwards, and
+ * start a replacement producer while the old one is still running as a zombie.
  */
 import { LATEST_TIMESTAMP } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
@@ -180,7 +180,7 @@ export class TransactionClients {
     });
   }
 
-  /** Copies messages in one transaction. Resolves to true if the producer can still be used afterwards. */
+  /** Writes messages in one transaction. Resolves to true if the producer can still be used afterwards. */
   async #writeOnce(producer: TransactionalProducer, name: string): Promise<boolean> {
     const { world, recorder, written } = this.#options;
     const transaction = recorder.begin(name);
@@ -198,7 +198,8 @@ export class TransactionClients {
         else await sending;
         if (world.chance(0.03)) await this.#pause(2 * TRANSACTION_TIMEOUT_MS);
       }
-      // As in Kafka's clients, the transaction ends only after the last response, even if it is aborted.
+      // Like Kafka's clients, wait for the responses to all batches before ending the transaction, even when aborting
+      // it.
       for (const failure of await Promise.all(failures)) if (failure !== undefined) throw failure;
       // Occasionally pause, to give a replacement producer time to begin its own transaction.
       if (world.chance(0.1)) await this.#pause(1000);

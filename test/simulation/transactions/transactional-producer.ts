@@ -77,7 +77,9 @@ export class TransactionalProducer {
     this.#options = options;
   }
 
-  /** Fences all earlier producers with this transactional ID, and completes their transaction. */
+  /**
+   * Fences all earlier producers with this transactional ID, and completes any transaction that they left unfinished.
+   */
   async init(): Promise<void> {
     const { transactionalId, transactionTimeoutMs } = this.#options;
     const body = { transactionalId, transactionTimeoutMs, ...this.#identity };

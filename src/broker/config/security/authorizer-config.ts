@@ -8,7 +8,7 @@ export const STANDARD_AUTHORIZER = 'org.apache.kafka.metadata.authorizer.Standar
 export const AUTHORIZER_KEYS = ['super.users', 'allow.everyone.if.no.acl.found'] as const;
 
 export interface AuthorizerConfig {
-  /** Principals in the form `User:admin`. */
+  /** The principals listed in `super.users`, which bypass ACL checks. Each has the form `User:<name>`. */
   readonly superUsers: ReadonlySet<string>;
   readonly allowIfNoAcl: boolean;
 }

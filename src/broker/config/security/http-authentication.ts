@@ -25,7 +25,7 @@ export interface HttpAuthentication {
   readonly acceptsCertificates: boolean;
 }
 
-/** SCRAM mechanisms backed by the credentials in the cluster metadata. */
+/** The SCRAM mechanisms, for which users are authenticated against the credentials stored in the cluster metadata. */
 const SCRAM_USERS: HttpAuthentication['mechanisms'] = scramMechanisms.map(({ name }) => ({
   name,
   users: new Map(),

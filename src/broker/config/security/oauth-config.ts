@@ -29,7 +29,10 @@ export interface SignedTokens extends Claims {
   readonly audiences: readonly string[];
 }
 
-/** Kafka's default for development: clients create their own unsigned tokens, so anyone can impersonate any user. */
+/**
+ * Settings for unsigned tokens, which are Kafka's default and are meant only for development. Clients create their own
+ * tokens, so anyone can impersonate any user.
+ */
 export interface UnsignedTokens extends Claims {
   readonly keysUrl: null;
   readonly requiredScopes: readonly string[];

@@ -23,7 +23,10 @@ export interface SaslMechanismConfig {
   readonly users: ReadonlyMap<string, string>;
   /** The token validation settings. Present only for the OAUTHBEARER mechanism. */
   readonly oauth?: OAuthConfig;
-  /** `connections.max.reauth.ms`; 0 or less means no limit. */
+  /**
+   * The maximum time before a connection must reauthenticate (`connections.max.reauth.ms`). A value of 0 or less means
+   * no limit.
+   */
   readonly maxReauthMs: number;
 }
 

@@ -96,7 +96,10 @@ export function readJaasFile(options: string, given: ReadonlyMap<string, string>
   return found;
 }
 
-/** The SASL listeners of this node and of remote controllers. */
+/**
+ * Returns the names of the listeners that use SASL, including those that this node uses to connect to remote
+ * controllers.
+ */
 function listenersWithSasl(given: ReadonlyMap<string, string>): string[] {
   const map = 'listener.security.protocol.map';
   const protocols = parseProtocolMap(map, given.get(map) ?? defaultText(map) ?? '');

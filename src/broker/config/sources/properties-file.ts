@@ -78,7 +78,7 @@ function existingOf(key: string, java: string, asUtf8: string): string {
   return missingParts(asUtf8) < missingParts(java) ? asUtf8 : java;
 }
 
-/** The number of missing directories in a path. */
+/** Counts how many of the directories along a path do not exist. */
 function missingParts(path: string): number {
   let count = 0;
   for (let part = resolve(path); !existsSync(part) && part !== dirname(part); part = dirname(part)) count++;

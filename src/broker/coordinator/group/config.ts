@@ -44,7 +44,10 @@ export interface GroupCoordinatorConfig {
   readonly consumerAssignors: readonly string[];
   /** `group.consumer.max.size`, the maximum number of members of a consumer group. */
   readonly consumerMaxSize: number;
-  /** `group.consumer.migration.policy`: which online protocol migrations are allowed. */
+  /**
+   * `group.consumer.migration.policy`: whether a group with active members may be converted from the classic protocol
+   * to the consumer protocol, and back.
+   */
   readonly consumerMigrationPolicy: MigrationPolicy;
   /** `group.consumer.regex.refresh.interval.ms` */
   readonly regexRefreshIntervalMs: number;

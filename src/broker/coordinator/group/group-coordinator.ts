@@ -76,7 +76,7 @@ export interface GroupCoordinatorOptions {
   readonly random: Random;
   readonly config: GroupCoordinatorConfig;
   readonly budget: StateBudget;
-  /** Stores the state of share groups. */
+  /** The client that the group coordinator uses to store share group state on the share coordinators. */
   readonly persister: Persister;
   readonly numPartitions: () => number;
   /**
@@ -234,7 +234,8 @@ export class GroupCoordinator implements Coordinator {
           : heartbeatToConsumerGroup(state, group, request);
       });
     } catch (failure) {
-      // Ignore COORDINATOR_LOAD_IN_PROGRESS: session timers restart after loading anyway.
+      // A heartbeat that arrives while the partition is loading can safely be ignored, because all session timers
+      // restart once loading has finished.
       if (toKafkaError(failure).error !== 'COORDINATOR_LOAD_IN_PROGRESS') throw failure;
     }
   }

@@ -120,7 +120,10 @@ export const groupRecordSerde = (metadataVersion: () => number): RecordSerde<Gro
 
 /** The base heap memory used by a group, in bytes. It covers the group's maps and sets while they are empty. */
 export const GROUP_BYTES = 3000;
-/** The heap bytes used by a share partition's state on its share coordinator and its leader. */
+/**
+ * The estimated heap memory, in bytes, that one share partition's state uses on the share coordinator and on the
+ * partition leader.
+ */
 export const SHARE_PARTITION_BYTES = 2000;
 
 /** Estimates the memory used by state that is derived from a record but not stored in it. */
@@ -132,7 +135,8 @@ function derivedBytes({ kind, value }: GroupRecord): number {
     case 'StreamsGroupMetadata':
       return GROUP_BYTES;
     case 'StreamsGroupTopology':
-      // Accounts for the copy of the topology that is resolved against the topic metadata.
+      // Count the record's size a second time, because the group keeps another copy of the topology in which the topics
+      // are resolved.
       return heapBytes(value);
     case 'ShareGroupStatePartitionMetadata': {
       const topics = value === null ? [] : [...value.initializingTopics, ...value.initializedTopics];

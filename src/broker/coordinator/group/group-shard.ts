@@ -145,7 +145,10 @@ export class GroupShard implements Shard<GroupRecord> {
     return group;
   }
 
-  /** A group that still has offsets remains as a simple classic group, like those used for manual assignment. */
+  /**
+   * Removes a group. If it still has committed offsets, it is replaced by an empty classic group, like the ones that
+   * consumers with manual assignment use.
+   */
   #remove(groupId: string): void {
     const { groups, offsets } = this.state;
     if (offsets.hasOffsets(groupId)) groups.set(groupId, { type: 'classic', metadata: null });

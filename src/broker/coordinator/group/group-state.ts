@@ -61,7 +61,10 @@ export class GroupState {
   readonly classic: ClassicGroups;
   /** A cache of topic hashes, keyed by topic name. Each hash is computed on first use. */
   readonly #topicHashes = new Map<string, bigint>();
-  /** Incremented whenever topics change. */
+  /**
+   * A counter that is incremented whenever topics are created, changed or deleted. Groups use it to tell when to
+   * recheck their subscribed topics.
+   */
   topicsVersion = 0;
   /** The metadata offset of the most recent topic creation. */
   newTopicsOffset = -1;

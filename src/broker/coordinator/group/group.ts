@@ -53,7 +53,10 @@ export interface Group {
   tombstones(): readonly GroupRecord[];
 }
 
-/** Whether the committer specified neither a member nor a generation. */
+/**
+ * Whether an offset commit comes from outside the group, meaning that it has no member ID, instance ID or generation
+ * ID.
+ */
 export function isAnonymous({ generationId, memberId, groupInstanceId }: Committer): boolean {
   return generationId < 0 && memberId === '' && groupInstanceId === null;
 }

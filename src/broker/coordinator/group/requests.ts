@@ -46,7 +46,7 @@ export interface JoinRequest extends MemberIdentity {
   readonly maySkipAssignment: boolean;
 }
 
-/** A generation of the group, as one member sees it. */
+/** The description of a group generation that one member receives in its JoinGroup response. */
 export interface Generation {
   readonly generationId: number;
   readonly protocolType: string | null;
@@ -112,7 +112,10 @@ export interface CommitRequest extends MemberIdentity {
   readonly offsets: readonly OffsetToCommit[];
 }
 
-/** Offsets that a producer commits in its transaction. Old clients send neither a member ID nor a generation. */
+/**
+ * A request to commit offsets as part of a producer's transaction. Old clients include neither a member ID nor a
+ * generation ID.
+ */
 export interface TransactionalCommitRequest extends MemberIdentity, TransactionalProducer {
   /** The generation ID or member epoch. It is negative for a consumer that uses manual assignment. */
   readonly generationId: number;
@@ -133,7 +136,10 @@ export interface TopicPartitionOfGroup {
   readonly partition: number;
 }
 
-/** The group's offset in a partition, or −1 if it has committed none. */
+/**
+ * The group's committed offset for one partition. `offset` is −1 if the group has not committed an offset for that
+ * partition.
+ */
 export interface FetchedOffset extends TopicPartition {
   readonly error: ErrorName;
   readonly offset: number;

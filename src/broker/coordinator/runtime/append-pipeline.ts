@@ -168,8 +168,8 @@ export class AppendPipeline<R> {
   }
 
   /**
-   * Makes current and future operations fail with `error` instead of waiting for replication. Their records are not
-   * reverted.
+   * Stops waiting for replication. Pending and future operations fail with `error` instead of waiting for their records
+   * to be committed, but the records are not reverted.
    */
   stopWaiting(error: KafkaError): void {
     this.#stopping = error;
@@ -395,7 +395,8 @@ class CoordinatorBatch {
       producerEpoch: transaction.producer.producerEpoch,
       isTransactional: true,
     };
-    // Like Kafka's coordinators, always write sequence 0, even without a producer ID.
+    // Always set the base sequence to 0, even if the batch has no producer ID, because Kafka's coordinators do the
+    // same.
     const batches = parts.map((records) => buildBatch(records, { baseSequence: 0, compression, ...producer }));
     return batches.length === 1 ? batches[0]! : Buffer.concat(batches);
   }

@@ -23,7 +23,7 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     this.#options = options;
   }
 
-  /** A partition's state; undefined if this broker does not lead it. */
+  /** Returns the lifecycle state of a coordinator partition, or undefined if this broker is not its leader. */
   state(partition: number): ShardState | undefined {
     return this.#runners.get(partition)?.state;
   }
@@ -106,7 +106,10 @@ export class CoordinatorRuntime<S extends Shard<R>, R> {
     return this.#inOrder().map((runner) => runner.read(operation));
   }
 
-  /** Stops operations from waiting. Call this before shutdown; see `Shard.onStopping`. */
+  /**
+   * Makes operations fail instead of waiting for replication or for other group members. Call this before shutdown; see
+   * `Shard.onStopping`.
+   */
   stopWaiting(): void {
     for (const runner of this.#inOrder()) runner.stopWaiting();
   }

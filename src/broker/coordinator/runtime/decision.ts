@@ -1,8 +1,8 @@
 import type { KafkaError } from '../../../../protocol/errors.ts';
 
-/** The result of an operation. */
+/** The outcome of a coordinator operation: the records to write, and the response to return once they are committed. */
 export interface Decision<R, T> {
-  /** Records to append, in order, possibly together with those of other operations. */
+  /** The records to append, in order. They may share a batch with the records of other operations. */
   readonly records: readonly R[];
   /** The response for the caller. It is returned once these records and all earlier ones are committed. */
   readonly response: T;

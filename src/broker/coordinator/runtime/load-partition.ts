@@ -47,7 +47,7 @@ export async function loadPartition<R>(options: LoadOptions<R>): Promise<LoadSum
     const chunk = await writer.read(partition, nextOffset, maxBytes);
     if (options.isCancelled()) return null;
     const startOffset = nextOffset;
-    // A batch may span several buffers.
+    // Concatenate the buffers first, because a record batch may be split across several of them.
     const bytes = chunk.records.length === 1 ? chunk.records[0]! : Buffer.concat(chunk.records);
     for (const batch of verifiedBatches(bytes, partitionName(partition), startOffset)) {
       if (batch.nextOffset <= nextOffset) continue;

@@ -1,4 +1,4 @@
-/** Access to the log of a coordinator's partition. */
+/** The interface that the coordinator runtime uses to read and write the log of a coordinator partition. */
 import type { TopicPartition } from '../../../../protocol/topic-partition.ts';
 import type { Offset } from './timeline.ts';
 
@@ -21,8 +21,8 @@ export interface TransactionEnd {
   readonly coordinatorEpoch: number;
   readonly committed: boolean;
   /**
-   * The `transaction.version` of the transaction. In version 2 and later, the marker has a higher producer epoch than
-   * the transaction's records.
+   * The `transaction.version` that the transaction uses. From version 2 onwards, the marker has a higher producer epoch
+   * than the transaction's records.
    */
   readonly transactionVersion: number;
 }

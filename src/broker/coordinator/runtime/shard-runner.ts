@@ -112,7 +112,10 @@ export class ShardRunner<S extends Shard<R>, R> {
     return this.#loading;
   }
 
-  /** Fails all pending requests. Later requests are served only if they can be completed without waiting. */
+  /**
+   * Fails all requests that are currently waiting, in preparation for shutdown. Later requests are served only if they
+   * can complete without waiting.
+   */
   stopWaiting(): void {
     this.#enqueue(() => {
       this.#live?.shard.onStopping();

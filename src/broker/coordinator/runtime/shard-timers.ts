@@ -1,4 +1,7 @@
-/** The timers of a partition, identified by keys. When a timer fires, its operation runs in the partition's queue. */
+/**
+ * The timers of one coordinator partition. Each timer is identified by a string key. When it fires, its operation is
+ * added to the partition's work queue.
+ */
 
 import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import type { Decision } from './decision.ts';

@@ -11,8 +11,8 @@ import type { StateLedger } from './state-budget.ts';
 import type { Offset, SnapshotRegistry } from './timeline.ts';
 
 /**
- * The state of a partition. It changes only through `replay` and `replayEndTransaction`, which are also used for
- * loading.
+ * The in-memory state of one coordinator partition. It may be changed only through `replay` and `replayEndTransaction`,
+ * which apply both newly written records and records loaded from the log.
  */
 export interface Shard<R> {
   replay(offset: Offset, producerId: number, record: R): void;
@@ -37,7 +37,10 @@ export interface RecordSerde<R> {
    * earlier records but not this one.
    */
   encode(record: R): { readonly key: Buffer; readonly value: Buffer | null; readonly startsBatch?: boolean };
-  /** Returns null for unknown records that can be skipped. Throws for corrupt records. */
+  /**
+   * Deserializes a record. Returns null if the record has an unknown type and can be skipped, and throws if it is
+   * corrupt.
+   */
   decode(key: Buffer | null, value: Buffer | null): R | null;
   /**
    * Estimates the heap usage of the state that a record creates. If omitted, only keys count towards the `StateBudget`.

@@ -59,8 +59,8 @@ export class StateBudget {
   admits(client: string, bytes: number, demand: Demand): boolean {
     if (bytes <= 0) return true;
     const { pool } = this;
-    // State loaded from the log counts for at most half of the budget. Otherwise, a failover could fill the budget and
-    // prevent any new member from joining.
+    // Count state loaded from the log as using at most half of the budget. Otherwise, the state loaded after a failover
+    // could fill the whole budget and prevent any new member from joining.
     pool.capacity = this.#limitBytes + Math.max(0, pool.heldBy(LOADED) - this.#limitBytes / 2);
     const forGrowth = pool.capacity - pool.used - pool.heldBy(client) / GROWTH_SHARE_OF_FREE;
     if (bytes <= (demand === 'new' ? pool.available(client) : forGrowth)) return true;
@@ -121,13 +121,19 @@ export class StateLedger {
     throw new KafkaError(error, `this client has used up its share of the coordinator's memory; ${ADVICE}`);
   }
 
-  /** The client charged for the record with this key, if known. */
+  /**
+   * Returns the client whose memory budget is charged for the record with this key, or undefined if the client is not
+   * known.
+   */
   ownerOf(key: Buffer): string | undefined {
     const owner = this.#records.get(keyText(key))?.client;
     return owner === LOADED ? undefined : owner;
   }
 
-  /** Charges the running operation's client for state that is not backed by a record. */
+  /**
+   * Charges `bytes` to the client of the current operation, for state that exists only in memory and has no record in
+   * the log.
+   */
   charge(bytes: number): Charge {
     const client = this.client ?? UNKNOWN_CLIENT;
     let heldBytes = bytes;

@@ -13,7 +13,10 @@ export const LATEST: Offset = Number.POSITIVE_INFINITY;
 
 const BEFORE_ALL: Offset = Number.NEGATIVE_INFINITY;
 
-/** One version of an entry. It is valid for all snapshots after `since`, until the next version. */
+/**
+ * One version of an entry's value. It applies to every snapshot taken after offset `since`, until a newer version
+ * supersedes it.
+ */
 interface Version<T> {
   readonly since: Offset;
   value: T;

@@ -36,7 +36,10 @@ interface Call {
   retry: Timer | null;
 }
 
-/** How long to retry a call: longer than a broker failover, but shorter than the client request timeout. */
+/**
+ * How long to keep retrying a call. The limit is long enough to cover a broker failover, but shorter than the clients'
+ * request timeout.
+ */
 const RETRY_LIMIT_MS = 25_000;
 const FIRST_BACKOFF_MS = 5;
 const MAX_BACKOFF_MS = 200;
@@ -207,7 +210,8 @@ export class ClusterPersister implements Persister {
     const { topicId, partition } = call.key;
     call.attempt = null;
     call.retry?.cancel();
-    // If this broker knows the partition but the coordinator does not, the coordinator's metadata may be lagging.
+    // Treat UNKNOWN_TOPIC_OR_PARTITION as temporary if this broker knows the partition, because the coordinator's
+    // metadata may simply be lagging.
     const isBehind =
       error.error === 'UNKNOWN_TOPIC_OR_PARTITION' && image().topicsById.get(topicId)?.partitions.has(partition);
     const isRetriable = isBehind || RETRIABLE.has(error.error);
@@ -221,7 +225,10 @@ export class ClusterPersister implements Persister {
     for (const { reject } of this.#finish(call)) reject(final);
   }
 
-  /** Dequeues the call and starts the next one. Returns the finished call's callers. */
+  /**
+   * Removes a finished call from its queue and starts the next one. Returns the callers that were waiting for the
+   * finished call.
+   */
   #finish(call: Call): Call['callers'] {
     const queue = this.#queues.get(call.queueName)!;
     queue.shift();

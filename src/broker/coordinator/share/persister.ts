@@ -23,15 +23,18 @@ export interface StateBatch {
 }
 
 /**
- * As a start offset, this value makes the leader apply `share.auto.offset.reset`. As a `deliveryCompleteCount`, it
- * means that the count is unknown.
+ * A placeholder for a value that has not been determined yet. In `startOffset`, it tells the partition leader to choose
+ * an offset using `share.auto.offset.reset`. In `deliveryCompleteCount`, it means that the count is unknown.
  */
 export const UNINITIALIZED = -1;
 
 export interface ReadState {
   /** The state epoch, which increases when an administrator alters the offsets. Every write must include it. */
   readonly stateEpoch: number;
-  /** All records before this offset are in a terminal state. May be `UNINITIALIZED`. */
+  /**
+   * The share partition's start offset: every record before it has been acknowledged or archived. It is `UNINITIALIZED`
+   * if no start offset has been chosen yet.
+   */
   readonly startOffset: number;
   /**
    * The state batches. They are sorted, do not overlap, and start at or above `startOffset`. Records that no batch

@@ -94,7 +94,10 @@ export class ShareCoordinator implements Coordinator, Persister {
     });
   }
 
-  /** @param key see `coordinatorKey` */
+  /**
+   * Returns the __share_group_state partition that stores a share partition's state.
+   * @param key the share partition's key, as returned by `coordinatorKey`
+   */
   partitionFor(key: string): number {
     return partitionForKey(key, this.#options.numPartitions());
   }
@@ -195,7 +198,8 @@ export class ShareCoordinator implements Coordinator, Persister {
 
   async #prune(): Promise<void> {
     const { writer } = this.#options;
-    // Topics may have been deleted while no coordinator had their share state loaded.
+    // Delete the share state of topics that no longer exist. A topic may have been deleted while no coordinator had its
+    // state loaded.
     await this.#deleteOrphans();
     await this.#writeAll('prune', (shard) => {
       const partition = { topic: SHARE_GROUP_STATE_TOPIC, partition: shard.partition };
@@ -227,7 +231,8 @@ export class ShareCoordinator implements Coordinator, Persister {
  */
 function snapshotColdStates({ states }: ShareShard, nowMs: number, intervalMs: number): ShareDecision<void> {
   const all = [...states.values()];
-  // As in Kafka, nothing is written while all share partitions are idle.
+  // As in Kafka, skip rewriting the snapshots if every share partition has been idle since its snapshot was last
+  // rewritten.
   const isIdle = all.every(({ state }) => state.writeTimestamp !== state.createTimestamp);
   const cold = isIdle ? [] : all.filter(({ state }) => nowMs - state.writeTimestamp >= intervalMs);
   const records = cold.map(({ key, state }): ShareRecord => {

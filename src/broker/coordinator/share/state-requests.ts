@@ -32,7 +32,10 @@ export type StateCall =
   | { readonly kind: 'write'; readonly fields: StateWrite }
   | { readonly kind: 'delete' | 'readSummary'; readonly fields: Record<never, never> };
 
-/** Fields missing from a response take their values from `NO_RESPONSE`. */
+/**
+ * The result of a call for one share partition. Fields that the coordinator's response does not include are filled in
+ * from `NO_RESPONSE`.
+ */
 export type PartitionResponse = ReadState & StateSummary;
 
 const NO_RESPONSE: PartitionResponse = {

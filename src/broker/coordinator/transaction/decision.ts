@@ -1,14 +1,17 @@
 import { KafkaError } from '../../../../protocol/errors.ts';
 import type { Transaction } from './transaction.ts';
 
-/** The result of a request for one transactional ID. */
+/** The outcome of a request for one transactional ID: the state to store and the response to return. */
 export interface TransactionDecision<T> {
   /** The transaction's next state, or null if the state does not change. */
   readonly next: Transaction | null;
   readonly response: T;
 }
 
-/** Everything that a decision depends on, apart from the request and the transaction itself. */
+/**
+ * The inputs that the coordinator needs to handle a request, other than the request itself and the transaction's
+ * current state.
+ */
 export interface DecisionContext {
   readonly nowMs: number;
   /** The cluster's finalized `transaction.version`. It is used when the coordinator itself aborts a transaction. */

@@ -40,7 +40,8 @@ export function endTransaction(
 }
 
 /**
- * The epoch does not change, so a retry is indistinguishable from the original request and must get the same result.
+ * Handles EndTxn for clients whose epoch is not bumped after each transaction. For these clients, a retry is
+ * indistinguishable from the original request, so it must get the same result.
  */
 function endWithSameEpoch(
   known: Transaction | undefined,

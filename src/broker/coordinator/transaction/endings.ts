@@ -61,8 +61,8 @@ const MAX_BACKOFF_MS = 1000;
 const LATE_AFTER_MS = 30_000;
 
 /**
- * Partitions that return these errors need no marker, because they could not have accepted the transaction's records
- * either.
+ * If a partition rejects a marker with one of these errors, it does not need the marker, because it could not have
+ * accepted the transaction's records either.
  */
 const MARKER_NOT_NEEDED: readonly ErrorName[] = ['UNSUPPORTED_FOR_MESSAGE_FORMAT', 'UNSUPPORTED_VERSION'];
 

@@ -67,7 +67,10 @@ export function fence(transaction: Transaction, { nowMs, transactionVersion, tak
   return fenced(transaction, transactionVersion, needsId ? takeProducerId() : NONE, nowMs);
 }
 
-/** Whether the producer ID is the current one or, for a retried request, the previous one. */
+/**
+ * Whether the producer ID in the request is valid for this transactional ID. It must be the current ID or, if the
+ * request is a retry, the previous one.
+ */
 function mayContinue(transaction: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   return (
     transaction.producerEpoch === NONE ||

@@ -17,8 +17,8 @@ export function addPartitions(
   { nowMs }: DecisionContext,
 ): TransactionDecision<void> {
   const { transactionalId, partitions, transactionVersion } = request;
-  // Check this first: the producer may already be using the ID and epoch that apply once the previous transaction
-  // completes.
+  // Check for a transaction that is still completing before validating the producer, because the producer may already
+  // be using the ID and epoch that take effect once that transaction completes.
   if (known !== undefined && isEnding(known)) throw concurrentTransactions(transactionalId);
   const transaction = checkedProducer(known, request);
   if (transaction.state === 'ONGOING' && includesAll(transaction.partitions, partitions)) {

@@ -40,7 +40,9 @@ export interface AddPartitionsRequest extends PartitionsRequest {
 
 export interface EndTransactionRequest extends TransactionalProducer {
   readonly committed: boolean;
-  /** See `AddPartitionsRequest.transactionVersion`. */
+  /**
+   * The client's transaction.version. It is 2 if the producer epoch is bumped after each transaction, and 0 otherwise.
+   */
   readonly transactionVersion: number;
 }
 
@@ -91,7 +93,10 @@ export interface DescribedTransaction extends TransactionalProducer {
  */
 export interface TransactionMarker extends ProducerIdentity {
   readonly committed: boolean;
-  /** The leader epoch of the __transaction_state partition. Fences older coordinators. */
+  /**
+   * The coordinator epoch, which is the leader epoch of the __transaction_state partition. Partition leaders use it to
+   * reject markers from previous coordinators.
+   */
   readonly coordinatorEpoch: number;
   /**
    * The transaction version. In version 2 and later, the marker has a higher producer epoch than the transaction's

@@ -51,7 +51,7 @@ export interface TransactionCoordinatorOptions {
   readonly config: TransactionCoordinatorConfig;
   readonly budget: StateBudget;
   readonly numPartitions: () => number;
-  /** The finalized transaction.version. */
+  /** Returns the cluster's finalized level of the `transaction.version` feature. */
   readonly transactionVersion: () => number;
   readonly producerIds: {
     /** Resolves once a producer ID is available, so that a call to `take` will succeed. */

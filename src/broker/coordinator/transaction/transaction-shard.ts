@@ -33,7 +33,8 @@ export class TransactionShard implements Shard<TransactionRecord> {
     if (before === undefined) {
       ledger.check(heapBytes([transactionalId, next]), 'new', 'POLICY_VIOLATION');
     } else if (next.state === 'ONGOING') {
-      // Brokers add partitions on behalf of producers, so charge the client that created the transactional ID.
+      // Charge the added partitions to the client that created the transactional ID, because the request itself may
+      // come from a broker acting on the producer's behalf.
       ledger.client = ledger.ownerOf(transactionKey(transactionalId));
       ledger.check(heapBytes(next.partitions) - heapBytes(before.partitions), 'growth', 'POLICY_VIOLATION');
     }

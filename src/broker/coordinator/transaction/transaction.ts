@@ -13,7 +13,9 @@ export interface Transaction extends ProducerIdentity {
   readonly state: TransactionState;
   /** The producer ID before the last state transition; −1 if there was none. */
   readonly previousProducerId: number;
-  /** The producer ID to use after this transaction if the current ID's epochs are exhausted; −1 otherwise. */
+  /**
+   * The producer ID to switch to after this transaction, if the current ID has run out of epochs. Otherwise it is −1.
+   */
   readonly nextProducerId: number;
   /** The epoch before the last bump, used to detect retries. Not persisted, so it is −1 after loading. */
   readonly lastProducerEpoch: number;
@@ -56,7 +58,10 @@ export function isEnding({ state }: Transaction): boolean {
   return state === 'PREPARE_COMMIT' || state === 'PREPARE_ABORT';
 }
 
-/** The initial state of a new transactional ID. It is not persisted until its producer is given an epoch. */
+/**
+ * Returns the initial state of a new transactional ID. The state is not persisted until the producer has been assigned
+ * an epoch.
+ */
 export function unknownTransaction(producerId: number): Transaction {
   return {
     state: 'EMPTY',

@@ -33,7 +33,10 @@ export class TransactionUpkeep {
     this.#tasks = new BackgroundTasks(options.clock, options.logger);
   }
 
-  /** Starts the periodic checks. Called lazily, because a broker without transactions does not need them. */
+  /**
+   * Starts the periodic checks. This is not called at startup, because a broker that coordinates no transactions does
+   * not need them.
+   */
   begin(): void {
     if (this.#hasBegun) return;
     this.#hasBegun = true;
@@ -89,7 +92,7 @@ export class TransactionUpkeep {
   }
 }
 
-/** Two-phase commit transactions never time out. */
+/** Whether an open transaction has exceeded its timeout. Two-phase commit transactions never time out. */
 function isLate({ state, startMs, timeoutMs }: Transaction, nowMs: number): boolean {
   return state === 'ONGOING' && timeoutMs !== NO_TIMEOUT && startMs + timeoutMs < nowMs;
 }

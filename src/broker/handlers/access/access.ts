@@ -56,8 +56,8 @@ export function isAllowed(
   );
   if (!decision.isAllowed) context.decisions ??= [];
   const { decisions } = context;
-  // Denials may be recorded until the list is twice the usual limit, so that successful checks cannot crowd them out of
-  // the audit log.
+  // Keep recording denials until the list reaches twice `MAX_DECISIONS`, so that a request with many successful checks
+  // cannot push its denials out of the audit log.
   if (decisions !== null && decisions.length < MAX_DECISIONS * (decision.isAllowed ? 1 : 2)) decisions.push(decision);
   return decision.isAllowed;
 }

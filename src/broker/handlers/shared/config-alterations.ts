@@ -30,7 +30,7 @@ interface Resource {
 export interface Alteration<R extends Resource> {
   /** Changes log levels, or throws `KafkaError`. Undefined if the API does not support loggers. */
   readonly alterLoggers?: (resource: R) => void;
-  /** Whether a null value is allowed, such as for a DELETE operation. */
+  /** Whether a config entry may have a null value, as it may in a DELETE operation. */
   readonly mayBeNull: (config: R['configs'][number]) => boolean;
   /** Runs the controller's validation on this broker without applying the change. */
   readonly check: (resource: R) => Decision<readonly AlteredConfigs[]>;
@@ -148,7 +148,7 @@ async function listenerFailure(
   const changes = new Map(
     configs
       .filter(({ configOperation = AlterConfigOp.SET }) => SETTING.has(configOperation))
-      // Kafka's tools send an empty value with a DELETE operation.
+      // Treat the value of a DELETE operation as null, because Kafka's tools send an empty string instead.
       .map(
         ({ name, value, configOperation }) => [name, configOperation === AlterConfigOp.DELETE ? null : value] as const,
       ),

@@ -1,6 +1,6 @@
 /**
- * Helpers shared by the quorum APIs. Their messages carry a single partition, and their responses name the current
- * leader.
+ * Helpers shared by the KRaft quorum APIs. Each request to these APIs refers to a single partition, and each response
+ * identifies the current quorum leader.
  */
 import { ErrorCode, KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC } from '../../../../protocol/topic-partition.ts';

@@ -40,7 +40,7 @@ export function rejectBatch(
   const previous = rejected.get(partition);
   if (error.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER' && previous !== undefined && follows(batch, previous)) {
     rejected.set(partition, batch);
-    // Producers retry this error without refreshing metadata.
+    // Choose an error that producers retry without first refreshing their metadata.
     const message = `the preceding batch (sequence number ${previous.baseSequence}) was rejected, and must be retried first`;
     return new KafkaError('NOT_ENOUGH_REPLICAS', message, { cause: error });
   }

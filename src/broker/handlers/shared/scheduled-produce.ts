@@ -39,7 +39,7 @@ export function isSchedulerRequest(batch: Buffer | null): batch is Buffer {
   return batch.readBigInt64BE(0) === BigInt(SCHEDULER_REQUEST_OFFSET);
 }
 
-/** Handles another broker's request to the scheduler. */
+/** Handles a request that another broker sends to this broker's message scheduler. */
 export async function serveBroker(
   partition: number,
   bytes: Buffer,
@@ -55,8 +55,9 @@ export async function serveBroker(
 }
 
 /**
- * Handles a client's scheduler request, which is validated like a batch but is not appended. Resolves with the
- * ID of the first message, or with the number of cancelled messages.
+ * Handles a client's request to schedule or cancel messages. The request is validated like a record batch but is not
+ * appended to the partition. Resolves with the ID of the first scheduled message, or with the number of cancelled
+ * messages.
  */
 export async function serveClient(
   partition: Partition,

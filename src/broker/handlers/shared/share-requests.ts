@@ -60,7 +60,10 @@ export function requestedPartitions({ topics }: ShareRequest): RequestedPartitio
   return [...requested.values()];
 }
 
-/** @throws UNKNOWN_TOPIC_ID, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION */
+/**
+ * Returns the name of a partition's topic, after checking that the partition exists and that the client may read it.
+ * @throws UNKNOWN_TOPIC_ID, TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION
+ */
 export function readableTopic(
   { topicId, partition }: PartitionId,
   context: RequestContext,
@@ -74,7 +77,10 @@ export function readableTopic(
   throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `there is no partition ${where}`);
 }
 
-/** @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR */
+/**
+ * Returns the local replica of a partition, after checking that this broker is its leader.
+ * @throws NOT_LEADER_OR_FOLLOWER, KAFKA_STORAGE_ERROR
+ */
 export function ledPartition(topic: string, { topicId, partition }: PartitionId, broker: BrokerContext): Partition {
   const found = broker.replicas.get({ topic, partition });
   // The local replica may still belong to an earlier topic with the same name, because replicas can briefly lag behind

@@ -1,4 +1,7 @@
-/** Logic shared by the five share coordinator APIs: each of the group's partitions succeeds or fails independently. */
+/**
+ * Logic shared by the five share coordinator APIs. Each request covers several partitions of one group, and each
+ * partition succeeds or fails independently.
+ */
 import { type KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 import type { SharePartitionKey } from '../../coordinator/share/persister.ts';
 

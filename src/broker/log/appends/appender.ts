@@ -35,7 +35,7 @@ export interface AppendInfo {
  */
 export interface AppendListener {
   /**
-   * The client on whose behalf the work runs (see `RunOptions.client`). Used only if the batches are prepared on a
+   * The client that sent the batches (see `RunOptions.client`). It is needed only when the batches are prepared on a
    * worker thread.
    */
   readonly client?: string;
@@ -108,7 +108,10 @@ export class Appender {
     this.#diskSpace = diskSpace;
   }
 
-  /** See `Log.watchAppends`. */
+  /**
+   * Sets the listener that is notified after each write with the number of bytes and messages appended. See
+   * `Log.watchAppends`.
+   */
   watch(listener: (bytes: number, messages: number) => void): void {
     this.#onAppended = listener;
   }
@@ -254,7 +257,8 @@ export class Appender {
       const info = { baseOffset: lastOffset, lastOffset, logAppendTimeMs: -1, isDuplicate: false };
       return { pending, info: { ...info, logStartOffset: this.#log.logStartOffset }, bytes: null };
     }
-    // An empty log may start in the middle of one of the leader's batches. In that case, accept the whole batch.
+    // If this log is empty, its start offset may fall in the middle of one of the leader's batches. In that case,
+    // accept the whole batch.
     const isEmpty = this.#log.nextOffset === this.#log.logStartOffset && this.#log.active.stagedBytes === 0;
     if (first.baseOffset < this.#log.nextOffset && !(isEmpty && first.lastOffset >= this.#log.nextOffset)) {
       throw new KafkaError(

@@ -34,7 +34,7 @@ export class DiskWrites {
   #backoffUntilMs = Number.NEGATIVE_INFINITY;
   /** Writes scheduled for the next event loop turn. */
   #waiting: (() => void)[] = [];
-  /** The number of writes remaining in this event loop turn. */
+  /** The number of scheduled writes that have yet to run in the current event loop turn. */
   #later = 0;
   /** The number of writes that are currently running in the thread pool. */
   #parallel = 0;

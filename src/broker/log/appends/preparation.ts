@@ -49,8 +49,8 @@ const CONVERTED_HERE_BYTES = 1024;
 const CHECKED_HERE_RECORDS = 20_000;
 
 /**
- * A cheap test that looks only at the first batch. Most appends consist of one uncompressed batch, which needs no
- * preparation.
+ * Whether the records may need preparation. This quick check looks only at the first batch, because most appends
+ * consist of a single uncompressed batch, which needs no preparation.
  */
 export function mayNeedPreparation(records: Buffer, { compressionType }: LogConfig): boolean {
   if (compressionType !== 'producer') return true;
@@ -62,7 +62,7 @@ export interface PreparationOptions {
   readonly executor: Executor;
   /** Returns a signal that is aborted when the log closes. */
   readonly signal: () => AbortSignal;
-  /** See `RunOptions.client`. */
+  /** Identifies the client that sent the batches, for jobs that run on a worker thread. See `RunOptions.client`. */
   readonly sender?: { readonly client?: string };
 }
 
@@ -120,7 +120,10 @@ export class Preparation {
   }
 }
 
-/** Where to prepare the batches; `undefined` means during the append itself. */
+/**
+ * Decides where to prepare the batches: `here` means on the event loop, and `elsewhere` means on a worker thread.
+ * Returns `undefined` if they should be prepared as part of the append itself.
+ */
 function placeOf(input: PreparationInput): 'here' | 'elsewhere' | undefined {
   let place: 'here' | undefined;
   try {

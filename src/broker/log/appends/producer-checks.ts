@@ -41,7 +41,10 @@ export class ProducerChecks {
     this.#topicPartition = topicPartition;
   }
 
-  /** See `ProducerState.beginVerification`. */
+  /**
+   * Starts verifying a batch's transaction with the transaction coordinator. See `ProducerState.beginVerification` for
+   * details.
+   */
   beginVerification(
     entry: ProducerEntry | undefined,
     batch: TransactionalBatch,

@@ -45,7 +45,7 @@ export class ProducerState {
    * keyed by first offset.
    */
   readonly #unreplicated = new OrderedMap<number, Completed>(ascending);
-  /** This state reflects all records below this offset. */
+  /** The offset up to which the log has been applied to this producer state, exclusive. */
   #endOffset = 0;
 
   constructor(topicPartition: TopicPartition) {
@@ -146,14 +146,20 @@ export class ProducerState {
     return this.#producers.get(integerKey(producerId))?.currentTransactionFirstOffset ?? NO_OFFSET;
   }
 
-  /** Marks transactions with markers below `offset` as stable. */
+  /**
+   * Called when the high watermark advances to `offset`. Completed transactions whose markers are below that offset no
+   * longer hold back the last stable offset.
+   */
   onHighWatermark(offset: number): void {
     if (this.#unreplicated.size === 0) return;
     const stable = [...this.#unreplicated.entries()].filter(([, { lastOffset }]) => lastOffset < offset);
     for (const [firstOffset] of stable) this.#unreplicated.delete(firstOffset);
   }
 
-  /** Advances the state to `offset`, after a gap in the log or a change of the log start offset. */
+  /**
+   * Advances the state's end offset to `offset` without applying any batches. This is needed after a gap in the log, or
+   * when the log start offset changes.
+   */
   advanceTo(offset: number): void {
     this.#endOffset = Math.max(this.#endOffset, offset);
   }
@@ -176,7 +182,8 @@ export class ProducerState {
     entry.coordinatorEpoch = marker.coordinatorEpoch;
     entry.lastTimestamp = batch.maxTimestamp;
     entry.currentTransactionFirstOffset = NO_OFFSET;
-    // A marker for a transaction with no data does not affect consumers.
+    // If the transaction wrote no records to this partition, its marker does not affect consumers, so there is nothing
+    // to track.
     if (firstOffset < 0) return undefined;
     this.#ongoing.delete(firstOffset);
     this.#unreplicated.set(firstOffset, { lastOffset });

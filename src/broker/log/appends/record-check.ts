@@ -74,7 +74,7 @@ function correctExactly(batch: BatchView, body: Buffer | undefined): void {
   if (BigInt(max) !== batch.exactMaxTimestamp) batch.setMaxTimestamp('CreateTime', max);
 }
 
-/** Collects per-record errors, and throws if there are any. */
+/** Validates each record in the batch, and throws a single error that lists the invalid records, if there are any. */
 function checkEach(batch: BatchView, rules: RecordRules, body: Buffer | undefined): void {
   const errors: RecordError[] = [];
   let hasBadTimestamps = false;

@@ -48,7 +48,10 @@ export class Verification {
     this.sinceMs = sinceMs;
   }
 
-  /** Notifies the waiting batches. After an error, the next batch triggers a new request to the coordinator. */
+  /**
+   * Reports the result of the verification to the listeners of all waiting batches. If it failed, the producer's next
+   * batch triggers a new request to the coordinator.
+   */
   end(error?: KafkaError): void {
     this.isVerified = error === undefined;
     for (const listener of this.waiting.splice(0)) {

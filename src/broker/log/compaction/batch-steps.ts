@@ -62,8 +62,8 @@ export interface FilterOptions {
   readonly transactions: TransactionTracker;
   readonly lastRecords: ReadonlyMap<IntegerKey, LastRecord>;
   /**
-   * The log's high watermark. The batch that ends at the high watermark is always retained, so that compaction does not
-   * change the offset at which the log ends.
+   * The log's high watermark. The batch that ends at the high watermark is always retained, so that compaction never
+   * lowers the log end offset.
    */
   readonly highWatermark: number;
   readonly nowMs: number;

@@ -30,7 +30,9 @@ export interface CleanerOptions {
   readonly mapLoadFactor: number;
   /** The combined size of the two ring buffers. */
   readonly ioBytes: number;
-  /** Waits until `bytes` more bytes may be read or written. */
+  /**
+   * Enforces the cleaner's I/O rate limit. Resolves once the limit allows another `bytes` bytes to be read or written.
+   */
   readonly throttle: (bytes: number) => Promise<void>;
   /** Throws if the broker is shutting down. */
   readonly checkStopped: () => void;
@@ -225,7 +227,7 @@ class Cleaning {
     }
   }
 
-  /** Writes the retained records that the compaction job sends back to the replacement segment. */
+  /** Receives the retained records from the compaction job, and writes them to the replacement segment. */
   async #receive(cleaned: Segment): Promise<void> {
     let position = cleaned.stagedBytes;
     for (;;) {
@@ -312,7 +314,7 @@ interface GroupLimits {
   readonly segmentBytes: number;
   /** `segment.index.bytes`, the limit for each of the two indexes. */
   readonly segmentIndexBytes: number;
-  /** The first offset after the segments. */
+  /** The offset at which the last of the segments ends, exclusive. */
   readonly endOffset: number;
 }
 
@@ -320,7 +322,8 @@ interface GroupLimits {
 const MAX_RELATIVE_OFFSET = 2 ** 31 - 1;
 
 /**
- * Groups segments whose total size before compaction stays within the limits. An oversized segment forms its own group.
+ * Splits the segments into groups, each of which is compacted into one new segment. A group's total size before
+ * compaction stays within the limits, except that an oversized segment forms a group of its own.
  */
 export function groupSegments<T extends SegmentSizes>(segments: readonly T[], limits: GroupLimits): T[][] {
   const groups: T[][] = [];

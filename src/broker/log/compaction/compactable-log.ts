@@ -64,7 +64,10 @@ export class CompactableLog {
     return this.segments(from, this.activeOffset);
   }
 
-  /** Returns the first offset that follows a segment. */
+  /**
+   * Returns the offset at which a segment ends: the base offset of the next segment, or the log end offset if it is the
+   * last one.
+   */
   endOf(segment: Segment): number {
     return this.#state.segments.higher(segment.baseOffset)?.[0] ?? this.#state.logEndOffset;
   }

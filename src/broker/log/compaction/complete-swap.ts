@@ -46,7 +46,7 @@ export async function completeSwap(
   return true;
 }
 
-/** The range of offsets in the compacted segments. */
+/** Returns the range of offsets that the compacted `.swap` segments cover. */
 async function rangeOf(storage: LogStorage, swaps: readonly string[]): Promise<[number, number]> {
   let from = Number.POSITIVE_INFINITY;
   let to = Number.NEGATIVE_INFINITY;

@@ -65,7 +65,10 @@ function firstDirty(
   return { firstDirtyOffset: from, resetReason: null };
 }
 
-/** The base offset of the first segment that is newer than `min.compaction.lag.ms`. */
+/**
+ * Returns the offset at which compaction must stop because of `min.compaction.lag.ms`. This is the base offset of the
+ * first segment whose records are too recent to compact.
+ */
 async function lagBound({ config }: CompactableLog, dirty: readonly Segment[], nowMs: number): Promise<number> {
   if (config.minCompactionLagMs <= 0) return Number.POSITIVE_INFINITY;
   for (const segment of dirty) {

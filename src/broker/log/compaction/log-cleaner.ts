@@ -34,7 +34,7 @@ export interface CleanerConfig {
   readonly maxIoBytesPerSecond: number;
 }
 
-/** Kafka's defaults. */
+/** The default cleaner configuration, which has the same values as in Apache Kafka. */
 export const defaultCleanerConfig: CleanerConfig = {
   threads: 1,
   backoffMs: 15_000,
@@ -44,7 +44,7 @@ export const defaultCleanerConfig: CleanerConfig = {
   maxIoBytesPerSecond: Number.MAX_VALUE,
 };
 
-/** Stores how far each log was compacted (`cleaner-offset-checkpoint`). */
+/** Stores the offset up to which each log has been compacted, in the `cleaner-offset-checkpoint` file. */
 export interface CleanerCheckpoint {
   cleanerOffset(tp: Log['topicPartition']): number | undefined;
   setCleanerOffset(tp: Log['topicPartition'], offset: number): Promise<void>;

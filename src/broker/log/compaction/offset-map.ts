@@ -72,7 +72,7 @@ export class OffsetMap {
     this.latestOffset = offset;
   }
 
-  /** The key's last offset; −1 if the map does not contain the key. */
+  /** Returns the offset of the latest record with this key, or −1 if the key is not in the map. */
   get(key: Buffer): number {
     return this.#table.offsets[find(this.#table, this.#hash.of(key))]! - 1;
   }
@@ -93,7 +93,9 @@ function isAt(hashes: Uint32Array, at: number, words: Uint32Array): boolean {
   return true;
 }
 
-/** Allocates one spare slot, so that probing always terminates. */
+/**
+ * Creates a hash table with one more slot than requested, so that there is always an empty slot at which probing stops.
+ */
 function newTable(slots: number): Table {
   const capacity = slots + 1;
   return { capacity, hashes: new Uint32Array(capacity * WORDS), offsets: new Float64Array(capacity) };

@@ -18,7 +18,10 @@ export class TransactionTracker {
    * index.
    */
   onAborted: (transaction: AbortedTransaction) => void = () => {};
-  /** Producers with records in transactions that will be committed. */
+  /**
+   * The IDs of the producers for which records of a committed transaction have been read, but not yet the commit
+   * marker.
+   */
   readonly #committed = new Set<number>();
   readonly #aborted = new Map<number, Aborted>();
   /** Aborted transactions whose batches have not been read yet, by first offset. */

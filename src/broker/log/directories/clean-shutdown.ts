@@ -6,8 +6,8 @@ export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown';
 export const NO_BROKER_EPOCH = -1;
 
 /**
- * The epoch is stored twice to detect corruption, because a corrupt value could be mistaken for an epoch from a newer
- * metadata log.
+ * Formats the clean shutdown file. The broker epoch is stored twice so that corruption can be detected; a corrupt value
+ * could otherwise be mistaken for an epoch from a newer metadata log.
  */
 export function formatCleanShutdown(brokerEpoch: number): string {
   return JSON.stringify({ version: 0, brokerEpoch, sameBrokerEpoch: brokerEpoch });

@@ -1,5 +1,6 @@
 /**
- * Locks `.lock` in every directory that the broker writes to, so that no other Apache Kafka or Samsa broker can use it.
+ * Locks the `.lock` file in every directory that the broker writes to, so that no other Apache Kafka or Samsa broker
+ * can use the directory at the same time.
  */
 import type { FileLock } from '../../../common/platform/files/file-lock.ts';
 import { LockHeldError } from '../../../common/platform/files/file-lock.ts';
@@ -14,7 +15,7 @@ export class DirectoryInUseError extends Error {
 }
 
 export interface LockedDirectories {
-  /** Maps each directory that is unusable because of a disk error to that error. */
+  /** The directories that cannot be used because of a disk error, each mapped to its error. */
   readonly failed: ReadonlyMap<string, Error>;
   release(): Promise<void>;
 }

@@ -85,7 +85,7 @@ export class DiskSpace {
   /** The number of bytes that may still be appended to the logs, based on the last free space check. */
   #leftBytes = Number.POSITIVE_INFINITY;
   #checkBelowBytes = Number.NEGATIVE_INFINITY;
-  /** The earliest time for the next attempt to refill the reserve. */
+  /** The earliest time at which the broker may try again to refill the reserve file. */
   #nextTryMs = Number.NEGATIVE_INFINITY;
   /** The size of the last rejected append. */
   #refusedBytes = 0;
@@ -158,7 +158,7 @@ export class DiskSpace {
     if (this.#leftBytes < this.#checkBelowBytes) void this.check();
   }
 
-  /** Compares the free space with the reserve. Concurrent calls share one check. */
+  /** Checks the free disk space against the size of the reserve. Concurrent calls share a single check. */
   check(): Promise<void> {
     this.#checking ??= this.#check()
       .catch((err: unknown) => {

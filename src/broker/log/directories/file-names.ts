@@ -1,4 +1,4 @@
-/** Kafka's names for the files and directories of logs. */
+/** Builds and parses the names of log files and partition directories, following Kafka's naming conventions. */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { METADATA_TOPIC, partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
 import { ZERO_UUID } from '../../../../protocol/wire/uuid-text.ts';
@@ -32,7 +32,7 @@ export function segmentFileName(baseOffset: number, suffix: SegmentSuffix): stri
   return String(baseOffset).padStart(OFFSET_DIGITS, '0') + suffix;
 }
 
-/** The offset in the name of a file with this suffix; `undefined` for other files. */
+/** Returns the offset encoded in a file name, or `undefined` if the name is not an offset followed by `suffix`. */
 export function offsetOfFile(name: string, suffix: string): number | undefined {
   if (name.length !== OFFSET_DIGITS + suffix.length || !name.endsWith(suffix)) return undefined;
   const digits = name.slice(0, OFFSET_DIGITS);

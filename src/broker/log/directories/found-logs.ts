@@ -13,7 +13,7 @@ export interface FoundLog {
   readonly topicId: string | undefined;
 }
 
-/** The topic logs in a log directory, excluding future, stray and deleted logs. */
+/** Returns the partition logs in a log directory, excluding future, stray and deleted logs. */
 export function findLogs(fs: FileSystem, logDir: string): FoundLog[] {
   return fs.startup.list(logDir).flatMap(({ name, isDirectory }) => {
     const parsed = isDirectory ? parseDirectoryName(name) : undefined;

@@ -190,8 +190,8 @@ export class FutureLogs {
         await this.#assignBack(current, assign);
         throw error;
       }
-      // Copy the log's state again, because config changes and DeleteRecords bypass the log's queue and may have
-      // changed it during the swap.
+      // Copy the current log's state to the future log again. Config changes and DeleteRecords requests bypass the
+      // log's queue, so they may have changed that state during the swap.
       copyState(current.log, log);
       onSwapped(log);
       return log;

@@ -65,7 +65,10 @@ export class LogCopy {
     return sizeInBytes;
   }
 
-  /** Whether the source log was truncated, or no longer has the next records to copy. */
+  /**
+   * Whether the copy must be restarted, because the source log was truncated or no longer contains the next records to
+   * copy.
+   */
   get #isOutdated(): boolean {
     const { from, to } = this.#options;
     return this.#truncations !== from.truncations || to.logEndOffset < from.localStartOffset;

@@ -26,7 +26,7 @@ export class LogDirectories {
     for (const home of this.all) home.isOffline = offlineDirs?.has(home.path) === true;
   }
 
-  /** Whether the directory is excluded from new log placement. */
+  /** Whether the directory is cordoned, which means that new logs should not be placed in it. */
   isCordoned(path: string): boolean {
     return this.#options.isCordoned?.(path) === true;
   }

@@ -14,7 +14,7 @@ const LOG_STARTS = 'log-start-offset-checkpoint';
 const CLEANER_OFFSETS = 'cleaner-offset-checkpoint';
 const CHECKPOINTS = [RECOVERY_POINTS, HIGH_WATERMARKS, LOG_STARTS, CLEANER_OFFSETS] as const;
 type CheckpointName = (typeof CHECKPOINTS)[number];
-/** Files in the log directory that are always replaced atomically. */
+/** The names of the files in a log directory that are updated by atomically replacing the whole file. */
 const REPLACED: ReadonlySet<string | undefined> = new Set([
   ...CHECKPOINTS,
   CLEAN_SHUTDOWN,
@@ -61,7 +61,7 @@ export class LogDirectory {
   readonly #writes = new Map<CheckpointName, Promise<void>>();
   /** The changes to each checkpoint file that are waiting to be written. */
   readonly #edits = new Map<CheckpointName, Edit>();
-  /** The future logs found by `open`. */
+  /** The future logs (copies being made for a move between log directories) that `open` found in this directory. */
   readonly futures: FutureDirectory[] = [];
   /** The logs that an earlier startup renamed to `-stray` and took out of service. Populated by `open`. */
   readonly strays: StrayDirectory[] = [];
@@ -275,7 +275,10 @@ export class LogDirectory {
     await this.#fs.replaceFile(`${this.path}/${CLEAN_SHUTDOWN}`, formatCleanShutdown(brokerEpoch));
   }
 
-  /** Updates checkpoint entries. Updates that arrive during a write are batched into the next one. */
+  /**
+   * Updates entries in a checkpoint file. Updates that arrive while the file is being written are batched into the next
+   * write.
+   */
   #edit(checkpoint: CheckpointName, changes: Iterable<[string, OffsetEntry | undefined]>): Promise<void> {
     let edit = this.#edits.get(checkpoint);
     if (edit === undefined) {

@@ -1,6 +1,6 @@
 /**
- * Scans the log directories at startup: loads logs, sets strays aside, removes deleted logs, and resumes or completes
- * moves between directories, according to the metadata.
+ * Scans the log directories at startup and reconciles them with the cluster metadata. It loads logs, takes stray logs
+ * out of service, removes deleted logs, and resumes or completes moves between directories.
  */
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName, type TopicPartition } from '../../../../protocol/topic-partition.ts';
@@ -205,7 +205,7 @@ export class LogDiscovery {
       await futures.adopt({ topicPartition, topicId, home, directory }, assigned !== undefined && assigned === home.id);
     } catch (error) {
       if (!home.isOffline) throw error;
-      // Continue starting up without the failed log directory.
+      // The log directory has failed. Cancel the move and let startup continue without that directory.
       await futures.end(topicPartition);
     }
   }

@@ -46,7 +46,7 @@ export interface LogManagerOptions extends Partial<Intervals> {
    * directories.
    */
   readonly recoveryParallelism?: number;
-  /** The buffer pool for recently appended batches. */
+  /** The pool of buffers that hold recently appended batches in memory. */
   readonly buffers?: BufferPool;
   /**
    * `samsa.log.max.open.files`: the maximum number of open `.log` files, capped at half the process's file descriptor

@@ -31,7 +31,7 @@ export type { LogManagerOptions } from './log-manager-options.ts';
 
 export interface DescribedDirectory {
   readonly path: string;
-  /** Null if the directory is offline. */
+  /** The directory's disk space, or null if the directory is offline. */
   readonly space: DiskSpace | null;
   readonly isCordoned: boolean;
   readonly logs: readonly Log[];
@@ -257,7 +257,7 @@ export class LogManager {
     });
   }
 
-  /** If creating the log fails, takes the directory offline and tries the next one. */
+  /** Creates a log. If that fails in the chosen log directory, takes the directory offline and tries the next one. */
   async #create(tp: TopicPartition, topicId: string, directoryId?: string): Promise<Log> {
     const home = this.#isClosed ? undefined : this.#directories.forNewLog(tp, directoryId);
     if (home === undefined) {

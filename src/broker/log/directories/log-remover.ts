@@ -42,7 +42,7 @@ export class LogRemover {
     try {
       await log.moveAway(directory);
     } catch {
-      // The error has already been logged.
+      // The error has already been logged, so just close the log.
       await log.abandon();
       return;
     }

@@ -34,7 +34,7 @@ export interface JournalHeader {
    */
   readonly salt: Buffer;
   readonly capacityBytes: number;
-  /** All entries before this position have been flushed to their segments. */
+  /** The position at which the live entries start. All entries before it have been flushed to their segment files. */
   readonly start: number;
 }
 
@@ -47,11 +47,14 @@ export interface SegmentKey {
 }
 
 export interface Entry {
-  /** See `encodeKey`. */
+  /** The key that identifies the entry's segment, as returned by `encodeKey`. */
   readonly key: Buffer;
   /** The position of `bytes` in the segment. */
   readonly position: number;
-  /** Complete batches. An entry without bytes cancels all earlier entries for the segment. */
+  /**
+   * One or more complete record batches. If this buffer is empty, the entry cancels all earlier entries for the same
+   * segment.
+   */
   readonly bytes: Buffer;
 }
 

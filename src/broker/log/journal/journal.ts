@@ -35,7 +35,7 @@ export interface JournalOptions {
 
 /** An active segment whose appends go to the journal. */
 export interface JournalClient {
-  /** See `encodeKey`. */
+  /** The key that identifies this segment in the journal, as returned by `encodeKey`. */
   readonly key: Buffer;
   /** Flushes the segment file, including all batches passed to `Journal.append` so far. */
   flush(): Promise<void>;
@@ -248,7 +248,10 @@ export class Journal {
     this.#start = start;
   }
 
-  /** Stops all writes and checkpoints, so that the next startup finds every entry. */
+  /**
+   * Marks the journal as failed. This stops all further writes and checkpoints, so that every entry is still available
+   * for replay at the next startup.
+   */
   fail(error: unknown): void {
     if (this.#failure !== undefined) return;
     this.#failure = { error };

@@ -12,7 +12,10 @@ export class JournaledSegment implements JournalClient {
   readonly #journal: Journal;
   readonly #segment: Segment;
   readonly #sync: () => Promise<void>;
-  /** The segment is flushed or in the journal up to this position. */
+  /**
+   * The number of bytes at the start of the segment that are durable, because they were either flushed or written to
+   * the journal.
+   */
   #durableBytes = 0;
   #hasEntries = false;
   /** The write to the segment file that runs concurrently with the write of the latest journal entry. */

@@ -33,7 +33,7 @@ export interface ReplayOptions {
   readonly logger: Logger;
 }
 
-/** Adjacent entries of one segment. */
+/** A sequence of journal entries that cover a contiguous byte range of one segment. */
 interface Run {
   readonly position: number;
   end: number;
@@ -117,7 +117,8 @@ async function replaySegment(key: SegmentKey, runs: readonly Run[], options: Rep
   }
   const { topicId = key.topicId } = topicIdIn(fs, directory);
   const isLast = fs.startup.list(directory).every(({ name }) => (offsetOfFile(name, '.log') ?? 0) <= key.baseOffset);
-  // Samsa removes its journal before it writes the clean shutdown marker, so if both exist, another broker has run.
+  // Samsa removes its journal before it writes the clean shutdown marker. If both files exist, a different broker
+  // implementation, such as Apache Kafka, must have used the directory since the crash.
   const wasCleanlyClosed = await fs.exists(`${options.directory}/${CLEAN_SHUTDOWN}`);
   let mayWrite = !wasCleanlyClosed && isLast && topicId === key.topicId;
   const unapplied: Buffer[] = [];

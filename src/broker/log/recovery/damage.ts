@@ -88,7 +88,7 @@ export async function isTornEnd(segment: Segment, position: number): Promise<boo
   if (left < BATCH_HEADER_BYTES) return true;
   const header = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   await segment.readInto(header, position);
-  // Skip ranges that are all zeros, which are unused space in a preallocated file.
+  // A header that is all zeros marks unused space in a preallocated file, so it does not indicate corruption.
   if (header.every((byte) => byte === 0)) return true;
   if (left > MAX_TORN_BYTES) return false;
   const bytes = Buffer.allocUnsafe(left);
@@ -132,7 +132,7 @@ export async function takeOut(segment: Segment, storage: LogStorage, parts: read
 export interface KeptBytes {
   readonly position: number;
   readonly end: number;
-  /** The offset of the first record; used in the file name. */
+  /** The offset of the first saved record, which is used in the name of the file that it is saved to. */
   readonly offset: number;
   readonly suffix: KeptSuffix;
 }

@@ -89,7 +89,7 @@ export class SegmentRecovery {
     return { nextOffset, isCut: false };
   }
 
-  /** Scans up to the next invalid batch or the end of the segment. */
+  /** Validates the segment's batches until it reaches an invalid batch or the end of the segment. */
   async #check(): Promise<void> {
     const { clock, logger } = this.#options;
     const path = this.#segment.path('.log');
@@ -149,7 +149,10 @@ export class SegmentRecovery {
       : undefined;
   }
 
-  /** Reads the batch that follows the last batch of a chunk. */
+  /**
+   * Reads the next batch from the segment. This is needed for the last batch in a chunk, whose successor has not been
+   * read yet.
+   */
   async #batchAfter({ batch, position }: LocatedBatch): Promise<BatchView | undefined> {
     try {
       for await (const [next] of this.#segment.scan(position + batch.sizeInBytes)) return next?.batch;

@@ -14,7 +14,7 @@ export interface LocatedBatch {
 export interface Cut {
   readonly start: number;
   readonly end: number;
-  /** The offset after the last batch, or the requested offset if there is none. */
+  /** The offset that follows the last batch in the slice, or the requested offset if the slice is empty. */
   readonly nextOffset: number;
   /**
    * The position where the search for the first batch stopped. It is past the buffer's end if a skipped batch is

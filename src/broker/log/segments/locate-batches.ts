@@ -2,7 +2,7 @@
 import { baseOffsetAt, batchSizeAt, checkedSizeAt, hasHeaderAt, lastOffsetAt } from './batch-walk.ts';
 import type { Segment } from './segment.ts';
 
-/** The initial and maximum read size when scanning headers. */
+/** The initial and maximum number of bytes to read at a time when scanning batch headers. */
 const FIRST_BYTES = 2048;
 const MAX_BYTES = 1024 ** 2;
 

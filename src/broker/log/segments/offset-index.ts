@@ -42,7 +42,7 @@ export class OffsetIndex {
     this.#count++;
   }
 
-  /** The number of entries at or below both `offset` and `position`. */
+  /** Counts the index entries whose offset is at most `offset` and whose file position is at most `position`. */
   countUpTo(offset: number, position = Number.POSITIVE_INFINITY): number {
     const count = countWhile(this.#count, (entry) => this.#offsetAt(entry) <= offset);
     return position === Number.POSITIVE_INFINITY
@@ -53,7 +53,7 @@ export class OffsetIndex {
         );
   }
 
-  /** The last entry's position, or 0. */
+  /** The file position stored in the last index entry, or 0 if the index is empty. */
   get lastPosition(): number {
     return this.#count === 0 ? 0 : this.#positionAt(this.#count - 1);
   }

@@ -190,7 +190,7 @@ export class SharedFile {
         const claims = this.#claims;
         this.#claims = 0;
         this.#handle = handle;
-        // Later uses must not share this promise, because the file may be closed by then.
+        // Clear the promise so that later callers do not reuse it, because the file may have been closed again by then.
         this.#opening = undefined;
         return claims;
       });

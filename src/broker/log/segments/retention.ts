@@ -48,8 +48,8 @@ async function isExpired(segment: Segment, { retentionMs, nowMs, isTiered }: Ret
 }
 
 /**
- * The retention timestamp, verified against the log. The time index has no checksum, and a corrupt entry must not cause
- * valid records to be deleted.
+ * Returns the timestamp that determines when the segment expires, after verifying it against the segment's batches. The
+ * time index has no checksum, and a corrupt entry must not cause valid records to be deleted.
  */
 export async function confirmedTimestamp(segment: Segment): Promise<number> {
   const { timestamp, offset } = await segment.largestTimestamp();

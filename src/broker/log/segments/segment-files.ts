@@ -1,6 +1,6 @@
 /**
- * The files of a segment. Their paths can change while in use: they have a suffix during compaction and after removal
- * from the log, and the log's directory can be renamed.
+ * Manages the files of a segment, whose paths can change while they are in use. The file names get a suffix during
+ * compaction and after the segment is removed from the log, and the log's directory can be renamed.
  */
 
 import { Mutex } from '../../../common/async/mutex.ts';
@@ -10,7 +10,10 @@ import { type SegmentSuffix, segmentFileName, type TransientSuffix } from '../di
 import type { IndexCache } from './index-cache.ts';
 import type { OpenFiles } from './open-files.ts';
 
-/** A log's directory and access to its files. The directory is renamed when the log is deleted. */
+/**
+ * The path of a log's directory, together with the services used to access its files. The directory is renamed when the
+ * log is deleted.
+ */
 export interface LogStorage {
   readonly fs: FileSystem;
   readonly indexes: IndexCache;

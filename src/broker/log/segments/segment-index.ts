@@ -160,7 +160,8 @@ export class SegmentIndex {
     const { baseOffset } = this.#files;
     const { sizeInBytes } = this.#log;
     const writes = this.#writes;
-    // A load is obsolete if another call finished first, or if the files were rewritten in the meantime.
+    // The indexes loaded here are out of date if another call finished loading them first, or if the index files were
+    // rewritten in the meantime.
     const isOvertaken = (): boolean =>
       this.#active !== undefined || writes !== this.#writes || cache.get(this) !== undefined;
     let indexes: SegmentIndexes | undefined;

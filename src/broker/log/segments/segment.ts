@@ -62,7 +62,7 @@ export class Segment {
   #sizeInBytes: number;
   #stagedBytes: number;
   #largest: TimestampOffset | undefined;
-  /** The max timestamp, excluding in-flight writes. */
+  /** The highest timestamp among the batches that have been completely written. Writes in progress are not counted. */
   #writtenLargest: TimestampOffset | undefined;
   #firstTimestamp: number | undefined;
   #lastIndexedPosition = 0;
@@ -131,7 +131,7 @@ export class Segment {
     this.#lastIndexedPosition = offsets.lastPosition;
   }
 
-  /** Whether a batch with this size, last offset and timestamp needs a new segment. */
+  /** Whether a new segment must be rolled before appending a batch with the given size, last offset and timestamp. */
   shouldRoll(batchBytes: number, lastOffset: number, maxTimestamp: number, nowMs: number, config: LogConfig): boolean {
     const size = this.#stagedBytes;
     if (lastOffset - this.baseOffset > MAX_RELATIVE_OFFSET) return true;
@@ -144,7 +144,7 @@ export class Segment {
     return offsets.isFull(config.segmentIndexBytes) || times.isFull(config.segmentIndexBytes);
   }
 
-  /** Registers a batch that will be written next. */
+  /** Updates the segment's indexes and staged size for a batch that is about to be written. */
   stage(sizeInBytes: number, lastOffset: number, maxTimestamp: number, indexIntervalBytes: number): void {
     const { offsets, times } = this.#index.changing;
     const position = this.#stagedBytes;
@@ -240,7 +240,9 @@ export class Segment {
     return done === buffer.length ? undefined : this.#fillRest(buffer, position, done);
   }
 
-  /** See `File.isSendable`; false if the file is not open. */
+  /**
+   * Whether the segment file can be sent directly to a socket (see `File.isSendable`). False if the file is not open.
+   */
   get isSendable(): boolean {
     return this.#file.current?.isSendable === true;
   }
@@ -317,7 +319,10 @@ export class Segment {
     return this.#largest;
   }
 
-  /** The timestamp used for retention: the max timestamp, or else the file's modification time. */
+  /**
+   * Returns the timestamp used for retention: the segment's highest timestamp, or the file's modification time if no
+   * record has a timestamp.
+   */
   async retentionTimestamp(): Promise<number> {
     const { timestamp } = await this.largestTimestamp();
     return timestamp >= 0 ? timestamp : this.lastModifiedMs();

@@ -23,8 +23,8 @@ import { checkUserRecords, type Decision, RecordWriter } from './decision.ts';
 
 const MAX_REMOVED_PER_REQUEST = 10_000;
 /**
- * Limits on the work done by a DeleteAcls request and on the size of its response. They do not apply to the request's
- * first filter.
+ * These limits cap the number of ACL comparisons and matches in a DeleteAcls request, which bounds its CPU time and
+ * response size. They do not apply to the request's first filter.
  */
 const MAX_COMPARISONS = 1_000_000;
 const MAX_MATCHES = 100_000;

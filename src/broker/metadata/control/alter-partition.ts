@@ -1,4 +1,7 @@
-/** AlterPartition (KIP-497, KIP-841, KIP-903): a leader proposes an ISR, and the controller accepts or rejects it. */
+/**
+ * Implements AlterPartition (KIP-497, KIP-841, KIP-903), in which a partition leader proposes a new ISR and the
+ * controller accepts or rejects it.
+ */
 import { LeaderRecoveryState } from '../../../../protocol/constants.ts';
 import type { ErrorName } from '../../../../protocol/errors.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -42,7 +45,10 @@ export interface AlteredTopic {
   readonly partitions: readonly AlteredPartition[];
 }
 
-/** Fails the whole request with STALE_BROKER_EPOCH if the sender's broker epoch is not current. */
+/**
+ * Applies the ISR changes that a leader has proposed. The whole request fails with STALE_BROKER_EPOCH if the sender's
+ * broker epoch is not current.
+ */
 export function alterPartitions(
   state: MetadataImage,
   config: ControllerConfig,

@@ -11,7 +11,10 @@ import { RecordWriter } from './decision.ts';
 /** Kafka's limits for a metadata log batch. */
 const MAX_BATCH_RECORDS = 10_000;
 const MAX_BATCH_BYTES = 8 * 1024 * 1024;
-/** The maximum overhead of a record: lengths, deltas and attributes. */
+/**
+ * The maximum number of bytes that a record takes in addition to its payload, for its length fields, offset and
+ * timestamp deltas, and attributes.
+ */
 const RECORD_OVERHEAD_BYTES = 32;
 const BATCH_OVERHEAD_BYTES = 128;
 

@@ -240,7 +240,7 @@ export function registerController(state: MetadataImage, registration: Controlle
   return { records: [writer.write('RegisterControllerRecord', { ...registration, features })], response: null };
 }
 
-/** Unregisters a controller. If it is still running, it re-registers. */
+/** Unregisters a controller. If that controller is still running, it will register itself again. */
 export function unregisterController(
   state: MetadataImage,
   { nodeId }: Pick<ControllerConfig, 'nodeId'>,

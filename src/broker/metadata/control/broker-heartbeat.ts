@@ -74,8 +74,8 @@ export function brokerHeartbeat(
 }
 
 /**
- * Kafka's `BrokerHeartbeatManager.calculateNextBrokerState`. A broker that leads no partitions may shut down once all
- * other brokers have seen the new leaders.
+ * Determines the broker's next state, like Kafka's `BrokerHeartbeatManager.calculateNextBrokerState`. A broker that no
+ * longer leads any partitions may shut down once all other brokers have learned of the new leaders.
  */
 function nextControlState(
   state: MetadataImage,

@@ -103,7 +103,7 @@ function invalidValue(types: Readonly<Record<string, QuotaType>>, key: string, v
   return value % 1 > TOLERANCE ? `${key} cannot be a fractional value.` : undefined;
 }
 
-/** Formats an entity as Kafka does. */
+/** Formats a quota entity for an error message, in the same way as Kafka. */
 function described(entity: QuotaEntity): string {
   const entries = Array.from(entity, ([type, name]) => `${type}=${name}`);
   return `ClientQuotaEntity(entries={${entries.join(', ')}})`;

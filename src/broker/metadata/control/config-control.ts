@@ -30,7 +30,7 @@ export function incrementalAlterConfigs(
   });
 }
 
-/** The legacy AlterConfigs API: configs missing from the request are reset to their defaults. */
+/** Implements the legacy AlterConfigs API, which resets any config that is missing from the request to its default. */
 export function alterConfigs(
   state: MetadataImage,
   config: ControllerConfig,

@@ -14,7 +14,7 @@ import { type MetadataRecord, metadataRecord, type metadataRecords, type RecordT
 export interface Decision<T> {
   readonly records: readonly MetadataRecord[];
   readonly response: T;
-  /** How the records are written. Defaults to `USER_ATOMIC`. */
+  /** Whether the records are written atomically, and how many are allowed. Defaults to `USER_ATOMIC`. */
   readonly writing?: Writing;
 }
 

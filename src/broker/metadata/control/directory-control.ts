@@ -1,4 +1,7 @@
-/** AssignReplicasToDirs (KIP-858): a broker reports which of its directories contain its replicas. */
+/**
+ * Implements AssignReplicasToDirs (KIP-858), in which a broker reports the log directory that holds each of its
+ * replicas.
+ */
 
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { partitionName } from '../../../../protocol/topic-partition.ts';

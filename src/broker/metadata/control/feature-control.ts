@@ -23,7 +23,7 @@ export interface FeatureUpdate {
 }
 
 export interface FeatureUpdates {
-  /** If a feature occurs more than once, the last update wins. */
+  /** The feature updates to apply. If a feature occurs more than once, its last update takes precedence. */
   readonly updates: readonly FeatureUpdate[];
   readonly validateOnly: boolean;
 }

@@ -41,7 +41,8 @@ export function followingChanges(
     const isNew = change?.before === null;
     const growth = brokers.size > 0 || isNew ? grow(state, config, growing, topic) : [];
     const isDone = change?.before != null && isGrowing(change.before) && !isGrowing(topic);
-    // Earlier Samsa versions and Apache Kafka may have stored a minimum ISR above the replica count.
+    // Earlier Samsa versions and Apache Kafka may have stored a `min.insync.replicas` value that exceeds the topic's
+    // replica count.
     const isTooHigh =
       brokers.size > 0 && effectiveMinIsr(state, config, growing.name) < configuredMinIsr(state, config, growing.name);
     if (growth.length === 0 && !isNew && !isDone && !isTooHigh) return [];
@@ -156,7 +157,7 @@ class Spread {
   }
 }
 
-/** The replicas, excluding those that a reassignment is adding. */
+/** Returns the partition's replicas, excluding any that are still being added by a reassignment. */
 function settledReplicas({ replicas, addingReplicas }: PartitionRegistration): readonly number[] {
   return replicas.filter((id) => !addingReplicas.includes(id));
 }

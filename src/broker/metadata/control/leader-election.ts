@@ -22,7 +22,7 @@ import { partitionChange } from './partition-change.ts';
 import { partitionSituation } from './partition-situation.ts';
 import { uncleanElectionEnabled } from './topic-configs.ts';
 
-/** Kafka's `MAX_ELECTIONS_PER_IMBALANCE`. */
+/** The maximum number of leader elections in one periodic round. It matches Kafka's `MAX_ELECTIONS_PER_IMBALANCE`. */
 const MAX_ELECTIONS_PER_ROUND = 1000;
 
 export interface LeaderElection {

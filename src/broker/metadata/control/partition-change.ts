@@ -72,7 +72,8 @@ export function partitionChange(given: PartitionSituation): PartitionChange | un
     // behind and must leave the ELR.
     elr = situation.minIsr > 1 ? elr.filter((replica) => replica !== leader) : [];
   }
-  // Without ELR, the last in-sync replica stays in the ISR, so that it can be re-elected.
+  // If eligible leader replicas (ELR) are disabled, the last in-sync replica stays in the ISR, so that it can be
+  // re-elected.
   const isrChanges = !same(isr, partition.isr) && (isr.length > 0 || elrEnabled);
   const elrChanges = !same(elr, partition.elr);
   const shrinks = isrChanges && partition.isr.some((replica) => !isr.includes(replica));
@@ -165,7 +166,10 @@ function elect(
   return unclean === undefined ? { leader: NO_LEADER, unclean: false } : { leader: unclean, unclean: true };
 }
 
-/** The new `lastKnownElr`, which holds the last leader while the partition is leaderless. Undefined means no change. */
+/**
+ * Returns the new value of `lastKnownElr`, which records the last leader while the partition has no leader. Returns
+ * undefined if the value does not change.
+ */
 function lastKnown({ leader, lastKnownElr }: PartitionRegistration, newLeader: number): readonly number[] | undefined {
   if (newLeader === NO_LEADER) return lastKnownElr.length === 0 ? [leader] : undefined;
   return lastKnownElr.length > 0 ? [] : undefined;

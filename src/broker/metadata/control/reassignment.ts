@@ -2,7 +2,10 @@
 import type { PartitionRegistration } from '../image/image.ts';
 
 export interface Assignment {
-  /** During a reassignment: the target replicas, followed by the replicas being removed. */
+  /**
+   * The partition's replicas. During a reassignment, the target replicas come first, followed by the replicas that are
+   * being removed.
+   */
   readonly replicas: readonly number[];
   readonly removingReplicas: readonly number[];
   readonly addingReplicas: readonly number[];

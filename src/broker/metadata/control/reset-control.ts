@@ -26,7 +26,7 @@ export function resetMetadata(
   for (const { id } of topics) records.push(writer.write('RemoveTopicRecord', { topicId: id }));
   for (const [key, configs] of state.configsByResource) {
     const { type: resourceType, name: resourceName } = configResource(key);
-    // A topic's configs are removed with it.
+    // Skip the configs of existing topics, because removing a topic also removes its configs.
     if (resourceType === ConfigResourceType.TOPIC && state.topicsByName.has(resourceName)) continue;
     for (const [name, before] of configs) {
       // While eligible leader replicas (KIP-966) are enabled, the cluster-level `min.insync.replicas` must remain in

@@ -1,4 +1,4 @@
-/** Delegation tokens (KIP-48, KIP-373), as in Kafka's `DelegationTokenControlManager`. */
+/** Creates, renews and expires delegation tokens (KIP-48, KIP-373), like Kafka's `DelegationTokenControlManager`. */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { KafkaError } from '../../../../protocol/errors.ts';
 import { randomUuid } from '../../../common/platform/random.ts';

@@ -1,6 +1,6 @@
 /**
- * Topic configs used by the controller. As in Kafka, the order of precedence is topic config, dynamic node config,
- * dynamic cluster default, static config.
+ * Looks up the topic configs that the controller needs. As in Kafka, a topic's own config takes precedence, followed by
+ * the node's dynamic config, the dynamic cluster-wide default, and finally the static config.
  */
 import { ConfigResourceType } from '../../../../protocol/constants.ts';
 import type { ControllerConfig } from '../controller-config.ts';
@@ -21,7 +21,7 @@ function altered(state: MetadataImage, { nodeId }: ControllerConfig, key: string
   );
 }
 
-/** The default for topics that do not set `min.insync.replicas`. */
+/** Returns the `min.insync.replicas` value that applies to topics that do not set their own. */
 export function defaultMinIsr(state: MetadataImage, config: ControllerConfig): number {
   return Number(altered(state, config, MIN_ISR) ?? config.minInsyncReplicas);
 }

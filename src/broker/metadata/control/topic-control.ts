@@ -335,7 +335,10 @@ export function createPartitions(
   return { records: request.validateOnly ? [] : records, response };
 }
 
-/** Like `checkPartitionCount`, but for existing topics. */
+/**
+ * Rejects the whole request if it would add too many partitions to existing topics. `checkPartitionCount` does the same
+ * for new topics.
+ */
 function checkAdditionalPartitions(state: MetadataImage, topics: readonly CreatablePartitions[]): void {
   let additional = 0;
   for (const { name, count } of topics) {
@@ -365,7 +368,7 @@ function morePartitions(
     );
   }
   if (name === REMOTE_METADATA_TOPIC) {
-    // Apache Kafka accepts this request, and its tiered storage then fails to start.
+    // Reject the request. Apache Kafka accepts it, but its tiered storage then fails to start.
     throw new KafkaError(
       'INVALID_REQUEST',
       `Cannot add partitions to ${name}: all tiered records would become unreachable.`,

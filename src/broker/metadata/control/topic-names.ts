@@ -31,7 +31,7 @@ export class CollidingNames {
   /** Normalized topic names, grouped by length. Built lazily and cached, so that each name is normalized only once. */
   readonly #unified = new Map<number, ReadonlyMap<string, string>>();
 
-  /** @param existing topics by name */
+  /** @param existing the existing topics, keyed by name */
   constructor(existing: ReadonlyMap<string, unknown>) {
     this.#existing = existing;
   }

@@ -46,8 +46,8 @@ export function nextVoterChange<Seat extends QuorumSeat>(
   const apart = onOwnMachines(byPreference(ready, leader));
   const isSpread = apart.length === MAX_CONTROLLERS;
   if (silent.length > 0) {
-    // Keep a lost voter until there is a replacement for it. If it comes back, it can still help the voters regain a
-    // majority.
+    // Keep a lost voter in the voter set until another node can replace it. If the lost voter comes back, it can still
+    // help to restore the quorum.
     if (!isSpread || silent.some(({ state }) => state === 'away')) return undefined;
     return { kind: 'remove', seat: silent[0]!, reason: 'it is down and another machine can replace it' };
   }
@@ -71,7 +71,7 @@ function byPreference<Seat extends QuorumSeat>(seats: readonly Seat[], leader: S
   return [...seats].sort((a, b) => rank(a) - rank(b) || a.id - b.id);
 }
 
-/** The first three replicas that are on distinct machines, and in distinct racks where possible. */
+/** Returns the first three replicas that run on different machines, preferring replicas in different racks. */
 function onOwnMachines<Seat extends QuorumSeat>(seats: readonly Seat[]): Seat[] {
   const chosen: Seat[] = [];
   for (const needsOwnRack of [true, false]) {

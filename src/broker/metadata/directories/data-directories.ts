@@ -95,7 +95,8 @@ export async function openDataDirectories(options: DataDirectoriesOptions): Prom
     first ??= begin({ clusterId: known, hasData, keepId });
     return first;
   };
-  // A node that joins a multi-node quorum can fetch the metadata from its peers, so its own copy may be missing.
+  // A node that joins a multi-node quorum can fetch the metadata from its peers, so it is allowed to start without a
+  // local metadata log.
   const joins = async (): Promise<boolean> => isNew && (await firstStart()).voters !== 'self';
   await checkMetadataLog(fs, paths, { metadataLogDir, joins }, found);
   if (found.size > 0 && isNew && !(await joins())) {

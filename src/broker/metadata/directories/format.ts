@@ -1,4 +1,7 @@
-/** `kafka-storage format`: prepares a node's directories for a new cluster or for joining an existing one. */
+/**
+ * Implements the equivalent of `kafka-storage format`, which prepares a node's directories either for a new cluster or
+ * for joining an existing one.
+ */
 import type { Clock } from '../../../common/platform/clock.ts';
 import type { FileSystem } from '../../../common/platform/files/file-system.ts';
 import { type Random, randomUuid } from '../../../common/platform/random.ts';

@@ -18,7 +18,7 @@ export const RECOVERING_VERSION = 'recovering';
 export interface MetaProperties {
   readonly clusterId: string;
   readonly nodeId: number;
-  /** Absent in directories formatted by Kafka before 3.7. */
+  /** The directory ID. It is absent if the directory was formatted by a Kafka version older than 3.7. */
   readonly directoryId?: string;
 }
 
@@ -58,7 +58,7 @@ export async function writeMetaProperties(
   await fs.replaceFile(join(directory, META_PROPERTIES), formatMetaProperties(properties, nowMs));
 }
 
-/** Exported for tests. */
+/** Parses the contents of a `meta.properties` file. Exported for tests. */
 export function parseMetaProperties(text: string, path: string): MetaProperties {
   const entries = new Map<string, string>();
   for (const line of text.split(/\r?\n/)) {

@@ -69,7 +69,10 @@ function unlessItFails(read: () => number): number {
   }
 }
 
-/** The last metadata offset applied to the logs before this restart; −1 if unknown. */
+/**
+ * Returns the offset of the last metadata record that was applied to the partition logs before this restart, or −1 if
+ * it is unknown.
+ */
 export function followedOffset(fs: FileSystem, logDirs: readonly string[]): number {
   return Math.max(...logDirs.map((logDir) => unlessItFails(() => metadataOffsetIn(fs, logDir))));
 }

@@ -9,7 +9,7 @@ import {
 } from '../../../../protocol/acls.ts';
 import { textKey } from '../../../common/collections/safe-keys.ts';
 
-/** A field that is null or ANY matches every value. */
+/** A filter that selects ACLs. A field that is null or ANY matches every value. */
 export interface AclFilter {
   readonly resourceType: number;
   readonly resourceName: string | null;

@@ -52,7 +52,7 @@ export interface QuotaFilter {
     readonly matchType: number;
     readonly match: string | null;
   }[];
-  /** Whether to exclude entities with types that are not in the filter. */
+  /** Whether to exclude entities that include an entity type that the filter does not mention. */
   readonly strict: boolean;
 }
 

@@ -28,7 +28,7 @@ export interface PartitionRegistration {
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly partitionEpoch: number;
-  /** Directory IDs in the order of `replicas`. */
+  /** The ID of the log directory that holds each replica, in the same order as `replicas`. */
   readonly directories: readonly string[];
   /**
    * The leader recovery state: 0 if the leader has recovered, or 1 if it is still recovering from an unclean election.
@@ -119,7 +119,7 @@ export interface ControllerRegistration {
   readonly features: readonly SupportedFeature[];
 }
 
-/** The explicitly set configs of a resource. */
+/** The configs that have been explicitly set on a resource, keyed by config name. */
 export type Configs = ReadonlyMap<string, string>;
 
 export interface MetadataImage {
@@ -138,9 +138,9 @@ export interface MetadataImage {
   readonly features: ReadonlyMap<string, number>;
   /** The first producer ID that is not in any allocated block. */
   readonly nextProducerId: number;
-  /** Keyed by `configKey`. Resources without configs have no entry. */
+  /** The dynamic configs of each resource, keyed by `configKey`. Resources without configs have no entry. */
   readonly configsByResource: ReadonlyMap<string, Configs>;
-  /** Keyed by `quotaKey`. Entities without quotas have no entry. */
+  /** The quotas of each client entity, keyed by `quotaKey`. Entities without quotas have no entry. */
   readonly clientQuotas: ReadonlyMap<string, ClientQuotas>;
   /** Keyed by `scramKey`. */
   readonly scramCredentials: ReadonlyMap<string, ScramCredential>;
@@ -149,7 +149,10 @@ export interface MetadataImage {
    * for each key is kept.
    */
   readonly kept: ReadonlyMap<string, MetadataRecord>;
-  /** The dynamic configs of a resource, possibly empty. The cluster-wide broker default has the name ''. */
+  /**
+   * Returns the dynamic configs of a resource, which may be empty. To get the cluster-wide broker defaults, pass an
+   * empty string as the name.
+   */
   configs(resourceType: number, name: string): Configs;
 }
 
@@ -192,7 +195,10 @@ export function emptyImage(clusterId: string): MetadataImage {
   });
 }
 
-/** A value before and after a change; null if it did not exist. */
+/**
+ * The value of an entry before and after a change. `before` is null if the entry was added, and `after` is null if it
+ * was removed.
+ */
 export interface Change<T> {
   readonly before: T | null;
   readonly after: T | null;
@@ -206,9 +212,9 @@ export interface TopicChange extends Change<TopicImage> {
 /** The changes between two images. A topic that was deleted and recreated counts as two changes. */
 export interface MetadataDelta {
   readonly from: MetadataImage;
-  /** Keyed by topic ID. */
+  /** The changed topics, keyed by topic ID. */
   readonly topics: ReadonlyMap<string, TopicChange>;
-  /** Keyed by `configKey`. */
+  /** The changed configs of each resource, keyed by `configKey`. */
   readonly configs: ReadonlyMap<string, Change<Configs>>;
   readonly brokers: ReadonlyMap<number, Change<BrokerRegistration>>;
   readonly controllers: ReadonlyMap<number, Change<ControllerRegistration>>;

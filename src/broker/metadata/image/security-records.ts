@@ -1,4 +1,7 @@
-/** ACLs and delegation tokens of an image, decoded from its stored records and cached. */
+/**
+ * Provides the ACLs and delegation tokens of a metadata image. They are decoded from the records that the image stores,
+ * and then cached.
+ */
 
 import type { Acl } from '../../../../protocol/acls.ts';
 import type { Decoded } from '../../../../protocol/schema/table.ts';
@@ -10,9 +13,9 @@ import type { metadataRecords } from './records.ts';
 export type DelegationToken = Decoded<(typeof metadataRecords)['DelegationTokenRecord']>;
 
 interface SecurityRecords {
-  /** Keyed by ACL ID. */
+  /** The ACLs, keyed by ACL ID. */
   readonly acls: ReadonlyMap<string, Acl>;
-  /** Keyed by token ID. */
+  /** The delegation tokens, keyed by token ID. */
   readonly tokens: ReadonlyMap<string, DelegationToken>;
 }
 

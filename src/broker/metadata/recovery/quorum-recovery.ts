@@ -60,7 +60,7 @@ export interface RecoveryReport {
   readonly voter: number;
   readonly survivors: readonly number[];
   readonly lostNodes: readonly number[];
-  /** The end of the surviving metadata log. */
+  /** The epoch, offset and time at which the surviving metadata log ends. */
   readonly metadata: { readonly epoch: number; readonly offset: number; readonly time: string };
   readonly partitions: readonly PartitionOutcome[];
   /** The directories in which the original metadata logs are backed up. */
@@ -154,9 +154,9 @@ export function planRecovery(fs: FileSystem, options: RecoveryOptions): Recovery
 }
 
 /**
- * Joins a surviving node on another machine to the recovered cluster. The node's metadata log is left in place, and the
- * leader's snapshot replaces it on startup. No marker file is needed to detect an interruption, because a node refuses
- * to start if its directories have different cluster IDs.
+ * Prepares a surviving node on another machine to join the recovered cluster. The node's metadata log is left in place,
+ * and the leader's snapshot replaces it on startup. No marker file is needed to detect an interruption, because a node
+ * refuses to start if its directories have different cluster IDs.
  */
 export async function rejoin(fs: FileSystem, node: NodeDirectories, clusterId: string, nowMs: number): Promise<void> {
   const hasBegun = pathsOf(node).some((path) =>

@@ -105,7 +105,7 @@ export async function writeMarker(fs: FileSystem, node: NodeDirectories, { clust
   for (const path of pathsOf(node)) await fs.replaceFile(join(path, META_PROPERTIES), text);
 }
 
-/** Replaces the node's metadata log with one snapshot. */
+/** Replaces the node's metadata log with a single snapshot of the given image. */
 export async function replaceMetadata(
   fs: FileSystem,
   { metadataLogDir }: NodeDirectories,
@@ -163,7 +163,10 @@ export async function writeClusterId(
   }
 }
 
-/** The files of a metadata log. All other files are left where they are (ADR 0068). */
+/**
+ * Lists the files in the directory that belong to the metadata log. Recovery leaves all other files untouched (ADR
+ * 0068).
+ */
 function filesIn(fs: FileSystem, directory: string): string[] {
   const isOwn = (name: string): boolean =>
     isLogFile(name) || isSnapshotFile(name) || [CATCH_UP_MARKER, DISK_SESSION].includes(name);

@@ -21,7 +21,10 @@ import type { BrokerPorts } from '../ports.ts';
 import { ClusterHistory } from './cluster-history.ts';
 import { type Batch, batchIn, storeBatch } from './stored-batch.ts';
 
-/** The number of partitions reassigned concurrently. Repairs use larger batches because they are more urgent. */
+/**
+ * The number of partitions that are reassigned concurrently. Repairs, which replace the replicas on a lost broker, use
+ * larger batches because they are more urgent.
+ */
 const BATCH_SIZE = { balance: 10, repair: 50 };
 /**
  * The maximum length of a serialized batch of reassignments. The batch is stored as a config value, and can reach this
@@ -36,7 +39,10 @@ const STUCK = 'They have no leader, or no other broker has capacity for them. St
 /** A period during which this broker is responsible for automatic balancing. */
 interface Term {
   readonly cluster: Cluster;
-  /** Aborting this controller cancels the ongoing reassignments, unless the cluster client has already been closed. */
+  /**
+   * Aborting this `AbortController` cancels the ongoing reassignments, unless the cluster client has already been
+   * closed.
+   */
   readonly ending: AbortController;
 }
 
@@ -268,7 +274,8 @@ export class AutoBalancer {
     try {
       await executeReassignments(cluster, moves, { bytesPerSecond, sparesOthers: true, signal, onProgress() {} });
     } catch (failure) {
-      // The next round must not restart reassignments that were cancelled externally.
+      // Record the failure as a disturbance, so that the next round does not immediately restart reassignments that
+      // someone else has cancelled.
       this.#history.disturb();
       await this.#cancelStoredBatch(cluster);
       throw failure;

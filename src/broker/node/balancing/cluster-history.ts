@@ -21,7 +21,10 @@ export class ClusterHistory {
   readonly #downSinceMs = new Map<number, number>();
   /** When each partition was last reassigned, keyed by `topic-partition`. */
   readonly #movedMs = new Map<string, number>();
-  /** Throttle rates of earlier batches that are still set on a broker, in bytes per second. */
+  /**
+   * The replication throttle rates, in bytes per second, that earlier batches of reassignments set and that are still
+   * in effect on some broker.
+   */
   readonly #leftoverRates = new Set<number>();
 
   constructor(clock: Clock) {
@@ -82,7 +85,8 @@ export class ClusterHistory {
         if (isSame && isReassigning(before) === isReassigning(after)) continue;
         const name = partitionName({ topic: topic.name, partition });
         if (!own.has(name)) this.disturb();
-        // Start the cooldown when a reassignment completes or replicas are reordered, but not when replicas are added.
+        // A partition is not moved again for a while after a reassignment completes or its replicas are reordered.
+        // Adding replicas does not start this cooldown period.
         if (!isSame && after.replicas.length <= before.replicas.length)
           this.#movedMs.set(name, this.#clock.monotonic());
       }

@@ -42,7 +42,7 @@ import type { Configs, MetadataImage } from '../../metadata/image/image.ts';
 import { growingTopics, safeMinInsyncReplicas } from './coordinator-topics.ts';
 import { cleanerConfig } from './settings.ts';
 
-/** Configs that are dynamic in Kafka but require a restart in Samsa. */
+/** Configs that can be changed at runtime in Apache Kafka, but require a restart in Samsa. */
 const RESTART_REQUIRED = ['listeners', 'listener.security.protocol.map'] as const;
 
 const DEFAULT_REPLICAS = 'default.replication.factor';
@@ -263,7 +263,8 @@ export class ConfigView {
         validateTopicConfigs(this.current(), configs, { topic: name, before });
         break;
       case ConfigResourceType.BROKER:
-        // Each broker validates its own configs before forwarding them to the controller.
+        // Skip configs that are meant for another broker. Each broker validates its own configs before it forwards them
+        // to the controller.
         if (name !== '' && Number(name) !== this.#config.nodeId) break;
         validateBrokerConfigs(this.current().settings, name, configs);
         this.#checkRunnable(name, configs);
@@ -342,8 +343,8 @@ export class ConfigView {
   }
 
   /**
-   * Applies the dynamic configs, skipping any that Apache Kafka stored but Samsa cannot use. As in Kafka, invalid
-   * configs must not prevent startup.
+   * Applies the dynamic configs, skipping any that were stored by Apache Kafka and are invalid in Samsa. As in Kafka,
+   * an invalid dynamic config must not prevent the broker from starting.
    */
   #withUsable(altered: ReadonlyMap<string, string>): BrokerConfig {
     try {
@@ -366,7 +367,7 @@ export class ConfigView {
     }
   }
 
-  /** The settings that this broker would have after applying the changes. */
+  /** Returns the settings that this broker would have if the given config changes were applied. */
   settingsAfter({ changes, replacesAll }: ListenerConfigChanges): Settings {
     const { broker, clusterDefault } = this.#dynamic();
     const altered = new Map([...clusterDefault, ...(replacesAll ? [] : broker)]);

@@ -16,7 +16,10 @@ import { allowsTieredTopics } from '../../config/tiered-storage.ts';
 import type { CoordinatorTopic } from '../../coordinator/coordinators.ts';
 import type { GrowingTopic } from '../../metadata/controller-config.ts';
 
-/** The internal topics whose replication factor is not configured explicitly. */
+/**
+ * Returns the internal topics that gain replicas as brokers join the cluster. These are the ones whose replication
+ * factor is not configured explicitly.
+ */
 export function growingTopics(config: BrokerConfig): GrowingTopic[] {
   // Unlike the other internal topics, the schema registry's topic is created through the client API. It gets the same
   // replication factor as the offsets topic.
@@ -129,7 +132,7 @@ export function scheduledMessagesTopic(config: BrokerConfig): CoordinatorTopic {
     configs: [
       { name: 'cleanup.policy', value: 'compact' },
       { name: 'compression.type', value: 'producer' },
-      // A single produced batch can schedule messages that total at most half of this size.
+      // The messages that a single produced batch schedules may total at most half of this `max.message.bytes` value.
       { name: 'max.message.bytes', value: String(32 * 1024 ** 2) },
       { name: 'min.insync.replicas', value: String(config.shareCoordinatorStateTopicMinIsr) },
       { name: 'segment.bytes', value: String(100 * 1024 ** 2) },

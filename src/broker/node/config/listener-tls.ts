@@ -68,7 +68,10 @@ export class ListenersTls {
     return this.#listeners.find(({ name }) => name === listener)!.mapper.principalOf(subjectName(certificate));
   }
 
-  /** Rejects with `KafkaError` INVALID_REQUEST if a listener cannot work with `settings`. */
+  /**
+   * Checks that the TLS listeners can use `settings`. Rejects with an INVALID_REQUEST `KafkaError` if any of them
+   * cannot.
+   */
   async validate(settings: Settings): Promise<void> {
     for (const listener of this.#listeners) {
       try {

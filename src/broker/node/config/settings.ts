@@ -163,7 +163,7 @@ export function connectionLimits(config: BrokerConfig): ConnectionLimits {
   return { maxConnections, maxConnectionsPerIp, maxConnectionsPerIpOverrides, maxCreationRate, ofListeners };
 }
 
-/** The sample windows for client quotas. */
+/** Returns the number and duration of the sampling windows over which client quotas are measured. */
 export function quotaWindows(config: BrokerConfig): Pick<QuotasOptions, 'windows' | 'mutationWindows'> {
   return {
     windows: { windows: config.quotaWindowNum, windowMs: config.quotaWindowSizeSeconds * 1000 },

@@ -47,7 +47,7 @@ export interface ControllerChannelOptions extends ActiveControllerOptions {
 /** The parts of the request context that are forwarded to the controller. */
 type ForwardedContext = Pick<RequestContext, 'apiVersion' | 'correlationId' | 'clientId' | 'clientHost' | 'principal'>;
 
-/** Matches Kafka's timeout for requests to the controller. */
+/** The timeout for requests to the controller, which is the same as in Kafka. */
 const REQUEST_TIMEOUT_MS = 60_000;
 
 /**
@@ -194,7 +194,7 @@ export class ControllerChannel {
     this.#controller.changed(controllerId);
   }
 
-  /** Rejects pending requests. */
+  /** Closes the channel and rejects all pending requests. */
   close(): void {
     this.#controller.close();
   }
@@ -286,7 +286,7 @@ class ActiveController {
     this.#controllerId = controllerId;
   }
 
-  /** Rejects pending requests. */
+  /** Closes the connections to the controller and rejects all pending requests. */
   close(): void {
     this.#isClosed = true;
     this.#options.nodes.close();

@@ -21,7 +21,7 @@ import { type Configs, configResource, DirectoryId, type MetadataImage } from '.
 import { ClientMetricTotals, type ClientSample } from './client-metric-totals.ts';
 import type { decodeMetrics } from './otlp-metrics.ts';
 
-/** The same limits and defaults as in Kafka. */
+/** The maximum number of client instances and the default push interval. Both match Kafka's values. */
 const MAX_INSTANCES = 16_384;
 const DEFAULT_INTERVAL_MS = 300_000;
 /** An idle instance expires after this many push intervals or `MIN_SILENCE_MS`, whichever is longer. */
@@ -37,8 +37,8 @@ const LAST_COMPRESSION_TYPE = 4;
 
 interface Instance extends InstanceSubscription {
   /**
-   * The client that this instance, its stored metrics and its time series are charged to when resource limits are
-   * enforced.
+   * The client that owns this instance. The instance, its stored metrics and its time series all count against that
+   * client's share of the resource limits.
    */
   readonly owner: string;
   readonly madeFor: ReadonlyMap<string, ClientMetricsSubscription>;
@@ -65,7 +65,7 @@ export class ClientMetrics {
   readonly maxBytes: number;
   readonly #options: ClientMetricsOptions;
   #configs: MetadataImage['configsByResource'] | undefined;
-  /** The subscription configs, serialized to detect changes. */
+  /** The subscription configs in serialized form, which is compared with the current configs to detect changes. */
   #described = '[]';
   #subscriptions: ReadonlyMap<string, ClientMetricsSubscription> = new Map();
   /**
@@ -85,7 +85,10 @@ export class ClientMetrics {
     this.maxBytes = options.maxBytes;
   }
 
-  /** Whether any subscription exists. If not, ApiVersions omits the telemetry APIs. */
+  /**
+   * Whether any client metrics subscription exists. If there is none, the ApiVersions response omits the telemetry
+   * APIs.
+   */
   get isConfigured(): boolean {
     return this.#current().size > 0;
   }
@@ -196,7 +199,8 @@ export class ClientMetrics {
 
   #keep(instance: Instance, metrics: Buffer): void {
     this.#keptBytes.release(instance.owner, instance.last?.length ?? 0);
-    // Copy, because uncompressed metrics are a slice of the request buffer and would keep it alive.
+    // Store a copy, because uncompressed metrics are a slice of the request buffer and would keep that whole buffer in
+    // memory.
     instance.last = this.#keptBytes.tryTake(instance.owner, metrics.length) ? keptCopy(metrics) : null;
   }
 

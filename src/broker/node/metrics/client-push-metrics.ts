@@ -7,7 +7,7 @@ import type { ClientSample } from './client-metric-totals.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
 const PREFIX = 'kafka_client_';
-/** The prefix of all metric names in Kafka clients. */
+/** The prefix that Kafka clients put on all of their metric names. */
 const KAFKA = 'org.apache.kafka.';
 const INSTANCE = 'client_instance_id';
 

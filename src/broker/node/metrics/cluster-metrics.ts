@@ -7,7 +7,10 @@ const MIN_ISR = 'min.insync.replicas';
 /** The numeric value of RUNNING in Kafka's `BrokerState` enum. */
 const RUNNING = 3;
 
-/** Cluster-wide metrics from this node's metadata image, plus its own replica counts if it is a broker. */
+/**
+ * Returns the cluster-wide metrics, computed from this node's metadata image. If the node is a broker, its own replica
+ * counts are included too.
+ */
 export async function clusterMetrics({
   config,
   metadata,
@@ -115,7 +118,10 @@ export async function clusterMetrics({
   ];
 }
 
-/** The topic's `min.insync.replicas`, falling back to the cluster-wide default and then to the broker's config. */
+/**
+ * Returns the topic's `min.insync.replicas`. If the topic does not set it, falls back to the cluster-wide default and
+ * then to the broker's config.
+ */
 function minInSyncReplicas(image: MetadataImage, topic: string, ofBroker: number): number {
   const set =
     image.configs(ConfigResourceType.TOPIC, topic).get(MIN_ISR) ??

@@ -73,7 +73,10 @@ export function logMetrics({
   ];
 }
 
-/** As in Kafka, a transaction counts as late once it exceeds the maximum timeout by this much. */
+/**
+ * As in Kafka, a transaction counts as late once it has been open for this much longer than the maximum transaction
+ * timeout.
+ */
 const LATE_MS = 5 * 60_000;
 
 /** Metrics for the producers and open transactions in this broker's logs. */

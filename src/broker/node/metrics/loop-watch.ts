@@ -14,7 +14,7 @@ import type { LatestRequest, RequestStats } from './request-stats.ts';
 const LONG_MS = 100;
 const CHECK_INTERVAL_MS = 20;
 
-/** How often and for how long an API blocked the event loop. */
+/** How many times, and for how long in total, requests for one API have blocked the event loop. */
 export interface LoopHolds {
   count: number;
   totalMs: number;
@@ -23,7 +23,10 @@ export interface LoopHolds {
 type Stats = Pick<RequestStats, 'latest' | 'starts'>;
 
 export class LoopWatch {
-  /** Stalls by API name. The empty key counts stalls that no single request caused. */
+  /**
+   * Event loop stalls, keyed by API name. Stalls that cannot be attributed to a single request are counted under the
+   * empty string.
+   */
   readonly holds = new Map<string, LoopHolds>();
   readonly #clock: Clock;
   readonly #stats: Stats;

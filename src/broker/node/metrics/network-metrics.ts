@@ -123,7 +123,8 @@ function* times(stats: RequestStats): Generator<Sample> {
   for (const { name, times } of stats.all()) {
     const labels = { request: apiName(name) };
     yield* times.samples(labels);
-    // Also emit quantiles, because Kafka dashboards expect them from the JMX exporter.
+    // Emit quantiles in addition to the histogram, because Kafka dashboards are built for the JMX exporter, which
+    // reports quantiles.
     yield* times.recentQuantiles(labels);
   }
 }

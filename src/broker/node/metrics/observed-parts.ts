@@ -33,7 +33,7 @@ export interface ObservedNode {
   /** Used to yield to the event loop while collecting metrics. */
   readonly slices: Slices;
   readonly stats: RequestStats;
-  /** Event loop stalls by API. Empty if the event loop is not monitored. */
+  /** Event loop stalls, keyed by the API that caused them. Empty if the event loop is not monitored. */
   readonly loopHolds: ReadonlyMap<string, LoopHolds>;
   readonly sockets: Pick<SocketServer, 'connections' | 'queuedRequestBytes'>;
   /** Authentication counters of the SASL listeners. */
@@ -59,7 +59,7 @@ export interface ObservedParts extends ObservedNode {
   readonly verifications: VerificationStats;
   readonly parked: Pick<ParkedRequests, 'sizes'>;
   readonly shares: SharePartitions;
-  /** Null if the broker has no remote storage. */
+  /** The tiered storage component, or null if the broker has no remote storage. */
   readonly tier: Tier | null;
   readonly mirrorWatch: Pick<MirrorWatch, 'mirrors'>;
   readonly clientMetrics: Pick<ClientMetrics, 'samples'>;

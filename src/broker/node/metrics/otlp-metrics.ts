@@ -6,7 +6,7 @@
 import { PbfReader } from 'pbf';
 
 export interface Measured {
-  /** For example, `org.apache.kafka.producer.connection.creation.total`. */
+  /** The metric name, for example `org.apache.kafka.producer.connection.creation.total`. */
   readonly name: string;
   readonly kind: 'gauge' | 'counter';
   /** Whether the value is the increase since the previous push, rather than a cumulative total. */
@@ -84,7 +84,7 @@ class MetricsDecoder {
     }, metric);
   }
 
-  /** Reads a `Gauge` or `Sum` message. A `Sum` has two additional fields. */
+  /** Reads a `Gauge` or `Sum` message. The two have the same layout, except that `Sum` has two additional fields. */
   #data(reader: PbfReader, metric: Metric): void {
     reader.readMessage((tag, into, inner) => {
       if (tag === 1) into.points.push(this.#point(inner));

@@ -5,7 +5,7 @@ import type { Clock } from '../../../common/platform/clock.ts';
 
 export class ApiStats {
   readonly name: string;
-  /** Request counts by version. */
+  /** The number of requests received, indexed by API version. */
   readonly requests: number[];
   /** The number of requests that failed entirely, by error. Per-topic and per-partition errors are not counted. */
   readonly errors = new Map<ErrorName, number>();
@@ -33,9 +33,9 @@ interface Sender {
   readonly clientHost: string;
 }
 
-/** A request that ran on the event loop. */
+/** Describes the request that most recently ran on the event loop. */
 export interface LatestRequest extends Sender {
-  /** Converts a message name such as `ProduceRequest` to the API name used in Kafka's metrics, such as `Produce`. */
+  /** The API name as it appears in Kafka's metrics, such as `Produce`. */
   readonly api: string;
 }
 

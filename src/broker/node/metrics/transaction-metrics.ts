@@ -1,7 +1,10 @@
 import { counter, gauge, type MetricFamily } from '../../../common/metrics/metric-family.ts';
 import type { ObservedParts } from './observed-parts.ts';
 
-/** Metrics for the transactions that this broker coordinates, and for its verification requests to coordinators. */
+/**
+ * Returns metrics for the transactions that this broker coordinates, and for the requests that it sends to transaction
+ * coordinators to verify transactional writes.
+ */
 export async function transactionMetrics({
   transactions,
   verifications,

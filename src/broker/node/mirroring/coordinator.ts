@@ -18,7 +18,7 @@ import type { MirrorPorts, MirrorSource } from './ports.ts';
 
 const SYNC_INTERVAL_MS = 5_000;
 const PROMOTION_INTERVAL_MS = 500;
-/** How long the source cluster must have received no new records before the mirror can be promoted. */
+/** How long the source cluster must go without receiving new records before the mirror can be promoted. */
 const IDLE_MS = 2_000;
 /**
  * Used instead of `IDLE_MS` while transactions are open. It is longer because a transaction coordinator failover can
@@ -38,7 +38,7 @@ export class MirrorCoordinator {
   #result: SyncResult | undefined;
   #syncedAtMs: number;
   #waitingFor: string | null = null;
-  /** The source's end offsets during a promotion, and when they last changed. */
+  /** The source cluster's end offsets as last seen during a promotion, and the time at which they last changed. */
   #idle: { readonly endOffsets: string; readonly sinceMs: number } | undefined;
   #wasPromoting = false;
   #wake = (): void => {};

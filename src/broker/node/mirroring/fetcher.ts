@@ -1,7 +1,7 @@
 /**
- * Fetches from a mirror's source for the partitions that this broker leads, with one request in flight per source broker.
- * It is an ordinary `read_uncommitted` consumer without a group, so it sees transaction markers but never a record that
- * the source has not committed.
+ * Fetches records from a mirror's source cluster for the partitions that this broker leads, with one request in flight
+ * per source broker. It acts as an ordinary `read_uncommitted` consumer without a group. It therefore sees transaction
+ * markers, but never records above the source's high watermark.
  */
 import {
   AlterConfigOp,
@@ -69,7 +69,7 @@ export class MirrorFetcher {
   #isLookingUp = false;
   /** The number of leader lookups since the last fetch that succeeded for all of its partitions. */
   #retries = 0;
-  /** When the throttle allows the next fetch, in monotonic time. */
+  /** The monotonic time at which throttling ends and the next fetch may be sent. */
   #throttledUntilMs = 0;
   #fetchedBytes = 0;
 

@@ -52,7 +52,9 @@ export class Mirror {
     this.update(this.#ports.metadata.image(), true);
   }
 
-  /** Undefined if the mirror is stopping, or this broker cannot use its source. */
+  /**
+   * The mirror's fetcher. It is undefined if the mirror is stopping or if this broker cannot use the source cluster.
+   */
   get fetcher(): MirrorFetcher | undefined {
     return this.#fetcher;
   }
@@ -61,7 +63,7 @@ export class Mirror {
     return this.#source instanceof Error ? undefined : this.#source?.cluster;
   }
 
-  /** Undefined unless this broker coordinates the mirror. */
+  /** The mirror's coordinator. It is undefined unless this broker coordinates the mirror. */
   get coordinator(): MirrorCoordinator | undefined {
     return this.#coordinator;
   }

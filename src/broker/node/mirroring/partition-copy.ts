@@ -102,7 +102,10 @@ export class PartitionCopy {
     this.#sourceStartOffset = 0;
   }
 
-  /** Like `interrupt`, but fails the partition if the mismatch with the source persists. */
+  /**
+   * Handles an apparent mismatch between the source's log and the local copy. Works like `interrupt`, but if the
+   * mismatch persists, mirroring of the partition fails permanently.
+   */
   doubt(reason: string): void {
     const nowMs = this.#clock.monotonic();
     this.#doubtSinceMs ??= nowMs;

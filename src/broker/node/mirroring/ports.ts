@@ -9,7 +9,7 @@ export interface MirrorPorts extends BrokerPorts {
   readonly replicas: ReplicaManager;
 }
 
-/** The source of a mirror, with a client for it. */
+/** A mirror's definition, together with a client for its source cluster. */
 export interface MirrorSource {
   readonly definition: MirrorDefinition;
   readonly cluster: Cluster;

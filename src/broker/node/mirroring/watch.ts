@@ -18,7 +18,7 @@ export class MirrorWatch {
     ports.view.report('mirrors', () => this.#mirrors?.report() ?? []);
   }
 
-  /** Undefined until the cluster has a mirror. */
+  /** The running mirrors. Undefined until the first mirror is created in the cluster. */
   get mirrors(): Mirrors | undefined {
     return this.#mirrors;
   }

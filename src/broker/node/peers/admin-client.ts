@@ -7,7 +7,7 @@ import { Cluster } from '../../../client/cluster.ts';
 import type { MetadataImage } from '../../metadata/image/image.ts';
 import type { BrokerPorts } from '../ports.ts';
 
-/** A client of this broker's own cluster, which uses the inter-broker listener and credentials. */
+/** Opens a Kafka client that connects to this broker's own cluster, using the inter-broker listener and credentials. */
 export function openAdminClient(ports: BrokerPorts, { brokers }: MetadataImage, purpose: string): Cluster {
   const { config, nodeConnections, clock, random, network } = ports;
   const { nodeId, interBrokerListenerName: listener } = config;

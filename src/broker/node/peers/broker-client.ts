@@ -58,7 +58,7 @@ export class BrokerClient {
     return this.#image().brokers.get(this.#nodeId)?.incarnationId ?? null;
   }
 
-  /** See `NodeClient.send`. By default, requests for the same API share a connection. */
+  /** Sends a request to a broker (see `NodeClient.send`). By default, requests for the same API share a connection. */
   async send<Req extends Message, Res extends Message>(
     brokerId: number,
     api: Api<Req, Res>,

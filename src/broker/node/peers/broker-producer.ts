@@ -7,7 +7,7 @@ import type { TopicImage } from '../../metadata/image/image.ts';
 import type { BrokerClient } from './broker-client.ts';
 
 interface SendOptions {
-  /** See `NodeClient.send`. */
+  /** The name of the connection to send the batch on (see `NodeClient.send`). */
   readonly connection?: string;
   readonly timeoutMs?: number;
 }

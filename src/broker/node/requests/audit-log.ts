@@ -52,8 +52,9 @@ export class AuditLog {
   }
 
   /**
-   * Writes the audit entry for a completed request that has authorization `decisions`. A resource that was merely left
-   * out of a listing does not count as denied. The generator yields only if the request or response is large.
+   * Writes the audit log entry for a completed request, based on its authorization `decisions`. A resource that was
+   * merely omitted from a listing does not count as denied. The generator yields only if the request or response is
+   * large.
    * @param response the response, or null if the connection was closed without one
    * @param isChange whether this is an administrative request that this node handled
    */

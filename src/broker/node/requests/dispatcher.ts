@@ -48,13 +48,16 @@ export type Interceptor<Context = BrokerContext> = (intercepted: Intercepted<Con
 
 type HandlerOf<Context extends ServingContext> = Handler<Message, Message, Context>;
 
-/** The versions to serve. Excludes the latest version if Kafka marks it as unstable. */
+/**
+ * Returns the range of API versions that the handler serves. The latest version is excluded if Kafka marks it as
+ * unstable.
+ */
 function servedVersions({ request }: Pick<Handler, 'request'>): VersionRange {
   const { low, high } = versionRange(request.versions);
   return { low, high: request.latestVersionUnstable === true ? high - 1 : high };
 }
 
-/** The APIs that ApiVersions lists for these handlers. */
+/** Returns the APIs that the ApiVersions response advertises for these handlers. */
 export function servedApis(handlers: readonly Pick<Handler, 'request' | 'isAdvertised'>[]): ServedApi[] {
   return handlers.map((handler) => {
     const { low, high } = servedVersions(handler);
@@ -123,7 +126,9 @@ export class Dispatcher<Context extends ServingContext> {
     return this.#serve(served, header, request, 0, frame, connection, turn, failure);
   }
 
-  /** @param elements the request's array element count if it is large, otherwise 0 */
+  /**
+   * @param elements the number of array elements in the request, or 0 if the request is too small to need time slicing
+   */
   #serve(
     served: Served<Context>,
     header: RequestHeader,
@@ -255,8 +260,8 @@ export class Dispatcher<Context extends ServingContext> {
   }
 
   /**
-   * Responds to an unsupported ApiVersions version. As specified in KIP-511, the response uses version 0 and contains
-   * an error and the supported version range, so that the client can retry.
+   * Responds to an ApiVersions request whose version is not supported. As specified in KIP-511, the response uses
+   * version 0 and contains an error and the supported version range, so that the client can retry.
    */
   #unsupportedApiVersions(correlationId: number, failure: KafkaError | undefined): FrameResponse {
     const { apiKey, versions } = apiVersionsResponse;

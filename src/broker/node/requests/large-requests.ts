@@ -100,8 +100,8 @@ interface Piece {
   /** The number of entries, including those in inner arrays. */
   readonly size: number;
   /**
-   * The number of nested entries that were split between the previous piece and this one. For example, it is 1 if a
-   * topic was split between two of its partitions, and 0 if this piece starts with a new top-level entry.
+   * The nesting depth at which this piece was split from the previous one. It is 0 if this piece starts with a new
+   * top-level entry, and 1 if, for example, it starts partway through a topic's list of partitions.
    */
   readonly depth: number;
 }

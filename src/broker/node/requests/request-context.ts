@@ -101,7 +101,7 @@ export class ConnectionRequestContext implements RequestContext {
     return this.#turn.comes();
   }
 
-  /** See `ResponseTurn.pause`. */
+  /** Throttles the connection for `ms` milliseconds (see `ResponseTurn.pause`). */
   pause(ms: number): void {
     this.#turn.pause(ms);
   }

@@ -32,7 +32,10 @@ export class Served<Context extends ServingContext> {
   readonly handler: Handler<Message, Message, Context>;
   readonly versions: VersionRange;
   readonly stats: ApiStats;
-  /** Codecs by version, cached here because this is faster than calling `codec`. */
+  /**
+   * The request and response codecs, indexed by API version. They are cached here because an array lookup is faster
+   * than calling `codec`.
+   */
   readonly #requests: (Codec | undefined)[] = [];
   readonly #responses: (Codec | undefined)[] = [];
   #responseBytes = FIRST_RESPONSE_BYTES;
@@ -100,7 +103,9 @@ export class RunningRequest<Context extends ServingContext> {
   readonly #broker: Context;
   readonly #stats: RequestStats;
 
-  /** @param elements the request's array element count if it is large, otherwise 0 */
+  /**
+   * @param elements the number of array elements in the request, or 0 if the request is too small to need time slicing
+   */
   constructor(
     served: Served<Context>,
     header: RequestHeader,
@@ -198,8 +203,8 @@ export class RunningRequest<Context extends ServingContext> {
   /** Audits the request, asynchronously if it or its response is large. */
   #audit(response: object | null): Promise<void> | undefined {
     const { handler } = this.#served;
-    // Audit each metadata change only once. Normally the controller does this; if the broker handles part of the
-    // request itself, the broker does it instead.
+    // Write only one audit entry for each metadata change. Normally the controller writes it, but if the broker handles
+    // part of the request itself, the broker writes it instead.
     const isElsewhere =
       this.#broker.listenerType === 'broker'
         ? handler.forwarding === 'always'

@@ -64,7 +64,7 @@ export interface FetcherPorts {
  * before the new leader does.
  */
 const FIRST_BACKOFF_MS = 10;
-/** Errors meaning that the leader does not have the latest metadata yet. */
+/** Errors that indicate that the leader has not received the latest metadata yet. */
 const LEADER_IS_BEHIND: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'NOT_LEADER_OR_FOLLOWER',
   'UNKNOWN_LEADER_EPOCH',
@@ -86,7 +86,7 @@ export class Fetcher {
   readonly #ports: FetcherPorts;
   readonly #session = new LeaderSession();
   readonly #followed = new Map<string, FollowedPartition>();
-  /** The sequence number of the last request. */
+  /** The sequence number of the most recent fetch request. */
   #request = 0;
   #pending = 0;
   #isTaking = false;

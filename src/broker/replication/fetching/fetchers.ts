@@ -27,7 +27,7 @@ interface Assignment {
 
 export class Fetchers {
   readonly #options: FetchersOptions;
-  /** Keyed by leader ID and fetcher name. */
+  /** The fetchers, keyed by leader ID and fetcher name. */
   readonly #fetchers = new Map<string, Fetcher>();
   readonly #assigned = new Map<Partition, Assignment>();
   #fetchersPerLeader: number;

@@ -42,7 +42,10 @@ export class FollowedPartition {
     );
   }
 
-  /** Returns the fetch parameters and records that they were sent in request number `request`. */
+  /**
+   * Returns the parameters for the next fetch, and remembers that they were sent in the request whose sequence number
+   * is `request`.
+   */
   markSent(request: number): NextFetch {
     const next = this.follower.nextFetch;
     this.#earlierOffset = this.#lastSent?.fetchOffset;

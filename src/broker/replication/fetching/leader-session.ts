@@ -11,7 +11,7 @@ import type { FollowedPartition } from './followed-partition.ts';
 type Topic = NonNullable<Encodable<typeof fetchRequest>['topics']>[number];
 type WantedPartition = NonNullable<Topic['partitions']>[number];
 
-/** Errors meaning that the leader has lost or closed the session. The next request starts a new one. */
+/** Errors that indicate that the leader has lost or closed the fetch session. The next request starts a new session. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([
   ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
   ErrorCode.INVALID_FETCH_SESSION_EPOCH,
@@ -85,7 +85,8 @@ export class LeaderSession {
   }
 
   /**
-   * Returns false if the leader has lost the session, in which case the response is empty.
+   * Updates the session from a fetch response. Returns false if the leader has lost the session, in which case the
+   * response is empty.
    * @throws the leader's error if it is not a session error
    */
   responded({ errorCode, sessionId }: Pick<Decoded<typeof fetchResponse>, 'errorCode' | 'sessionId'>): boolean {

@@ -37,7 +37,10 @@ export interface TransactionVerifierOptions {
   readonly retryMaxMs: number;
 }
 
-/** As in Kafka, translates errors that are internal to brokers or that producers do not expect. */
+/**
+ * Maps the errors that are internal to brokers, or that producers do not expect, to errors that producers can handle.
+ * Kafka does the same.
+ */
 const FOR_PRODUCERS: Readonly<Partial<Record<ErrorName, ErrorName>>> = {
   CLUSTER_AUTHORIZATION_FAILED: 'INVALID_TXN_STATE',
   PRODUCER_FENCED: 'INVALID_PRODUCER_EPOCH',
@@ -53,8 +56,9 @@ export class TransactionVerifier {
   }
 
   /**
-   * Resolves with an error for each partition, or NONE if it belongs to the transaction. Retries briefly while the
-   * producer's previous transaction is completing, since a client's own retry backoff would be longer.
+   * Resolves with an error code for each partition, which is NONE if the partition belongs to the transaction. Retries
+   * briefly while the producer's previous transaction is completing, since the client's own retry backoff would be
+   * longer.
    */
   async verify(request: VerificationRequest): Promise<readonly ErrorName[]> {
     const { clock, retryBackoffMs, retryMaxMs } = this.#options;

@@ -47,9 +47,9 @@ export class TransactionalWrites {
   }
 
   /**
-   * Calls `listener` once the batch may be appended, which is immediate if its transaction is already open on the
-   * partition. A producer's batches are admitted in call order.
-   * @throws NOT_LEADER_OR_FOLLOWER, INVALID_PRODUCER_EPOCH …
+   * Calls `listener` once the batch may be appended. That happens immediately if the batch's transaction is already
+   * open on the partition. Batches from the same producer are admitted in the order of the calls.
+   * @throws NOT_LEADER_OR_FOLLOWER or INVALID_PRODUCER_EPOCH, among other errors
    */
   admit(partition: WrittenPartition, write: TransactionalWrite, listener: VerificationListener): void {
     const { producerId, addsPartition } = write;

@@ -12,7 +12,10 @@ export interface QuotaUsage extends BudgetOwner {
   readonly throttledCount: number;
 }
 
-/** Tracks usage against one quota, across all connections of the clients that share it. Times are monotonic. */
+/**
+ * Tracks usage against one quota, across all connections of the clients that share it. All timestamps come from the
+ * monotonic clock.
+ */
 export class Budget {
   readonly kind: QuotaKind;
   readonly owner: BudgetOwner;

@@ -20,18 +20,21 @@ export interface BudgetOwner {
 }
 
 export interface QuotaRule extends BudgetOwner {
-  /** The limit per second: bytes, partitions, connections, or percent of event loop time. */
+  /**
+   * The quota's limit. Depending on the kind of quota, it is in bytes, partitions or connections per second, or is a
+   * percentage of event loop time.
+   */
   readonly limit: number;
 }
 
 /** A user name or client ID; null for the default entity, or undefined if the quota entity omits it. */
 type Name = string | null | undefined;
-/** Limits by user, then by client ID. */
+/** Quota limits, keyed first by user name and then by client ID. */
 type Limits = Map<Name, Map<Name, number>>;
 
 export class QuotaRules {
   readonly #byKind = new Map<string, Limits>();
-  /** `connection_creation_rate` by host name or address; null for the default. */
+  /** The `connection_creation_rate` quotas, keyed by host name or IP address. The default quota has the key null. */
   readonly connectionRates = new Map<string | null, number>();
 
   constructor(quotas: Iterable<ClientQuotas>) {

@@ -21,7 +21,7 @@ export interface Budgets {
 
 /** Converts milliseconds of work to the unit of `request_percentage`, which is percent of one second. */
 const PERCENT_PER_MS = 0.1;
-/** `throttle_time_ms` is an INT32. */
+/** The largest throttle time that a response can report, because `throttle_time_ms` is an INT32. */
 const MAX_THROTTLE_MS = 2 ** 31 - 1;
 
 /**
@@ -35,7 +35,9 @@ export class RequestQuota {
   #requestBytes: number;
   /** The `request_percentage` budget to which processing time is charged. Undefined if no such quota applies. */
   #time: Budget | undefined;
-  /** When the request started running on the event loop; undefined while it waits. */
+  /**
+   * The time at which the request last started running on the event loop, or undefined while the request is suspended.
+   */
   #workingSinceMs: number | undefined;
   #throttleMs = 0;
 
@@ -47,7 +49,10 @@ export class RequestQuota {
     this.resume();
   }
 
-  /** Exempts the request from `request_percentage`, because it comes from another node or gets no response. */
+  /**
+   * Exempts the request from `request_percentage`. Used for requests that come from another node and for requests that
+   * get no response.
+   */
   exempt(): void {
     this.#time = undefined;
   }

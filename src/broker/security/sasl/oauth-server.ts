@@ -27,7 +27,10 @@ export class InvalidToken extends Error {
   }
 }
 
-/** Validates a token and resolves with its user and expiry. Rejects with `InvalidToken`. */
+/**
+ * Validates a token and resolves with its user and expiry time. The promise rejects with `InvalidToken` if the token is
+ * not valid.
+ */
 export type TokenCheck = (token: string) => Promise<SaslIdentity & { readonly expiresAtMs: number }>;
 
 const SEPARATOR = '\x01';

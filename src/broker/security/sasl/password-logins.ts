@@ -94,7 +94,8 @@ export class PasswordLogins implements HttpLogins {
   #ofPlain(name: string, password: string): Login | undefined {
     try {
       const identity = this.#plain?.step(Buffer.from(`\0${name}\0${password}`)).identity;
-      // PLAIN users come from the configuration and cannot change without a restart.
+      // The login always remains valid, because PLAIN users are defined in the configuration and cannot change without
+      // a restart.
       return identity == null ? undefined : { principal: identity.principal, holds: () => true };
     } catch (failure) {
       if (failure instanceof SaslFailure) return undefined;

@@ -8,7 +8,7 @@ const NO_CHALLENGE = Buffer.alloc(0);
 export class PlainServer implements SaslExchange {
   readonly #users: ReadonlyMap<string, string>;
 
-  /** @param users passwords by username */
+  /** @param users a map from each username to its password */
   constructor(users: ReadonlyMap<string, string>) {
     this.#users = users;
   }

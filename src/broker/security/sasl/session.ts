@@ -14,7 +14,7 @@ import {
 import { assertSaslTransition, type Incoming, type SaslState, saslVerdicts, type Verdict } from './states.ts';
 
 export interface EnabledMechanism {
-  /** `connections.max.reauth.ms`; 0 or less means no limit. */
+  /** The maximum session lifetime (`connections.max.reauth.ms`). A value of 0 or less means that there is no limit. */
   readonly maxReauthMs: number;
   begin(): SaslExchange;
 }
@@ -122,7 +122,7 @@ export class SaslSession {
     if (this.#state === 'HANDSHAKE_OR_VERSIONS_REQUEST') this.#become('HANDSHAKE_REQUEST');
   }
 
-  /** Processes a SaslHandshake request. Returns null if none is expected. */
+  /** Processes a SaslHandshake request. Returns null if a handshake is not expected in the current state. */
   handshake(name: string, version: number): HandshakeResult | null {
     if (this.#state === 'COMPLETE' || this.#state === 'FAILED') return null;
     const { mechanisms } = this.#options;
@@ -240,10 +240,7 @@ export class SaslSession {
   }
 }
 
-/**
- * Computes the time at which a session expires. If its token has already expired, the session is expired from the
- * start.
- */
+/** Computes the time at which a session expires. If its token has already expired, the session expires immediately. */
 function endOf(lifetimeMs: number | null, nowMs: number): number | null {
   if (lifetimeMs === null) return null;
   return lifetimeMs === 0 ? Number.NEGATIVE_INFINITY : nowMs + lifetimeMs;

@@ -1,7 +1,7 @@
 /** The SASL states of a connection and the requests allowed in each. Follows Kafka's `SaslServerAuthenticator`. */
 
 export type SaslState =
-  /** Initial state. */
+  /** The initial state, in which either an ApiVersions request or a handshake is expected. */
   | 'HANDSHAKE_OR_VERSIONS_REQUEST'
   /** ApiVersions has been handled; a handshake is expected. */
   | 'HANDSHAKE_REQUEST'

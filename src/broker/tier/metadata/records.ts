@@ -83,8 +83,8 @@ export function encodeRemoteRecord({ type, value }: RemoteRecord): Buffer {
 }
 
 /**
- * Decodes a record without retaining `bytes`. Throws `DecodeError` for invalid records and for snapshots (type 3),
- * which Kafka never writes to the topic.
+ * Decodes a record. The result keeps no reference to `bytes`. Throws `DecodeError` for invalid records and for snapshot
+ * records (type 3), which Kafka never writes to the topic.
  */
 export function decodeRemoteRecord(bytes: Buffer): RemoteRecord {
   const frame = openFrame(bytes);

@@ -12,7 +12,7 @@ const NEXT_STATES: Readonly<Record<SegmentState, readonly SegmentState[]>> = {
 
 export class RemoteSegments {
   readonly partition: TopicIdPartition;
-  /** When a broker first noticed that the topic was deleted. */
+  /** The time at which any broker first noticed that the partition's topic had been deleted. */
   markedForDeletionMs: number | undefined;
   readonly #byId = new Map<string, RemoteSegment>();
 
@@ -39,7 +39,10 @@ export class RemoteSegments {
     return true;
   }
 
-  /** Returns false, and changes nothing, if the segment is unknown or the state transition is invalid. */
+  /**
+   * Applies a state transition to a segment. Returns false, and changes nothing, if the segment is unknown or the
+   * transition is invalid.
+   */
   update({ id, state, brokerId, eventTimestampMs, customMetadata }: SegmentUpdate): boolean {
     const before = this.#byId.get(id);
     if (before === undefined || state === 'copyStarted') return false;

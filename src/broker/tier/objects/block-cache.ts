@@ -58,7 +58,7 @@ export class BlockCache {
     this.#slots = new LRUCache({ maxSize: this.capacity + 1, sizeCalculation: () => 1 });
   }
 
-  /** False while the disk is failing, or if the capacity is zero. */
+  /** Whether blocks can be cached. This is false while the disk is failing, and if the capacity is zero. */
   get isUsable(): boolean {
     return this.capacity > 0 && !this.#isFailing;
   }
@@ -92,7 +92,10 @@ export class BlockCache {
     }
   }
 
-  /** Adds a block that is not in the cache, if possible. Never rejects. */
+  /**
+   * Adds a block that is not yet in the cache. The block is simply not cached if no slot is available or the write
+   * fails, so the promise never rejects.
+   */
   async write(key: string, block: Buffer): Promise<void> {
     const slot = this.#takeSlot();
     if (slot === undefined) return;

@@ -7,7 +7,7 @@ export class Downloads<T> {
   readonly #limit: number;
   readonly #slots: Semaphore;
   readonly #release: (value: T) => void;
-  /** Running and queued downloads. */
+  /** The running and queued downloads, by key. */
   readonly #byKey = new Map<string, { readonly result: Promise<T>; callers: number }>();
 
   /** @param release called with a download's result once every caller that shared the download has finished using it */

@@ -11,7 +11,8 @@ export class MemoryCache<T extends object> {
   readonly #downloads = new Downloads<T>(MAX_DOWNLOADS);
 
   constructor(maxBytes: number, sizeOf: (value: T) => number) {
-    // Cache even an oversized value, evicting all others. Otherwise every read would download it again.
+    // Cache a value even if it exceeds the size limit, which evicts all other values. Otherwise, every read would have
+    // to download it again.
     const sizeCalculation = (value: T): number => Math.min(ENTRY_BYTES + sizeOf(value), maxBytes);
     this.#values = new LRUCache({ maxSize: maxBytes, sizeCalculation });
   }

@@ -1,6 +1,7 @@
 /**
- * Stores segments as objects, and reads them through caches (Kafka's `RemoteStorageManager`). Logs are downloaded in
- * blocks, which are cached on disk. Indexes and manifests are cached in memory. Methods reject with the store's errors.
+ * Stores segments as objects, and reads them through caches, like Kafka's `RemoteStorageManager`. Logs are downloaded
+ * in blocks, which are cached on disk. Indexes and manifests are cached in memory. Errors from the object store are
+ * passed on to the caller.
  */
 import { setMaxListeners } from 'node:events';
 import { decompress } from '../../../../protocol/records/compression.ts';
@@ -143,7 +144,10 @@ export class SegmentStorage {
     return bytes;
   }
 
-  /** Returns an index file, which the caller must not modify. It is empty if the segment has no such index. */
+  /**
+   * Returns the contents of an index file, which the caller must not modify. The buffer is empty if the segment has no
+   * index of this type.
+   */
   async index(segment: RemoteSegment, type: IndexType): Promise<Buffer> {
     const download = async (): Promise<Buffer> => {
       const index = await this.#withManifest(segment, async ({ indexes }) => {
@@ -326,7 +330,7 @@ interface Run {
   /** The keys of the block that is being read, and of the one after it. */
   block: string;
   following: string | undefined;
-  /** The number of blocks read before the current one. */
+  /** The number of consecutive blocks that this reader read before the current one. */
   length: number;
   lastRead: number;
 }

@@ -17,7 +17,10 @@ import type { RemoteLog } from './remote-log.ts';
 interface Copy {
   readonly local: SealedSegment;
   readonly remote: RemoteSegment;
-  /** The log's truncation count when the copy started. */
+  /**
+   * The number of times that the log had been truncated when the copy started. It is used to detect a truncation during
+   * the copy.
+   */
   readonly truncations: number;
 }
 
@@ -175,7 +178,10 @@ export class Copier {
   }
 }
 
-/** @param check throws if the segment must no longer be read */
+/**
+ * Collects the log data and indexes of a sealed segment for upload.
+ * @param check a callback that throws if reading the segment must stop
+ */
 async function dataOf(log: Log, { segment, nextOffset }: SealedSegment, check: () => void): Promise<SegmentData> {
   check();
   const producerSnapshot = await log.tiered.settleAt(nextOffset);

@@ -15,7 +15,10 @@ export interface Span {
 }
 
 export class Lineage {
-  /** The matching segments, sorted by both start and end offset. Redundant segments are omitted. */
+  /**
+   * The remote segments that match the log, in ascending order of both start offset and end offset. A segment is
+   * omitted if other segments already cover its records.
+   */
   readonly spans: readonly Span[];
   /**
    * Like `spans`, but only the segments that match the log all the way to their end. A follower cannot start its local
@@ -30,7 +33,7 @@ export class Lineage {
    */
   readonly #knownFrom: number;
 
-  /** @param segments sorted by start offset */
+  /** @param segments the partition's remote segments, sorted by start offset */
   constructor(segments: readonly RemoteSegment[], epochs: readonly EpochEntry[]) {
     for (const [at, { epoch }] of epochs.entries()) {
       this.#epochEnds.set(epoch, epochs[at + 1]?.startOffset ?? Number.POSITIVE_INFINITY);

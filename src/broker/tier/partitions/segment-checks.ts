@@ -14,7 +14,7 @@ export interface Boundary {
 
 /** The result of validating a buffer: the point at which its valid batches end. */
 export interface Checked extends Boundary {
-  /** How many bytes are needed to check the next batch. */
+  /** The number of bytes that must be read in order to validate the next batch. */
   readonly neededBytes: number;
   /** A description of the problem if the next batch is corrupt. */
   readonly fault?: string;

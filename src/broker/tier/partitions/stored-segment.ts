@@ -40,7 +40,10 @@ interface Chunk {
   readonly position: number;
 }
 
-/** Methods reject with KAFKA_STORAGE_ERROR if the store fails or returns corrupt data. */
+/**
+ * Reads one segment from remote storage. Its methods reject with KAFKA_STORAGE_ERROR if the store fails or returns
+ * corrupt data.
+ */
 export class StoredSegment implements SearchedSegment {
   readonly #storage: SegmentStorage;
   readonly #segment: RemoteSegment;
@@ -141,7 +144,10 @@ export class StoredSegment implements SearchedSegment {
     return stored ?? new TimeIndex(this.#segment.startOffset);
   }
 
-  /** @param parse returns undefined if the index is corrupt */
+  /**
+   * Loads and parses one of the segment's indexes.
+   * @param parse a function that parses the index, or returns undefined if it is corrupt
+   */
   async #index<T>(type: IndexType, parse: (bytes: Buffer) => T | undefined): Promise<T> {
     const index = parse(await this.#orFail(this.#storage.index(this.#segment, type)));
     if (index !== undefined) return index;

@@ -125,7 +125,7 @@ export class TieredPartition {
 
   async #applyRetention(signal: AbortSignal): Promise<void> {
     const partition = this.#partition;
-    // Wait for any truncation in progress; until then the leader epochs are not final.
+    // Wait for any truncation in progress to finish, because a truncation can change the log's leader epochs.
     await partition.log.settled();
     signal.throwIfAborted();
     const start = retainedFrom(this.remote, this.#ports.expiryClock.now());

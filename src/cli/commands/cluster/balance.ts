@@ -58,7 +58,7 @@ async function stop({ cluster, output }: Session): Promise<number> {
   return ExitCode.OK;
 }
 
-/** Parses `--throttle` into bytes per second. */
+/** Parses the value of `--throttle` and returns the rate in bytes per second. */
 export function rateOf({ throttle }: MoveFlags): number {
   const rate = bytesPerSecondOf(throttle);
   if (rate === undefined) throw new UsageError(`a throttle must be a size per second such as 50MB, not '${throttle}'`);
@@ -66,8 +66,8 @@ export function rateOf({ throttle }: MoveFlags): number {
 }
 
 /**
- * Runs interruptible work. Exits with a failure code if a signal aborts it, so that scripts do not continue after
- * incomplete work.
+ * Runs `work`, which the user can interrupt with a signal such as SIGINT. If that happens, the exit code is non-zero,
+ * so that scripts do not treat the work as complete.
  */
 export async function runInterruptible(
   session: Session,

@@ -1,4 +1,7 @@
-/** `samsa cluster recover`: restores the quorum offline, from the directories of the surviving nodes (ADR 0100). */
+/**
+ * Implements `samsa cluster recover`, which rebuilds the controller quorum from the directories of the surviving nodes
+ * while the cluster is stopped (ADR 0100).
+ */
 import { join } from 'node:path';
 import { partitionName } from '../../../../protocol/topic-partition.ts';
 import { count } from '../../../admin/health/finding.ts';
@@ -152,7 +155,8 @@ async function recoverQuorum(run: Run): Promise<number> {
   if (changed) {
     const action = `that nodes ${report.lostNodes.join(', ')} are permanently lost`;
     if (flags.yes !== true && !(await isConfirmed(run, action))) return ExitCode.FAILED;
-    // Check again, because a node may have come back online while the confirmation prompt was waiting.
+    // Check for running nodes again, because one may have come back online while the command was waiting for the user's
+    // confirmation.
     if (flags.yes !== true && !isResumed) await refuseRunningPeers(run, plan);
     await plan.apply(run.clock.now());
     progress.clear();

@@ -2,7 +2,7 @@ import { DEFAULT_MAX_BACKUP_AGE_MS } from '../backup-keys.ts';
 import { SCHEMAS_TOPIC } from '../system-topics.ts';
 import type { ConfigKey } from './key.ts';
 
-/** Samsa-specific keys: additional limits, logging and HTTP. */
+/** Samsa-specific config keys for additional limits, logging and the HTTP server. */
 export const samsaKeys = {
   'access.control.allow.origin': { type: 'LIST', default: '', importance: 'LOW' },
   // Added in Kafka 4.5 (KIP-1395).

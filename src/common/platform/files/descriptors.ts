@@ -23,7 +23,7 @@ export const DESCRIPTORS_EXHAUSTED =
 /** The number of files and sockets that this process may open; `Infinity` if unknown, as on non-Linux platforms. */
 export function descriptorLimit(): number {
   if (process.platform !== 'linux') return Number.POSITIVE_INFINITY;
-  // Node raises its limit to the hard limit when it starts.
+  // Read the soft limit, which Node raises to the hard limit at startup.
   const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
   return limit === undefined ? Number.POSITIVE_INFINITY : Number(limit);
 }

@@ -82,7 +82,7 @@ export class DirectoryTree<F extends object> {
   #put(path: string, entry: Entry<F>): void {
     const place = this.#place(path);
     if (place === undefined) return;
-    // A replaced entry moves to the end, like a new entry.
+    // Delete any existing entry first, so that its replacement is listed last, like a newly created entry.
     place.holder.delete(place.name);
     place.holder.set(place.name, entry);
   }

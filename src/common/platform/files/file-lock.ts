@@ -50,7 +50,7 @@ interface FlockLayout {
 }
 
 const FLOCK_BYTES = 64;
-/** Taken from <fcntl.h> of glibc, musl and macOS. */
+/** The values come from the <fcntl.h> headers of glibc, musl and macOS. */
 const LAYOUTS: Partial<Record<NodeJS.Platform, FlockLayout>> = {
   linux: { setLock: 6, getLock: 5, writeLock: 1, typeAt: 0, pidAt: 24 },
   darwin: { setLock: 8, getLock: 7, writeLock: 3, typeAt: 20, pidAt: 16 },
@@ -65,7 +65,8 @@ const lockedHere = new Set<string>();
 /** Locks `path`, creating the file if necessary. Rejects with a `LockHeldError` or a file system error. */
 export async function lockFile(path: string): Promise<FileLock> {
   const realPath = join(await promises.realpath(dirname(path)), basename(path));
-  // Check before opening the file, since closing it would release the existing lock.
+  // Check the in-memory registry before opening the file, because closing a second descriptor would release the lock
+  // that this process already holds.
   if (lockedHere.has(realPath)) throw new LockHeldError(path, process.pid);
   lockedHere.add(realPath);
   let descriptor: number | undefined;

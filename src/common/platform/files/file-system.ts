@@ -38,7 +38,7 @@ export interface FileSystem {
    */
   replaceFile(path: string, data: Buffer | string): Promise<void>;
   exists(path: string): Promise<boolean>;
-  /** Throws ENOENT if the path does not exist. */
+  /** Returns a file's size and modification time. Throws ENOENT if the path does not exist. */
   stat(path: string): Promise<FileStat>;
   setModifiedMs(path: string, modifiedMs: number): Promise<void>;
   /** Returns the free space on the disk that contains `path`. Throws ENOENT if the path does not exist. */
@@ -89,7 +89,7 @@ export interface StartupReads {
   list(path: string): DirectoryEntry[];
   /** The file's content, or `null` if it does not exist. */
   readFile(path: string): Buffer | null;
-  /** Throws ENOENT if the path does not exist. */
+  /** Returns a file's size and modification time. Throws ENOENT if the path does not exist. */
   stat(path: string): FileStat;
   /** Fills `buffer` from `position`. Returns how many bytes were read. */
   read(path: string, buffer: Buffer, position: number): number;
@@ -108,7 +108,7 @@ export interface DirectoryEntry {
 
 export interface DiskSpace {
   readonly totalBytes: number;
-  /** The space that this process may still use. */
+  /** The free disk space that is available to this process, in bytes. */
   readonly usableBytes: number;
 }
 
@@ -156,7 +156,7 @@ export interface File {
    * loop turn has been reached.
    */
   readNow(buffer: Buffer, position: number): number;
-  /** Whether `sendNow` can be used. It is false until the file has been read or sent for the first time. */
+  /** Whether `sendNow` can be used. It is always false before the first attempt to read from or send the file. */
   readonly isSendable: boolean;
   /**
    * Sends up to `bytes` bytes from `position` to a socket descriptor, zero-copy and without blocking. Returns the

@@ -53,7 +53,10 @@ export function loadMaps(): Maps | undefined {
   }
 }
 
-/** Returns `undefined` in the same cases as `loadMaps`. */
+/**
+ * Loads a function that memory-maps a file. Returns `undefined` on platforms other than Linux and macOS, or if koffi's
+ * binary is missing.
+ */
 export function loadMapFile(): MapFile | undefined {
   const maps = loadMaps();
   if (maps === undefined) return undefined;

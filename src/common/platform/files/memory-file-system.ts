@@ -54,7 +54,10 @@ export interface MemoryFileSystemOptions {
   readonly tracksDurability?: boolean;
   readonly random?: Random;
   readonly now?: () => number;
-  /** Awaited before each asynchronous operation. By default operations take no time. */
+  /**
+   * A hook that simulates disk latency. It is awaited before each asynchronous operation. By default, operations take
+   * no time.
+   */
   readonly takeTime?: (operation: FileOperation) => Promise<void>;
 }
 
@@ -150,7 +153,7 @@ export class MemoryFileSystem implements FileSystem {
     return this.#mutations >= this.#powerOffAt;
   }
 
-  /** Simulates killing the process: its writes survive, but its open files and locks do not. */
+  /** Simulates killing the process: the data it wrote is kept, but its files are closed and its locks are released. */
   kill(): void {
     this.#life++;
     this.#open.clear();

@@ -72,8 +72,9 @@ export class NodeFileSystem implements FileSystem {
   }
 
   /**
-   * The first access to a mapped page blocks the event loop on the disk, and crashes the process if the disk fails. So
-   * the file is first read through the thread pool, where a failure is an ordinary error.
+   * Reads the file through the thread pool before mapping it, so that a disk failure is reported as an ordinary error.
+   * Otherwise, the first access to a mapped page would block the event loop on disk I/O, and would crash the process if
+   * the disk failed.
    */
   async openSealed(path: string): Promise<SealedFile> {
     const file = await this.#openFile(path, fs.constants.O_RDONLY);
@@ -103,7 +104,10 @@ export class NodeFileSystem implements FileSystem {
     await this.#write(path, data, options.sync === true);
   }
 
-  /** Safe to retry when descriptors run out, because the failed attempt neither opened nor modified the file. */
+  /**
+   * Writes a file, retrying if descriptors run out. A retry is safe because the failed attempt neither opened nor
+   * modified the file.
+   */
   async #write(path: string, data: Buffer | string, flush: boolean): Promise<void> {
     await this.#descriptors
       .run(() => promises.writeFile(path, data, { flush, mode: FILE_MODE }))
@@ -143,8 +147,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   async setModifiedMs(path: string, modifiedMs: number): Promise<void> {
-    // `utimes` takes the time in seconds as a double and truncates it to microseconds. Adding 0.5 ms keeps
-    // floating-point error from changing the millisecond.
+    // `utimes` takes the time in seconds as a double and truncates it to microseconds. Add 0.5 ms so that a
+    // floating-point error cannot round the time down to the previous millisecond.
     const seconds = (modifiedMs + 0.5) / 1000;
     await promises.utimes(path, seconds, seconds);
   }
@@ -313,7 +317,7 @@ class NodeFile implements File {
       (device) => {
         this.#device = device;
       },
-      // The file has been renamed. The next read retries the lookup.
+      // The lookup fails if the file has been renamed. The next read tries the lookup again.
       () => {
         this.#device = undefined;
       },
@@ -415,7 +419,7 @@ function sync(descriptor: number): Promise<void> {
   });
 }
 
-/** The topmost path component that does not exist. */
+/** Returns the shortest prefix of `path` that does not exist. */
 function firstMissing(path: string): string {
   const parent = dirname(path);
   return parent === path || fs.existsSync(parent) ? path : firstMissing(parent);

@@ -76,7 +76,8 @@ export class PageCache {
     if (device.kind === 'memory') return readSync(descriptor, buffer, 0, buffer.length, position);
     const { preadv2, errno } = this.#system!;
     const count = preadv2(descriptor, [{ iov_base: buffer, iov_len: buffer.length }], 1, position, RWF_NOWAIT);
-    // Other failures, including disk errors, are reported by the asynchronous read that follows.
+    // EAGAIN only means that the data is not cached. After any other failure, stop querying the cache for this device;
+    // the asynchronous read that follows reports any disk error.
     if (count < 0 && errno() !== EAGAIN) device.kind = 'unknown';
     return Math.max(count, 0);
   }
@@ -124,7 +125,9 @@ async function kindOf(path: string): Promise<Kind> {
   return IN_MEMORY.has(type) ? 'memory' : 'cached';
 }
 
-/** Returns `undefined` if koffi's binary is missing or the C library has no `preadv2`. */
+/**
+ * Loads the system call bindings. Returns `undefined` if koffi's binary is missing or the C library has no `preadv2`.
+ */
 function loadSystem(): System | undefined {
   try {
     const koffi = loadKoffi();

@@ -50,7 +50,7 @@ export class LoggerLevels {
     return this.#thresholds.has(name);
   }
 
-  /** Sets a logger's level. Null makes it inherit its parent's level, and is ignored for `root`. */
+  /** Sets a logger's level. Passing null makes the logger inherit its parent's level; for `root`, null is ignored. */
   setLevel(name: string, level: LogLevelName | null): void {
     if (level !== null) this.#own.set(name, level);
     else if (name !== ROOT_LOGGER) this.#own.delete(name);

@@ -11,7 +11,7 @@ interface Subject {
   leftOut: number;
 }
 
-/** Rate-limits warnings that clients can trigger repeatedly, to one per minute per subject. */
+/** Rate-limits warnings that clients can trigger repeatedly, so that each subject is logged at most once per minute. */
 export class RepeatedWarnings {
   readonly #clock: Clock;
   readonly #subjects = new LRUCache<string, Subject>({

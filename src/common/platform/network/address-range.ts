@@ -42,7 +42,7 @@ function parseV6(text: string): AddressRange | string {
   if (prefixBits < 0 || prefixBits > 128) {
     return `Could not parse [${text}] - prefix length must be between 0 and 128`;
   }
-  // Java accepts brackets, and any number of leading zeros.
+  // Strip brackets and leading zeros first, because Java accepts both in an IPv6 address.
   const bare = address.replace(/^\[(.+)\]$/, '$1').replace(/\b0+(?=[\da-f])/gi, '');
   if (!isAddress(bare)) return `Could not parse [${address}]`;
   const whole = javaAddress(bare);

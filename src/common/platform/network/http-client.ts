@@ -25,8 +25,8 @@ export interface HttpRequest {
   /** Produces the request body. Called again if the request is retried. */
   readonly body?: (() => AsyncIterable<Buffer> | Iterable<Buffer>) | undefined;
   /**
-   * How long the server may be inactive before the request fails. Time spent producing the request `body` does not
-   * count.
+   * How long the server may be inactive before the request fails. The time that the client spends producing `body` does
+   * not count towards this timeout.
    */
   readonly timeoutMs: number;
   readonly maxBytes: number;
@@ -75,7 +75,7 @@ export class HttpClient {
   readonly #clock: Clock;
   readonly #plain = new http.Agent({ keepAlive: true, timeout: IDLE_MS });
   readonly #secure = new https.Agent({ keepAlive: true, timeout: IDLE_MS });
-  /** Tunnels HTTPS requests through the proxy. */
+  /** The agent that tunnels HTTPS requests through the proxy. */
   #tunnel: https.Agent | undefined;
 
   constructor(clock: Clock) {
@@ -154,7 +154,7 @@ export class HttpClient {
           if (bytes + chunk.length > content.length) content = Buffer.concat([content], 2 * (bytes + chunk.length));
           bytes += chunk.copy(content, bytes);
           discard(chunk);
-          // Pause after each chunk, or Node reads up to 2 MB per connection before other work can run.
+          // Pause after each chunk. Otherwise, Node would read up to 2 MB per connection before letting other work run.
           incoming.pause();
           this.#clock.nextTurn(() => incoming.resume());
         });

@@ -8,7 +8,7 @@ const GROUPS = 8;
  * addresses become IPv4, and IPv6 has all eight groups.
  */
 export function javaAddress(address: string): string {
-  // Check for a colon first: compiling Node's IPv6 regex adds 4 ms to startup.
+  // Check for a colon first, because calling `isIPv6` compiles a regex that adds 4 ms to startup.
   if (!address.includes(':') || !isIPv6(address)) return address;
   const [bare = '', scope] = address.split('%');
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(bare);

@@ -39,7 +39,8 @@ export function loadFileSender(): FileSender | undefined {
     const errno: () => number = koffi.errno;
     const at = new BigInt64Array(1);
     return {
-      // The mapping is never read, so a disk failure cannot crash the process.
+      // Maps the file only to query which pages are cached. The mapping is never read, so a disk failure cannot crash
+      // the process.
       cachedBytes(file, position, bytes) {
         const start = Math.floor(position / ALIGNMENT) * ALIGNMENT;
         const size = position + bytes - start;

@@ -95,7 +95,7 @@ export class TlsFront {
     const network = networkOf(javaAddress(socket.remoteAddress ?? ''));
     const pending: Pending = { ...handshake, key, network, socket, timer };
     this.#pending.set(key, pending);
-    // A client that closes its side cannot complete the handshake.
+    // Disallow half-open connections, because a client that has closed its side cannot complete the handshake.
     socket.allowHalfOpen = false;
     socket.once('close', () => this.#fail(pending, this.#isRequired ? HUNG_UP_OR_UNTRUSTED : HUNG_UP));
     this.#server.emit('connection', socket);
@@ -136,7 +136,7 @@ export class TlsFront {
     }
     this.#forget(pending);
     socket.allowHalfOpen = true;
-    // Node reports invalid TLS data but does not close the connection.
+    // Destroy the socket on an error, because Node reports invalid TLS data without closing the connection.
     socket.on('error', () => socket.destroy());
     pending.done(socket, certificate);
   }
@@ -208,7 +208,10 @@ export function distrustOf(
   return rejectedByJava(socket.getPeerCertificate(true), ca === undefined);
 }
 
-/** Node does not link a TLS socket to its accepted connection, so they are matched by address and port. */
+/**
+ * Returns the key that matches a TLS socket to its underlying TCP connection. The key is built from addresses and the
+ * port, because Node does not link the two.
+ */
 function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }

@@ -1,7 +1,7 @@
 /** A unit of transmission on a simulated connection. `open` is the response to a `connect`. */
 export type Segment = Buffer | 'open' | 'end' | 'reset';
 
-/** The path from one host to another. */
+/** The simulated network path from one host to another. */
 export interface Route {
   /**
    * Whether segments can get through. It is false while the link is cut or the peer is powered off. Segments are then
@@ -14,7 +14,8 @@ export interface Route {
 
 export interface Receiver {
   /**
-   * Whether the application is reading. Data and end-of-stream are held until it is; a reset is delivered immediately.
+   * Whether the receiving application is reading. While it is not, data and the end-of-stream marker are held back, but
+   * a reset is still delivered immediately.
    */
   readonly isReading: boolean;
   receive(segment: Segment): void;

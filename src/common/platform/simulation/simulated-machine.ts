@@ -19,7 +19,10 @@ export interface SimulatedMachineOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly network: SimulatedNetwork;
-  /** The maximum latency of ordinary disk operations and of flushes. Default: 0.2 ms and 5 ms. */
+  /**
+   * The maximum latencies of ordinary disk operations and of flushes, in milliseconds. Default: 0.2 and 5,
+   * respectively.
+   */
   readonly diskMs?: readonly [ordinary: number, flush: number];
   /** Whether the disk tracks which data has been flushed (see `MemoryFileSystemOptions`). Default: true. */
   readonly tracksDurability?: boolean;
@@ -69,7 +72,7 @@ export class SimulatedMachine {
     return this.#process !== undefined;
   }
 
-  /** Starts a new process and returns its interfaces. */
+  /** Starts a new simulated process and returns the clock, random source, file system and network that it uses. */
   boot(): ProcessPorts {
     if (this.isRunning) throw new Error(`a process is already running on ${this.name}`);
     const { clock, random } = this.#options;

@@ -154,7 +154,7 @@ export class SimulatedSocket extends Duplex implements Socket, Receiver {
     this.#out?.send('end');
   }
 
-  /** Closing a connection with unread data resets it, as in Linux. */
+  /** Closes this end of the connection. As on Linux, the peer receives a reset if there is still unread data. */
   #hangUp(): void {
     if (this.#isGone) return;
     this.#gone();

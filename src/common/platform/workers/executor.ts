@@ -41,8 +41,8 @@ export function runToEnd<T>(steps: Generator<Wait | undefined, T>): T {
 
 export interface RunOptions {
   /**
-   * The client that the job runs for. Queued jobs are scheduled round-robin by client, and jobs without a client share
-   * one queue.
+   * The client on whose behalf the job runs. Queued jobs are scheduled round-robin by client, and jobs without a client
+   * share one queue.
    */
   readonly client?: string | undefined;
   /** Cancels a queued job, or discards the result of a running job. */

@@ -21,7 +21,7 @@ type AnyTask = Task<unknown, unknown>;
 
 /** A serialized error. Structured cloning would lose the error's class and properties. */
 export interface TaskFailure {
-  /** An index into `errorClasses`. */
+  /** The index of the error's class in `errorClasses`. */
   readonly classIndex: number;
   readonly message: string;
   readonly stack: string | undefined;

@@ -25,7 +25,10 @@ export interface Task<Input, Output> {
 }
 
 export interface TaskOptions {
-  /** The client that the task runs for. An owner's tasks run one at a time, in order; owners are served round-robin. */
+  /**
+   * The client on whose behalf the task runs. Tasks with the same owner run one at a time, in order, and different
+   * owners are served round-robin.
+   */
   readonly owner: string;
   /** Overrides the sandbox's timeout. Time spent queued, starting a thread or loading modules does not count. */
   readonly timeoutMs?: number | undefined;
@@ -34,7 +37,10 @@ export interface TaskOptions {
 }
 
 export interface Sandbox {
-  /** Rejects with the task's error, a `SandboxError`, the signal's reason, or an `ExecutorError` after `close()`. */
+  /**
+   * Runs a task and resolves with its output. Rejects with the task's own error, a `SandboxError` or the signal's abort
+   * reason, or with an `ExecutorError` if the sandbox has been closed.
+   */
   run<Input, Output>(task: Task<Input, Output>, input: Input, options: TaskOptions): Promise<Output>;
   /** Terminates all tasks and rejects new ones. */
   close(): Promise<void>;

@@ -3,7 +3,10 @@ import { LRUCache } from 'lru-cache';
 
 const MAX_BYTES = 64 * 1024 * 1024;
 const ENTRY_BYTES = 256;
-/** Longer keys are stored as digests: V8 hashes very long strings by their length alone. */
+/**
+ * Keys longer than this are replaced with their digest, because V8 hashes very long strings by their length alone,
+ * which causes collisions.
+ */
 const MAX_KEY_LENGTH = 1024;
 
 /**

@@ -45,7 +45,7 @@ export class WorkerExecutor implements Executor {
   readonly #all = new Set<WorkerThread>();
   /** Idle threads and their idle timers, most recently used last. */
   readonly #idle = new Map<WorkerThread, NodeJS.Timeout>();
-  /** Queued jobs by client, in round-robin order. The sets are never empty. */
+  /** The queued jobs of each client, with clients in round-robin order. A client with no queued jobs has no entry. */
   readonly #waiting = new Map<string, Set<Waiting>>();
   #running = 0;
   readonly #largeJobs = new Mutex();

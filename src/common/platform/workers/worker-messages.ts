@@ -9,7 +9,7 @@ export type OutcomeMessage = { readonly output: unknown } | { readonly error: un
 
 /** Transfers errors between threads, since structured cloning loses their classes. */
 export interface ErrorCodec<Message = unknown> {
-  /** Returns a value that can be cloned. */
+  /** Converts an error to a value that can be passed between threads by structured cloning. */
   encode(error: unknown): Message;
   decode(message: Message): Error;
 }

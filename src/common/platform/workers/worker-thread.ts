@@ -7,8 +7,8 @@ export interface WorkerThreadOptions {
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
   /**
-   * The thread's heap limit. A job that exceeds it kills only its thread, not the process. Buffers and typed arrays do
-   * not count towards it.
+   * The thread's heap limit. If a job exceeds it, only the thread is terminated, not the process. Buffers and typed
+   * arrays do not count towards the limit.
    */
   readonly maxHeapMb: number;
   /** Called when the thread has exited for any reason, after its job has been rejected. */

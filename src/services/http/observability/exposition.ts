@@ -48,7 +48,8 @@ const RENAMES: readonly (readonly [known: RegExp, also: string])[] = [
   [/^(kafka_controller_controllerstats_uncleanleaderelections)_total$/, '$1persec'],
   [/^kafka_server_socket_server_metrics_(connection_.+)$/, 'kafka_server_socketservermetrics_$1'],
   [/^kafka_server_raft_metrics_(?!current_state)(.+)$/, 'kafka_server_raftmetrics_$1'],
-  // One event loop does the work of both Kafka's network threads and its request handlers.
+  // Report the same value for Kafka's network threads and for its request handlers, because Samsa's event loop does the
+  // work of both.
   [/^samsa_event_loop_idle_ratio$/, 'kafka_network_socketserver_networkprocessoravgidle_percent'],
   [/^samsa_event_loop_idle_ratio$/, 'kafka_network_socketserver_networkprocessoravgidlepercent'],
   [/^samsa_event_loop_idle_ratio$/, 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent'],
@@ -56,9 +57,9 @@ const RENAMES: readonly (readonly [known: RegExp, also: string])[] = [
 ];
 
 /**
- * Dashboards query the metric names produced by their own JMX exporter rules. Samsa's primary names follow the
- * exporter's example config. This module adds aliases for Strimzi (`kafka-metrics.yaml`) and Confluent
- * (`kafka_broker.yml`). Per-partition metrics have the same name everywhere, so the aliases add little to a scrape.
+ * Adds metric aliases, because each dashboard expects the names that its own JMX exporter rules produce. Samsa's
+ * primary names follow the exporter's example config, and the aliases cover Strimzi (`kafka-metrics.yaml`) and
+ * Confluent (`kafka_broker.yml`). Per-partition metrics need no aliases, so the scrape grows only slightly.
  */
 export function withExporterNames(families: readonly MetricFamily[]): MetricFamily[] {
   return families.flatMap((family) => {

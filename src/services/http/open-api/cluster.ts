@@ -23,7 +23,7 @@ export const cluster = objectOf({
     couldLead: {
       ...count,
       description:
-        'The number of partitions for which `POST /cluster/elections` would make this broker the leader again',
+        'The number of partitions whose leadership would move back to this broker if `POST /cluster/elections` were called',
     },
     replicas: count,
     behind: { ...count, description: 'The number of replicas on this broker that are out of sync' },
@@ -63,7 +63,8 @@ export const clusterHistory = objectOf({
   brokers: listOf({
     id: count,
     history: {
-      description: 'Null for Apache Kafka, a broker without HTTP, or a broker that does not respond or denies access',
+      description:
+        'Null if the broker is an Apache Kafka broker, has no HTTP listener, does not respond or denies access',
       anyOf: [history, { type: 'null' }],
     },
   }),
@@ -87,7 +88,8 @@ export const throttledList = objectOf({
 
 const lag = {
   type: ['integer', 'null'],
-  description: 'The number of source offsets not yet committed on this cluster, or null if unknown',
+  description:
+    'The mirror lag: the number of offsets in the source that have not yet been committed on this cluster. Null if unknown',
 } as const;
 
 export const mirrorList = objectOf({

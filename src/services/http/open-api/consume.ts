@@ -47,7 +47,7 @@ export function consumeQuery(maxRecords: number, maxWaitMs: number) {
       minLength: 1,
       maxLength: 1000,
       description:
-        'Only messages that match all terms: words, "a phrase", field:word, nested.field:>5, /regular expression/, -excluded',
+        'Returns only messages that match all of the search terms. A term can be a word, "a phrase", field:word, nested.field:>5, /regular expression/ or -excluded',
     },
     group: {
       ...groupId,

@@ -1,6 +1,6 @@
 import { listOf, objectOf, offset, partition, requestBody, topicName } from './schemas.ts';
 
-/** No pattern or length limit, because Kafka does not restrict group IDs. */
+/** The schema of a group ID. It has no pattern or length limit, because Kafka does not restrict group IDs. */
 const group = { type: 'string', description: 'A consumer group' } as const;
 const place = { topic: topicName, partition } as const;
 const knownOffset = { ...offset, type: ['integer', 'null'] } as const;
@@ -107,7 +107,7 @@ export const groupDetails = objectOf({
     tasks: {
       ...objectOf({ active: taskIds, standby: taskIds, warmup: taskIds }),
       type: ['object', 'null'],
-      description: 'Only in streams groups',
+      description: 'Details that apply only to streams groups. Null for other group types',
     },
   }),
   offsets: { type: 'array', items: position },

@@ -20,7 +20,8 @@ const changed = { type: 'boolean', description: 'Whether the change was applied.
 const pattern = {
   ...topicName,
   pattern: '^[a-zA-Z0-9._*-]+$',
-  description: 'A topic, or a pattern such as `orders*`. A leading `*` does not match a leading underscore',
+  description:
+    'A topic name, or a pattern such as `orders*`. A pattern that starts with `*` does not match names that start with an underscore',
 } as const;
 const patterns = { type: 'array', items: pattern, maxItems: 1000 } as const;
 
@@ -57,7 +58,8 @@ export const balancing = bodyOf(
       minimum: 0,
       maximum: 30_000,
       default: 0,
-      description: 'How long to measure traffic before planning. With 0, traffic is not taken into account',
+      description:
+        'How many milliseconds to spend measuring traffic before planning. If set to 0, traffic is not taken into account',
     },
   },
   [],

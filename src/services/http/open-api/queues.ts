@@ -72,7 +72,8 @@ const receipts = { type: 'array', items: receipt, minItems: 1, maxItems: 10_000 
 export const outcome = {
   type: 'string',
   enum: ['accept', 'release', 'reject'],
-  description: 'Complete the message (the default), redeliver it, or dead-letter it',
+  description:
+    'What to do with the message: `accept` completes it (the default), `release` redelivers it, and `reject` dead-letters it',
 } as const;
 
 export const releaseDelayMs = {
@@ -103,7 +104,7 @@ export const receiptResults = objectOf({
       type: 'object',
       properties: {
         receipt,
-        lockMs: { ...lockMs, description: `After an extension: ${lockMs.description}` },
+        lockMs: { ...lockMs, description: `${lockMs.description}. Returned after the lock has been extended` },
         error: { type: 'string', description: 'The name of the Kafka error, if the operation failed' },
         errorCode: { type: 'integer' },
         detail: { type: 'string' },
@@ -183,7 +184,7 @@ export const queueDetails = objectOf({
       state: { type: 'string', enum: ['waiting', 'delayed', 'inFlight'] },
       dueMs: { ...knownCount, description: 'Milliseconds until the delay ends or the lock expires' },
     }),
-    description: 'Up to 20 of the messages being retried: those with the most delivery attempts',
+    description: 'The messages being retried that have had the most delivery attempts. At most 20 are listed',
   },
 });
 
@@ -212,7 +213,7 @@ export const deadLetterList = objectOf({
 
 export const deadLetterSelection = requestBody([], [{ ids: ['0:17'] }], {
   ids: { type: 'array', items: deadLetterId, maxItems: 1000 },
-  all: { type: 'boolean', description: 'Selects all dead letters, instead of `ids`' },
+  all: { type: 'boolean', description: 'Set this to true to select all dead letters instead of listing them in `ids`' },
 });
 
 export const resolvedCount = objectOf({

@@ -56,7 +56,8 @@ const timestamp = { type: 'integer', description: 'Milliseconds since the epoch'
 /** The position at which a reader starts; see `startingOffsets`. */
 export const startOffset = {
   type: 'string',
-  // Clients send this back in the Last-Event-ID header, whose size is limited.
+  // Limit the length, because clients send this value back in the Last-Event-ID header, and headers are limited in
+  // size.
   maxLength: 12_288,
   pattern: '^(earliest|latest|[0-9]{1,16}|[0-9]{1,10}:[0-9]{1,16}(,[0-9]{1,10}:[0-9]{1,16})*)$',
   description:
@@ -91,7 +92,10 @@ export const schemaChoice = {
     id: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
     subject: { type: 'string', minLength: 1 },
     version: { type: 'integer', minimum: 1, maximum: MAX_INT32 },
-    message: { type: 'string', description: 'A message type in a Protobuf schema. Default: the first' },
+    message: {
+      type: 'string',
+      description: 'The message type to use from a Protobuf schema. Default: the first message type in the schema',
+    },
   },
   minProperties: 1,
   additionalProperties: false,
@@ -121,7 +125,8 @@ const headersByKey = {
 } as const;
 
 export const headers = {
-  description: 'Values by key, or an ordered list of {key, value}; a key may have several values',
+  description:
+    'The record headers: either an object that maps keys to values, or an ordered list of {key, value} objects. A key may have several values',
   anyOf: [
     headersByKey,
     {

@@ -43,17 +43,17 @@ export const topicList = objectOf({
         messages: {
           ...size,
           description:
-            'The number of offsets between `earliest` and `latest`, or null if unknown. Returned only with `sizes`',
+            'The number of offsets between `earliest` and `latest`, or null if unknown. Returned only if `sizes` is set',
         },
         written: {
           ...size,
           description:
-            'The sum of the latest offsets of all partitions, or null if unknown. Returned only with `sizes`',
+            'The sum of the latest offsets of all partitions, or null if unknown. Returned only if `sizes` is set',
         },
         bytes: {
           ...size,
           description:
-            'The size on disk of one replica of the topic, or null if unknown or the user is not authorized. Returned only with `sizes`',
+            'The size on disk of one replica of the topic. Null if the size is unknown or the user is not authorized to see it. Returned only if `sizes` is set',
         },
       },
       required: summaryNames,
@@ -80,7 +80,10 @@ const details = {
 
 const tiers = {
   ...objectOf({
-    localBytes: { ...size, description: "The size on the leaders' disks, null if unknown" },
+    localBytes: {
+      ...size,
+      description: "The total size of the topic on its partition leaders' disks, or null if unknown",
+    },
     remoteBytes: { ...size, description: 'The size in remote storage, null if unknown' },
     failure: {
       type: ['string', 'null'],

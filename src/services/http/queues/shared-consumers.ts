@@ -8,7 +8,10 @@ import type { Clock, Timer } from '../../../common/platform/clock.ts';
 import { messageBytes } from '../messages.ts';
 import type { Admitted } from '../server/admission.ts';
 
-/** A consumer leaves its group after having no requests or locks for this long. Until then, it keeps its assignment. */
+/**
+ * A consumer leaves its group once it has had no requests and no locks for this long. Until then, it keeps its
+ * assignment.
+ */
 const IDLE_MS = 10_000;
 /**
  * The maximum number of consumers across all clients. For fairness, a client may create another consumer only if it
@@ -41,7 +44,10 @@ interface Kept {
   /** The number of in-flight requests and held locks. */
   uses: number;
   idle: Timer | undefined;
-  /** The size of the last response if it was dropped because no memory could be reserved for it. */
+  /**
+   * If the last response was dropped because no memory could be reserved for it, this is the number of bytes that it
+   * needed.
+   */
   neededBytes: number;
 }
 
@@ -86,7 +92,8 @@ export class SharedConsumers {
       await Promise.allSettled(deliveries.map(({ lock }) => lock.settle('release')));
       throw noMemory();
     } finally {
-      // Let the next request retry with a new consumer: permissions may have changed.
+      // If the consumer has stopped, discard it so that the next request creates a new one. The user's permissions may
+      // have changed by then.
       if (kept.consumer.hasEnded) this.#close(key, kept);
       release();
     }

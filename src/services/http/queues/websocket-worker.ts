@@ -126,7 +126,7 @@ export class WebSocketWorker {
     }
   }
 
-  /** Responds to an acknowledge or extend frame. A lost lock does not close the socket. */
+  /** Responds to an `acknowledge` or `extend` frame. The socket stays open even if the message's lock has been lost. */
   async #response(frame: Exclude<WorkerFrame, { type: 'permit' }>): Promise<void> {
     const { socket } = this.#options;
     if (++this.#pending === MAX_PENDING_RESPONSES) socket.pause();

@@ -82,8 +82,9 @@ export function workerRoutes(app: FastifyInstance, context: HttpContext): void {
       const signal = abortSignalOf(reply.raw, stopping);
       const subscription = await subscriptionOf(client, request.params.queue, topic);
       stopping.throwIfAborted();
-      // Free the request slot while waiting, so that idle workers cannot block acknowledgements; `http.max.connections`
-      // still limits the number of workers. Pipelined requests have no socket yet and keep their slot.
+      // Give up the request's in-flight slot while it waits, so that idle workers cannot block acknowledgements.
+      // `http.max.connections` still limits the number of workers. A pipelined request has no socket yet, so it keeps
+      // its slot.
       if (waitMs > 0 && reply.raw.socket !== null) context.admitted(request).last();
       const deliveries = await consumers.receive(callerOf(request, context), subscription, { max, waitMs, signal });
       const [owner, { random }] = [ownerOf(request), client.cluster.ports];

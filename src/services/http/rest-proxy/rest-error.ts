@@ -36,7 +36,7 @@ const COMMON: RestCodes['errors'] = {
   TOPIC_AUTHORIZATION_FAILED: 40_301,
   GROUP_AUTHORIZATION_FAILED: 40_301,
   CLUSTER_AUTHORIZATION_FAILED: 40_301,
-  // A limit was reached, or the broker is shutting down.
+  // This error means that a limit was reached or that the broker is shutting down.
   BROKER_NOT_AVAILABLE: 503,
 };
 

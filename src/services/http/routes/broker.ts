@@ -18,7 +18,7 @@ export interface BrokerRouteOptions {
   readonly broker: Pick<BrokerFacade, 'advertisedListeners' | 'clusterId' | 'levelsOfRelease'>;
   readonly history: History;
   readonly startedMs: number;
-  /** The bound HTTP addresses. Populated before any request arrives. */
+  /** The addresses that the HTTP listeners are bound to. The list is filled in before the first request arrives. */
   readonly httpListeners: readonly HttpEndpoint[];
 }
 
@@ -36,7 +36,7 @@ export function brokerRoutes(app: FastifyInstance, context: HttpContext, options
     }),
     async (request): Promise<FromSchema<typeof brokerSchema>> => {
       context.checkClusterAccess(request, 'DESCRIBE');
-      // `any()` connects to the local broker first.
+      // This describes the local broker's log directories, because `any()` tries the local broker first.
       const logDirs = await describeLogDirs(await context.clientOf(request).cluster.any());
       return {
         id: nodeId,

@@ -25,7 +25,10 @@ const POLICY = [
   "frame-ancestors 'none'",
 ].join('; ');
 
-/** The console's files are read from disk on demand. The server does not cache them, but the browser does. */
+/**
+ * Registers the web console's routes. Its files are read from disk on each request; the browser caches them, so the
+ * server does not need to.
+ */
 export function consoleRoutes(app: FastifyInstance, { config: { httpConsole } }: HttpContext): void {
   if (httpConsole === 'off') return;
 

@@ -125,7 +125,8 @@ async function writeOnce(
     lease: await producers.acquire(client),
   };
   const outcomes = await client.deliver(delivery, lease.producer);
-  // The log has lost the producer state, for example after an unclean election, and would reject this producer forever.
+  // This error means that the log has lost the producer's state, for example after an unclean election. The producer
+  // cannot be reused, because all its later writes would be rejected.
   const isOutOfStep = outcomes.some(({ error }) => error?.error === 'OUT_OF_ORDER_SEQUENCE_NUMBER');
   if (!delivery.isUnsettled && !isOutOfStep) lease.release();
   return { response: responseOf(outcomes), unfinished: delivery.isUnsettled ? { delivery, lease } : undefined };

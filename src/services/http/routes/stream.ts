@@ -62,8 +62,8 @@ export function streamRoutes(app: FastifyInstance, context: HttpContext): void {
   const { config, clock, stopping } = context;
 
   /**
-   * An EventSource stops retrying on any status other than 200, but reconnects when a stream ends. So when overloaded,
-   * respond with a stream that only sets the retry delay.
+   * Responds to an EventSource client when the server is overloaded. An EventSource gives up on any status other than
+   * 200 but reconnects when a stream ends, so the response is a stream that only sets the retry delay.
    */
   function sendRetryEvent(failure: Error, { headers }: FastifyRequest, reply: FastifyReply): FastifyReply {
     const { status, detail } = problemOf(failure);
@@ -184,7 +184,8 @@ class Events {
       text = '';
     }
     for (const [partition, offset] of offsets) this.#position.set(partition, offset);
-    // Browsers do not dispatch an event without data, but still store its ID.
+    // If there are no messages, send an event without data. Browsers do not dispatch such an event, but they still
+    // remember its ID.
     if (isEmpty) yield `: nothing new\nid: ${formatOffsets(this.#position)}\n\n`;
     else if (text !== '') yield text;
   }

@@ -167,7 +167,7 @@ interface TopicSize {
   readonly messages: number | null;
   /** The sum of the partitions' latest offsets. This number never decreases. */
   readonly written: number | null;
-  /** The size of the leaders' logs. */
+  /** The total size of the partition logs on their leaders, in bytes. */
   readonly bytes: number | null;
 }
 

@@ -134,7 +134,7 @@ async function refuseMissingTopics(client: LocalClient, records: readonly { read
   }
 }
 
-/** Sends the records of each topic together, and returns the results in the order of the records. */
+/** Sends the records grouped by topic, and returns the results in the original order of the records. */
 async function sendAll(
   transaction: Transaction,
   records: readonly { readonly topic: string }[],

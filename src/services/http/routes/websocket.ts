@@ -87,8 +87,8 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
         }
         const reader = await TopicReader.open({ client: context.clientOf(request), clock }, topic, query.offset, query);
         const consumer = new WebSocketConsumer({ ...options, acknowledges: query.ack === true });
-        // Send the starting offsets right away, so that a client that reconnects before it has received a message does
-        // not miss any.
+        // Send the starting offsets right away. A client that has to reconnect before receiving its first message can
+        // then resume without missing any messages.
         void consumer.send(wire.assigned(reader.offsets));
         consumer.assign(reader);
         socket.resume();
@@ -101,7 +101,7 @@ export function webSocketRoutes(app: FastifyInstance, context: HttpContext): voi
   );
 }
 
-/** Headers that Java's HttpClient and `curl --http2` send with their upgrade request. */
+/** The headers that Java's HttpClient and `curl --http2` send to request an upgrade to HTTP/2. */
 const OF_UPGRADES: ReadonlySet<string> = new Set(['upgrade', 'http2-settings']);
 
 /**

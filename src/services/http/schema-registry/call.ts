@@ -59,7 +59,7 @@ export class Routes {
   /** Adds a route such as `GET /subjects`, plus a variant for clients whose base URL ends with `/contexts/.name`. */
   add(route: string, response: (call: Call) => unknown): void {
     const [method = '', path = ''] = route.split(' ');
-    // Some clients end their paths with a slash.
+    // Also register the path with a trailing slash, because some clients add one.
     const paths = path === '/' ? [path] : [path, `${path}/`];
     const inContext = /^\/(contexts\/|$)/.test(path) ? [] : paths.map((each) => `/contexts/:context${each}`);
     for (const url of [...paths, ...inContext]) {
@@ -184,7 +184,7 @@ export class Call {
       references: (list ?? []).map((each) => ({ name: each.name, subject: each.subject, version: each.version })),
       metadata: checkedMetadata(body.metadata ?? undefined),
       ruleSet: checkedRuleSet(body.ruleSet ?? undefined),
-      // Clients send -1 or 0 to indicate that they are not specifying an ID.
+      // Treat an ID of -1 or 0 as absent, because clients send these values to mean "no ID".
       id: id > 0 ? id : undefined,
       guid: id > 0 && body.guid !== '' ? given('guid', isGuid, 'a UUID')?.toLowerCase() : undefined,
       version: version > 0 || version === LATEST ? version : undefined,

@@ -23,8 +23,8 @@ export function filterOf(search: string): (content: Content) => boolean {
 }
 
 /**
- * Returns a prefilter that tests whether uncompressed batches may contain a match. Several times faster than checking
- * each message.
+ * Returns a prefilter that tests whether uncompressed batches could contain a match. This is several times faster than
+ * checking each message.
  */
 export function batchFilterOf(search: string): (batches: Buffer) => boolean {
   const clues = termsOf(search)

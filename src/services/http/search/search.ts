@@ -22,7 +22,7 @@ const MAX_BYTES = 64 * 1024 * 1024;
  * response.
  */
 const TASK_MS = 100;
-/** A task cannot yield in the middle of a message, so it fails if it runs for longer than this. */
+/** The hard timeout for one sandbox task. It is needed because a task checks its time budget only between messages. */
 const TASK_TIMEOUT_MS = 10_000;
 /** The maximum number of key, value and header strings that the event loop copies for one task. */
 const TASK_STRINGS = 10_000;
@@ -58,7 +58,8 @@ export async function search(
       .catch((cause: unknown) => {
         throw cause instanceof SandboxError ? toSearchError(cause, messages[0]) : cause;
       });
-  // Validate the search and warm up a thread before the time budget starts.
+  // Run an empty task first, which validates the search and starts a sandbox thread before the time budget begins to
+  // count down.
   await examine([]);
   const found: ConsumedMessage[] = [];
   let searched = 0;
@@ -70,8 +71,8 @@ export async function search(
   const wants = async (batches: Buffer): Promise<boolean> => {
     if (slices.isOver) await slices.pause();
     readBytes += batches.length;
-    // The reader keeps fetching until it has a message to return, so once the budget is exhausted, accept every batch
-    // to make the read end.
+    // Once the budget is exhausted, let every batch through the filter. The reader keeps fetching until it has a
+    // message to return, so the read would otherwise not end.
     return isOver() || mayBeIn(batches);
   };
   do {

@@ -34,7 +34,7 @@ export class SearchedMessage {
     this.#content = content;
   }
 
-  /** The value, the key, and the names and values of the headers. */
+  /** The strings to search: the message's value, its key, and the names and values of its headers. */
   get texts(): readonly string[] {
     if (this.#texts !== undefined) return this.#texts;
     const [key, value, ...headers] = this.#content;

@@ -24,7 +24,10 @@ export interface Admitted {
   grow(bytes: number): boolean;
   /** Releases some of the reserved bytes. */
   shrink(bytes: number): void;
-  /** Marks the request as long-lived, releasing its request slot and bytes. It can still call `grow`. */
+  /**
+   * Marks the request as long-lived, which releases its request slot and its reserved bytes. The request can still
+   * reserve more bytes with `grow`.
+   */
   last(): void;
   /** Keeps the reservation until `work` has resolved, even if the request ends earlier. */
   keepFor(work: Promise<void>): void;
@@ -48,7 +51,10 @@ export class Admission {
     return this.#bytes.used;
   }
 
-  /** A request is always admitted when no memory is in use; otherwise an oversized request could never run. */
+  /**
+   * Whether the client may reserve this many bytes. The answer is always yes when no memory is in use, because an
+   * oversized request could otherwise never run.
+   */
   #hasCapacity(client: string, bytes: number): boolean {
     return this.#bytes.used === 0 || bytes <= this.#bytes.available(client);
   }

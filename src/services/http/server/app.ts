@@ -33,7 +33,10 @@ import { watchPipelined } from './pipelined.ts';
 
 export interface AppOptions extends Omit<BaseAppOptions, 'refuse'> {
   readonly broker: Pick<NodeFacade, 'metrics' | 'problems'>;
-  /** Whether this listener is in `schema.registry.listeners` and therefore serves only the registry. */
+  /**
+   * Whether this listener is configured in `schema.registry.listeners`, in which case it serves only the schema
+   * registry.
+   */
   readonly isOnlyRegistry: boolean;
   /** The options for the broker routes. Undefined on a controller-only node. */
   readonly brokerOptions: BrokerRouteOptions | undefined;
@@ -150,9 +153,9 @@ const schemaRegistry: OtherApp = {
 };
 
 /**
- * Confluent's REST Proxy and Schema Registry APIs are separate apps. Most brokers never use them, so each is loaded
- * lazily by the first request for one of its paths.
- * Must be called before anything else wraps the server's `request` listener.
+ * Routes matching requests to a separate app, either the REST Proxy or the Schema Registry. Most brokers never use
+ * these apps, so each one is loaded when the first request for it arrives. Call this before anything else wraps the
+ * server's `request` listener.
  */
 function serveOtherApp(app: FastifyInstance, options: BaseAppOptions, { name, wants, load }: OtherApp): void {
   const { server } = app;

@@ -97,7 +97,7 @@ export function addRules(app: FastifyInstance, options: BaseAppOptions): void {
     refuse(Object.assign(new Error('Request timeout'), { code: 'ERR_HTTP_REQUEST_TIMEOUT' }), socket);
     socket.destroySoon();
   });
-  // These checks run before the request is admitted and uses any resources.
+  // Run these checks before admission, so that a rejected request does not use any resources.
   if (config.httpAuthentication === null) app.addHook('onRequest', rejectUnknownHosts(ownNames(config)));
   app.addHook('onRequest', origins.allow);
   app.addHook('onRequest', authentication.identify);

@@ -15,7 +15,7 @@ import type { OpenCounts } from '../observability/http-metrics.ts';
 
 type Socket = FastifyRequest['socket'];
 
-/** These timeouts are the same as those of the Kafka listeners. */
+/** The timeouts for the TLS handshake and for authentication. They are the same as on the Kafka listeners. */
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 const UNAUTHENTICATED_TIMEOUT_MS = 60_000;
 
@@ -32,14 +32,17 @@ export interface ConnectionSlotsOptions extends ConnectionQuotasOptions {
 
 interface Listener {
   open: number;
-  /** Connections without an authenticated request in progress. Probes and TLS handshakes count as idle. */
+  /**
+   * The idle connections, which may be evicted. A connection is idle unless it is serving an authenticated request, so
+   * one that is serving a health probe or performing a TLS handshake counts as idle.
+   */
   readonly idle: FairEviction<Slot>;
   /** Counts each client's busy connections, including streams and WebSockets. */
   readonly busy: FairPool;
 }
 
 interface Slot {
-  /** The underlying TCP socket, even with TLS. */
+  /** The TCP socket. On a TLS connection, this is the socket underneath the TLS layer. */
   readonly socket: Socket;
   readonly listener: Listener;
   readonly ip: string;
@@ -48,7 +51,7 @@ interface Slot {
   /** Closes the socket and releases the slot. Idempotent. */
   free(): void;
   isAuthenticated: boolean;
-  /** Authenticated requests in progress. */
+  /** The number of authenticated requests in progress on this connection. */
   requests: number;
 }
 
@@ -216,7 +219,10 @@ export class ConnectionSlots {
   }
 }
 
-/** Node does not expose the TCP socket underlying a TLS socket, but both have the same endpoints. */
+/**
+ * Returns a key made of the socket's addresses and ports. It matches a TLS socket to its underlying TCP socket, which
+ * Node does not expose.
+ */
 function endpointsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }

@@ -62,7 +62,7 @@ interface Parts {
   readonly metrics: HttpMetrics;
   readonly connections: Connections;
   readonly slots: ConnectionSlots;
-  /** Work that continues after its connection has closed. */
+  /** Request handling that is still in progress even though its connection has closed. */
   readonly unfinished: ReadonlySet<Promise<void>>;
   readonly idempotence: Idempotence<UnfinishedProduce>;
   readonly resets: readonly (() => Promise<void>)[];

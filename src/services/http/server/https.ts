@@ -1,6 +1,6 @@
 /**
- * TLS for `https://` listeners, configured by `listener.name.https.ssl.…` or `ssl.…`. Reads the certificates at startup
- * and after each config change. Loaded only if such a listener exists.
+ * Provides TLS for `https://` listeners, configured by `listener.name.https.ssl.*` or `ssl.*`. Certificates are read at
+ * startup and after each config change. This module is loaded only if an HTTPS listener is configured.
  */
 
 import type { ServerOptions } from 'node:https';

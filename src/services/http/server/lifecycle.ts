@@ -1,4 +1,4 @@
-/** An object that emits 'close' when the client is gone: an HTTP response or an open WebSocket. */
+/** An HTTP response or an open WebSocket. Both emit 'close' when the client disconnects. */
 export interface Closing {
   readonly destroyed?: boolean;
   once(event: 'close', listener: () => void): unknown;

@@ -52,7 +52,10 @@ export class Origins {
     if (this.#isOther(request)) throw refusal(request, 'open WebSockets to');
   };
 
-  /** Rejects cross-origin requests that had no preflight. Use it on routes with side effects. */
+  /**
+   * Rejects cross-origin requests that browsers send without a CORS preflight. Use this hook on routes that have side
+   * effects.
+   */
   readonly rejectWithoutPreflight: onRequestHookHandler = (request, _reply, done) => {
     const [type = ''] = (request.headers['content-type'] ?? '').split(';');
     done(!type.includes('json') && this.#isOther(request) ? refusal(request, 'send non-JSON requests to') : undefined);

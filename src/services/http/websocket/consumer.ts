@@ -41,7 +41,7 @@ export class WebSocketConsumer {
   #kept: ReadonlyMap<number, number> = new Map();
   readonly #keeping = new Coalesced(() => this.#keep());
   readonly #positionUpdates = new Coalesced(() => this.send(this.#options.wire.position(this.#kept)));
-  /** Wakes the delivery loop when it can deliver messages again or has something new to read. */
+  /** Wakes the delivery loop when delivery can resume or there is something new to read. */
   #wake: () => void = () => {};
   /** Interrupts the read in progress when a message must be redelivered. */
   #interrupt: () => void = () => {};
@@ -184,7 +184,8 @@ export class WebSocketConsumer {
       if (acknowledges) this.#unacknowledged.deliver(message);
       if (redelivery === 0) this.#delivered.set(message.partition, message.offset + 1);
     }
-    // Frames are sent in order, so waiting for the last one applies backpressure if the client stops reading.
+    // Frames are sent in order, so it is enough to wait for the last one. Waiting applies backpressure if the client
+    // stops reading.
     return sent;
   }
 
@@ -198,8 +199,8 @@ export class WebSocketConsumer {
     const nowMs = this.#options.context.clock.monotonic();
     const isKnown = type === 'ack' ? this.#unacknowledged.acknowledge(id) : this.#unacknowledged.refuse(id, nowMs);
     if (!isKnown) {
-      // This is not an error for a group member, whose acknowledgement may have been in transit when the partition was
-      // revoked.
+      // For a group member, an unexpected acknowledgement is not an error: it may have been in transit when the
+      // partition was revoked.
       if (this.#options.keep !== undefined) return;
       throw new KafkaError('INVALID_REQUEST', `message ${id} is not waiting for an acknowledgement`);
     }

@@ -150,7 +150,7 @@ export class GroupMembership {
     });
   }
 
-  /** The member's identity in its current generation or epoch. */
+  /** Identifies this member, in its current generation or epoch, when offsets are committed. */
   get committer(): Committer {
     return this.#member.committer;
   }

@@ -13,7 +13,7 @@ const MAX_DELAY_MS = 10_000;
 
 interface Entry extends Delivery {
   redelivery: number;
-  /** When to redeliver the message; null while it is in flight. */
+  /** The time at which the message is due for redelivery, or null while it is awaiting an acknowledgement. */
   dueMs: number | null;
 }
 

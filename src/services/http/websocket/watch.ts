@@ -81,7 +81,8 @@ function beat({ socket, connection, login, context }: WatchOptions): () => void 
   const next = (): void => {
     timer = clock.after(config.httpStreamHeartbeatMs, next);
     const now = progress(connection);
-    // Do not count a missed heartbeat if the broker paused the socket and has nothing to send.
+    // If the broker itself paused the socket and has nothing to send, the silence is not the client's fault and does
+    // not count as a missed heartbeat.
     const isOurs = socket.isPaused && now.waitingBytes === 0;
     const isAlive = now.readBytes > before.readBytes || (before.waitingBytes > 0 && now.takenBytes > before.takenBytes);
     silentBeats = isOurs || isAlive ? 0 : silentBeats + 1;
@@ -111,7 +112,7 @@ function countPartialFrames({ socket, connection, share }: WatchOptions): void {
     if (share.grow(more)) counted += more;
     else {
       socket.close(TRY_AGAIN_LATER, 'BROKER_NOT_AVAILABLE');
-      // Stop reading this frame.
+      // Pause the socket so that the rest of the frame is not read into memory.
       socket.pause();
     }
   });

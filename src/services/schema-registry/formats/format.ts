@@ -27,7 +27,7 @@ export interface ParsedSchema {
    * formatting and insignificant differences in order.
    */
   normalized(): { readonly text: string; readonly identity: string };
-  /** The field names of the top-level record, object or messages. */
+  /** Returns the names of the fields of the top-level Avro record, JSON object or Protobuf messages. */
   fieldNames(): readonly string[];
   /**
    * Returns the reasons why this schema cannot read data written with `writer`, or an empty list if it can read all
@@ -74,8 +74,8 @@ export interface Source {
    */
   readonly isNew: boolean;
   /**
-   * Returns the flaws (see `ParsedSchema.flaws`) that are tolerated in a new schema. Called only if the schema has any
-   * flaws.
+   * Returns the flaws (see `ParsedSchema.flaws`) that should not cause a new schema to be rejected. It is called only
+   * if the schema has flaws.
    */
   readonly tolerated?: () => readonly string[];
 }

@@ -14,7 +14,7 @@ export class JsonNumber {
 export type JsonTree = null | boolean | string | JsonNumber | JsonTree[] | JsonMap;
 export type JsonMap = Map<string, JsonTree>;
 
-/** Whitespace and comments, which Avro's Java parser allows. */
+/** Matches whitespace and comments. Comments are not valid JSON, but Avro's Java parser allows them in schemas. */
 const SPACE = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y;
 const TOKEN = /[{}[\]:,]|"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const LITERALS = new Map([
@@ -24,8 +24,8 @@ const LITERALS = new Map([
 ]);
 
 /**
- * Parses a key or value to encode. Throws `SyntaxError` if it is not JSON, and `RegistryError` for a duplicate
- * property.
+ * Parses the JSON text of a record key or value that is about to be encoded. Throws `SyntaxError` if the text is not
+ * JSON, and `RegistryError` if it has a duplicate property.
  */
 export function parseValue(text: string): JsonTree {
   // Validate with `JSON.parse` first, because `parseJson` is more lenient and its error messages are worded for

@@ -226,7 +226,7 @@ class Index<T> {
 function parseObject(text: string): JsonObject | undefined {
   try {
     const value: unknown = parseUntrustedJson(text);
-    // Throws if the value is nested too deeply to be serialized in a response.
+    // This call serves only as a check: it throws if the value is nested too deeply to be serialized in a response.
     JSON.stringify(value);
     return isObject(value) ? value : undefined;
   } catch {

@@ -31,9 +31,9 @@ export interface Decision<T> {
 interface Copy {
   readonly topicId: string;
   readonly state: RegistryState;
-  /** The next offset to read. Always on a batch boundary. */
+  /** The next offset to read from the topic. It is always the start of a record batch. */
   offset: number;
-  /** Whether the check that the topic is compacted has already passed. */
+  /** Whether the topic has already been verified to be compacted. */
   isChecked: boolean;
 }
 
@@ -119,7 +119,7 @@ export class SchemaStore {
     // Use ListOffsets to get the end offset. Unlike Fetch, it returns an error rather than a stale offset while a new
     // leader's high watermark is catching up (KIP-207).
     const end = await this.#offset(cluster, LATEST_TIMESTAMP);
-    // The topic was recreated, or lost records in an unclean leader election.
+    // Discard the in-memory copy if the topic was recreated or has lost records in an unclean leader election.
     if (known !== undefined && (known.topicId !== topicId || end < knownOffset)) this.#drop(known);
     for (;;) {
       const copy = this.#copy;
@@ -188,7 +188,10 @@ export class SchemaStore {
   }
 }
 
-/** Retries `work`, but fails immediately with THROTTLING_QUOTA_EXCEEDED for a user who is far over quota. */
+/**
+ * Runs `work` with retries. If the user has far exceeded a quota, fails immediately with THROTTLING_QUOTA_EXCEEDED
+ * instead.
+ */
 async function retryingUnlessThrottled<T>(cluster: Cluster, work: () => Promise<T>, timeoutMs: number): Promise<T> {
   const outcome = await cluster.retrying(async () => {
     try {

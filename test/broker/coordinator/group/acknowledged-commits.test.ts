@@ -52,7 +52,7 @@ async function run(seed: number): Promise<void> {
       coordinator.resign(0, null);
       while (writer.numHeld > 0) writer.failNext(new KafkaError('NOT_LEADER_OR_FOLLOWER', 'lost'));
       await settled();
-      // The next leader may not have the uncommitted records.
+      // In half of the cases, drop the uncommitted records, because the next leader may not have them.
       if (below(2) === 0) writer.truncate(0, log.highWatermark);
       await coordinator.elect(0, ++leaderEpoch);
     },

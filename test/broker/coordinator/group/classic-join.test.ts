@@ -100,8 +100,8 @@ describe('JoinGroup', () => {
     const joining = offers.map((protocols) => fixture.joinWithId({ protocols }));
     await settled();
     await fixture.clock.advance(0);
-    // All members support both sticky and roundrobin. Each protocol gets two votes, and the first vote cast breaks the
-    // tie.
+    // All members support both sticky and roundrobin, and each protocol gets two votes. The protocol that received the
+    // first vote wins the tie.
     for (const { protocolName } of await Promise.all(joining)) expect(protocolName).toBe('sticky');
   });
 

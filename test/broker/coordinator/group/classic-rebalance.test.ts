@@ -38,7 +38,7 @@ describe('SyncGroup', () => {
     expect((await fixture.sync(leader, 1, {}, { protocolName: 'other' })).error).toBe('INCONSISTENT_GROUP_PROTOCOL');
   });
 
-  it('makes all members rejoin when the assignment cannot be written', async () => {
+  it('makes all members rejoin if the assignment cannot be written to the log', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, follower } = await joinedPair(fixture);
     const waiting = fixture.sync(follower, 1);
@@ -87,7 +87,7 @@ describe('SyncGroup', () => {
 });
 
 describe('a heartbeat', () => {
-  it('keeps a member alive, while a member that stops heartbeating is removed', async () => {
+  it('keeps its sender in the group, whereas a member that stops sending heartbeats is removed', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, followers, generationId } = await fixture.stable(2);
     for (let i = 0; i < 3; i++) {
@@ -117,7 +117,7 @@ describe('a heartbeat', () => {
 });
 
 describe('LeaveGroup', () => {
-  it('from the last member leaves the group empty, and the empty state is persisted', async () => {
+  it('by the last member makes the group empty, and the empty group is persisted', async () => {
     const fixture = await GroupFixture.elected();
     const { leader, generationId } = await fixture.stable(1);
     expect(await fixture.leave({ memberId: leader })).toEqual(['NONE']);
@@ -172,7 +172,7 @@ describe('a classic group', () => {
     }
   });
 
-  it('includes member metadata and assignments in its description when it is stable', async () => {
+  it("is described with its members' metadata and assignments once it is stable", async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await fixture.stable(1, { clientId: 'app' });
     expect(await fixture.describe()).toMatchObject({
@@ -184,7 +184,7 @@ describe('a classic group', () => {
     expect(String((await fixture.describe()).members![0]!.assignment)).toBe('assignment 0');
   });
 
-  it('can be listed by state and type, ignoring case', async () => {
+  it('can be listed with state and type filters, which are case-insensitive', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(1);
     await fixture.commit({ 'orders-0': 1 }, { groupId: 'simple' });

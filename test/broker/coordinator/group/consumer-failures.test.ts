@@ -50,7 +50,7 @@ describe('a consumer group', () => {
     expect(await countPartitions(fixture, { b: {}, a: {} })).toEqual([300, 300]);
   });
 
-  it('accepts classic members when it is empty, even after a lost write', async () => {
+  it('accepts classic members when it is empty, even after an earlier write to the log was lost', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');
     await fixture.beat('a', -1);

@@ -41,7 +41,7 @@ describe('a consumer group', () => {
     await expect.poll(next).toBe(5);
   });
 
-  it('assigns a partition to its new owner only once the previous owner stops reporting it as owned', async () => {
+  it('assigns a partition to its new owner only after the previous owner has confirmed that it released the partition', async () => {
     const fixture = await ConsumerFixture.start();
     await fixture.enter('a');
     const joined = await fixture.enter('b');
@@ -176,7 +176,7 @@ describe('a consumer group', () => {
     },
   );
 
-  it('re-evaluates a regular expression soon after an evaluation exceeded a sandbox limit', async () => {
+  it('re-evaluates a regular expression after a short delay if the previous evaluation exceeded a sandbox limit', async () => {
     const fixture = await ConsumerFixture.start({ 'log-a': 1 });
     const { match } = fixture;
     const failure = new PatternError(new SandboxError('OUT_OF_MEMORY', 'limit'));
@@ -207,7 +207,7 @@ describe('a consumer group', () => {
   });
 
   // The interval must not be too short, because librdkafka also uses it as the timeout for its next heartbeat request.
-  it('returns heartbeat intervals of at least 2 s, and moves partitions within 3 s', async () => {
+  it('tells members to wait at least 2 s between heartbeats, but still moves partitions to a new member within 3 s', async () => {
     const fixture = await ConsumerFixture.start();
     const responses = [await fixture.enter('a'), await fixture.enter('b')];
     const [ofOwner, ofNewMember] = responses.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs);
@@ -276,7 +276,7 @@ describe('a consumer group', () => {
 });
 
 describe('consumer group offsets', () => {
-  it('can be committed with any member epoch, starting from the one in which the member was assigned the partition', async () => {
+  it('can be committed with an older member epoch, as long as the member already owned the partition in that epoch', async () => {
     const fixture = await pair();
     const commit = (memberId: string, generationId: number, key: string) =>
       fixture.commit({ [key]: 7 }, { memberId, generationId, topicId: 'b3JkZXJzLi4uLi4uLi4uLg' });

@@ -49,7 +49,7 @@ describe('a classic group', () => {
     expect([joined.memberEpoch, assignmentOf(joined)]).toEqual([generationId + 1, '']);
     expect(await fixture.overview()).toMatchObject({ groupState: 'Reconciling', [memberId]: 'orders 0 1 2 3 4 5' });
 
-    // The classic member rejoins for each reconciliation step.
+    // The classic member must rejoin the group at each step of the reconciliation of its assignment.
     expect(await fixture.heartbeat(memberId, generationId)).toBe('REBALANCE_IN_PROGRESS');
     const again = await fixture.join({ memberId });
     expect(again).toMatchObject({ error: 'NONE', generationId: generationId + 1, protocolName: 'range' });
@@ -126,7 +126,7 @@ describe('a classic group', () => {
     expect(await fixture.list()).toMatchObject([{ groupType: 'classic', groupState: 'Stable' }]);
   });
 
-  it('member cannot join a consumer protocol group if migration is disabled', async () => {
+  it('does not let its members join a consumer protocol group if migration is disabled', async () => {
     const fixture = await ConsumerFixture.start({ orders: 1 }, { consumerMigrationPolicy: 'disabled' });
     await fixture.enter('new');
     expect((await fixture.join()).error).toBe('INCONSISTENT_GROUP_PROTOCOL');

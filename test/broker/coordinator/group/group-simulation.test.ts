@@ -44,7 +44,7 @@ async function run(protocol: Protocol, seed: number, { isPlanted = false } = {})
   };
   /**
    * Adds a member to the simulation.
-   * @param before the member that the new one replaces, if any
+   * @param before the existing member that the new member replaces, if any
    */
   const join = (before?: Sender): void => {
     const memberId = `c${consumers.length}`;

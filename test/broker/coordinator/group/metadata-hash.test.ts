@@ -19,7 +19,7 @@ test('computes the same topic hashes as Apache Kafka', () => {
   const brokers = new Map([...all.entries(), [all.length, null] as const].map(([id, rack]) => [id, { rack }]));
   for (const { name, id, racks, hash } of golden.topics) {
     const partitions = new Map(
-      // Brokers that have no rack or no longer exist do not affect the hash.
+      // Add replicas on brokers that have no rack or no longer exist; they must not affect the hash.
       racks.map((replicas, at) => [at, { replicas: [...replicas.map((rack) => all.indexOf(rack)), all.length, 99] }]),
     );
     expect(topicHash({ name, id, partitions }, brokers)).toBe(BigInt(hash));

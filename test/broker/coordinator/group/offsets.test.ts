@@ -32,7 +32,7 @@ describe('an offset commit', () => {
     ['3.4', 3],
     ['3.5', 4],
     ['4.4', 4],
-  ])('under metadata version %s uses record version %i', (release, version) => {
+  ])('is stored, under metadata version %s, with record version %i', (release, version) => {
     const { value } = groupRecordSerde(() => metadataVersionLevel(release)!).encode({
       kind: 'offsetCommit',
       key: { group: GROUP, topic: 'orders', partition: 0 },
@@ -121,7 +121,7 @@ describe('an offset commit', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 4 });
   });
 
-  it('does not carry over to a new topic that is created with the same name', async () => {
+  it('does not apply to a new topic that is later created with the same name', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commit({ 'orders-0': 5 }, { topicId: ORDERS_ID });
     expect(await fixture.fetch('orders-0', ORDERS_ID)).toMatchObject({ offset: 5 });
@@ -208,7 +208,7 @@ describe('an offset deletion', () => {
     expect(await fixture.committed()).toEqual({});
   });
 
-  it("is rejected if the members' subscriptions are unknown", async () => {
+  it('is rejected if the coordinator cannot tell which topics the members subscribe to', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.stable(1, { protocolType: 'connect' });
     expect(await errorOf(remove(fixture, 'orders', 0))).toBe('NON_EMPTY_GROUP');
@@ -232,7 +232,7 @@ describe('offset expiration', () => {
   const DAY_MS = 24 * 60 * 60 * 1000;
   const retention = { offsetsRetentionMs: 7 * DAY_MS };
 
-  it('removes a simple group and its offsets once the retention period has passed since its last commit', async () => {
+  it('removes a simple group (one that only stores offsets) and its offsets once the retention period has passed since the last commit', async () => {
     const fixture = await GroupFixture.elected(retention);
     await fixture.commit({ 'orders-0': 1 });
     await fixture.clock.advance(6 * DAY_MS);

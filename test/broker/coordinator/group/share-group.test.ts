@@ -19,7 +19,7 @@ async function start(partitions = 2, config: Partial<GroupCoordinatorConfig> = {
   const { share } = fixture.coordinator;
   const epochs = new Map<string, number>();
   /**
-   * Sends a member's next heartbeat, which joins the group if it is the first. Resolves when the work that the
+   * Sends a member's next heartbeat; a member's first heartbeat joins the group. Resolves once the work that the
    * heartbeat triggered has finished.
    */
   const beat = async (memberId = 'a', memberEpoch = epochs.get(memberId) ?? 0) => {

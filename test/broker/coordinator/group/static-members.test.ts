@@ -82,7 +82,7 @@ describe('static members', () => {
     expect((await second).error).toBe('NONE');
   });
 
-  it('keep their old member ID if the new one cannot be written', async () => {
+  it('keep their old member ID if the new one cannot be written to the log', async () => {
     const fixture = await GroupFixture.elected();
     const { leader } = await stableWithInstance(fixture);
     fixture.writer.nextFailure = new KafkaError('NOT_ENOUGH_REPLICAS', 'alone');

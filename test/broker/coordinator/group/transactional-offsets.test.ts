@@ -28,7 +28,7 @@ describe('transactional offsets', () => {
     expect(await fixture.committed(GROUP, true)).toEqual({ 'orders-0': 1 });
   });
 
-  it('are unaffected by the marker of another producer', async () => {
+  it("are not affected by another producer's transaction marker", async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 }, { producerId: 77 });
     await fixture.commitInTransaction({ 'orders-1': 3 }, { producerId: 78 });
@@ -211,7 +211,7 @@ describe('a transaction marker', () => {
     expect(await fixture.committed()).toEqual({ 'orders-0': 2 });
   });
 
-  it('is idempotent', async () => {
+  it('has no further effect if it is written a second time', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     await fixture.endTransaction(true);
@@ -232,7 +232,7 @@ describe('a group with pending transactional offsets', () => {
     expect(await fixture.list()).toEqual([]);
   });
 
-  it('can be deleted, and is not restored by the transaction marker', async () => {
+  it('can be deleted, and does not reappear when the transaction marker arrives later', async () => {
     const fixture = await GroupFixture.elected();
     await fixture.commitInTransaction({ 'orders-0': 2 });
     expect(await fixture.delete()).toBe('NONE');

@@ -167,7 +167,7 @@ describe('coordinator runtime', () => {
     expect([await outcome(added), await outcome(looked), await outcome(lookedAgain)]).toEqual([1, 'seen', 'seen']);
   });
 
-  it('times out a write that the high watermark does not reach in time, but keeps its records', async () => {
+  it('times out a write that is not replicated in time, but keeps its records', async () => {
     const { runtime, writer, clock, shards } = counters();
     await runtime.elect(0, 0);
     writer.commitsAtOnce = false;
@@ -204,7 +204,7 @@ describe('coordinator runtime', () => {
     expect(await read('a')).toBe(7);
   });
 
-  it('loads a record that the replica was still appending as a follower at the moment it became leader', async () => {
+  it('loads a record whose append as a follower was still in progress when the replica became the leader', async () => {
     const { runtime, writer, read } = counters();
     const written = settled().then(() => {
       writer.fill(0, buildBatch([{ timestamp: 0, key: Buffer.from('a'), value: Buffer.from('7') }]));
@@ -326,7 +326,8 @@ describe('coordinator runtime', () => {
     const decide = (by: number) => ({ ...add('counted', by)(shards[0]!), response: undefined });
     background.run('count', count, 1000, decide);
     expect(background.isRunning('count')).toBe(true);
-    // Operations do not wait for the computation, and the operation that applies its result sees their changes.
+    // Other operations do not wait for the background computation. The operation that applies its result sees the
+    // changes that they made in the meantime.
     await runtime.write('add', 0, add('counted'));
     await clock.advance(1);
     await settled();

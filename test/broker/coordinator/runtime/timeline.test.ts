@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { SnapshotRegistry, TimelineMap, TimelineValue } from '../../../../src/broker/coordinator/runtime/timeline.ts';
 
 describe('timeline', () => {
-  it('returns the value that an entry had at each snapshot', () => {
+  it('returns the value that an entry had when a given snapshot was taken', () => {
     const registry = new SnapshotRegistry();
     const map = new TimelineMap<string, number>(registry);
     map.set('a', 1);

@@ -136,7 +136,7 @@ it("the first call creates the share state topic, and retries if the coordinator
   expect(await result).toBe('NONE');
 });
 
-it('a call for a nonexistent partition fails without retries', async () => {
+it('a call for a nonexistent partition fails and is not retried', async () => {
   const { key, write, during } = start();
   const result = write(1, key(9));
   (await during())[0]!.response('UNKNOWN_TOPIC_OR_PARTITION');

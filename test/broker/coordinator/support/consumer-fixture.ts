@@ -26,7 +26,7 @@ export const PARTITION: Omit<PartitionRegistration, 'partition'> = {
   lastKnownElr: [],
 };
 
-/** A test topic ID, made by padding the topic name. */
+/** Returns a topic ID for tests, derived from the topic name by padding it to 16 bytes. */
 export function topicId(name: string): string {
   return Buffer.from(name.padEnd(16, '.')).toString('base64url');
 }

@@ -103,7 +103,10 @@ export function settled(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-/** A promise's current outcome: its value, its Kafka error, or 'pending'. */
+/**
+ * Returns a promise's current outcome: its value if it has resolved, its Kafka error if it has rejected, and 'pending'
+ * otherwise.
+ */
 export async function outcome(promise: Promise<unknown>): Promise<unknown> {
   let result: unknown = 'pending';
   promise.then(
@@ -118,7 +121,10 @@ export async function outcome(promise: Promise<unknown>): Promise<unknown> {
   return result;
 }
 
-/** Suppresses unhandled rejections, so that the promise can be inspected later. */
+/**
+ * Marks a promise's rejection as handled, so that a test can check its outcome later without causing an unhandled
+ * rejection.
+ */
 export function later<T>(promise: Promise<T>): Promise<T> {
   promise.catch(() => {});
   return promise;

@@ -7,7 +7,7 @@ export class FakePersister implements Persister {
    * TOPIC-PARTITION".
    */
   readonly calls: string[] = [];
-  /** Called for every request. Tests replace it to delay a call or make it fail. */
+  /** A hook that runs on every call to the persister. Tests replace it to delay a call or make it fail. */
   response: (key: SharePartitionKey) => Promise<void> = async () => {};
 
   initialize(key: SharePartitionKey, stateEpoch: number, startOffset: number): Promise<void> {

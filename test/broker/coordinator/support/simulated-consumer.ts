@@ -12,7 +12,7 @@ const FENCED: ReadonlySet<ErrorName> = new Set(['FENCED_MEMBER_EPOCH', 'UNKNOWN_
 export interface Troubles {
   /** The fraction of responses that are lost. */
   lostResponses: number;
-  /** The maximum time that a consumer takes to revoke partitions. */
+  /** The maximum time that a simulated consumer takes to give up revoked partitions. */
   revocationMs: number;
 }
 
@@ -149,7 +149,7 @@ export class SimulatedConsumer {
     });
   }
 
-  /** Takes ownership of new partitions and reports the full assignment. */
+  /** Takes ownership of newly assigned partitions, and reports the full assignment to the coordinator. */
   #take(): void {
     for (const partition of this.#assigned) this.owned.add(partition);
     this.#onChange();

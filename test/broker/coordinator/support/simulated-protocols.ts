@@ -34,7 +34,10 @@ export interface Protocol {
     owned: Iterable<string> | null,
   ): Promise<HandlerResponse>;
   describe(fixture: ConsumerFixture): Promise<{ readonly groupState: string; readonly members: readonly unknown[] }>;
-  /** Returns the resources that no other member may hold while this member owns the item. */
+  /**
+   * Returns the resources that this member holds exclusively while it owns the item. No other member may hold them at
+   * the same time.
+   */
   claimsOf(sender: Sender, item: string): string[];
   /** Returns all partitions or tasks that must have an owner once the group is stable. */
   allItems(topics: Topics, members: readonly Sender[]): string[];

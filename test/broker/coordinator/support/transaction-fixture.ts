@@ -45,7 +45,7 @@ export class FakeMarkers implements MarkerChannel {
   holds = false;
   readonly written: TransactionMarker[] = [];
   readonly held: HeldMarker[] = [];
-  /** The error with which the next marker for each topic is rejected. */
+  /** Maps a topic name to the error with which the next transaction marker for that topic will be rejected. */
   readonly refusals = new Map<string, ErrorName>();
   readonly leaders = new Map<string, number | undefined>();
 

@@ -125,7 +125,7 @@ describe('a transactional ID', () => {
     expect(await verify(next)).toEqual(['CONCURRENT_TRANSACTIONS', 'CONCURRENT_TRANSACTIONS']);
   });
 
-  it('writes nothing to the log when a partition is added to its transaction a second time', async () => {
+  it('causes no log write when a partition that is already in its transaction is added again', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await fixture.init();
     await fixture.add(producer);

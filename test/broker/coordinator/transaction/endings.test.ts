@@ -73,7 +73,7 @@ describe('completing a transaction', () => {
   });
 
   it.each(['INVALID_PRODUCER_EPOCH', 'TRANSACTION_COORDINATOR_FENCED'] as const)(
-    'assigns a new producer ID if a marker fails with %s, which shows that the coordinator lost transactions',
+    'assigns a new producer ID if a marker fails with %s, because that error means that the coordinator has lost transaction state',
     async (error) => {
       const fixture = await TransactionFixture.elected();
       fixture.markers.refusals.set('orders', error);
@@ -149,7 +149,7 @@ describe('after a failover, the coordinator', () => {
     expect(successor.markers.written).toMatchObject([{ partitions: ORDERS }]);
   });
 
-  it('sends no marker before the prepare record is committed', async () => {
+  it('sends no transaction markers until the prepare record has been committed to the log', async () => {
     const fixture = await TransactionFixture.elected();
     const producer = await open(fixture);
     fixture.writer.commitsAtOnce = false;
@@ -166,7 +166,7 @@ describe('after a failover, the coordinator', () => {
   });
 });
 
-it('a prepare record that is committed after the request timed out still completes the transaction', async () => {
+it('a transaction is still completed if its prepare record is committed only after the request has timed out', async () => {
   const fixture = await TransactionFixture.elected();
   const producer = await open(fixture);
   fixture.writer.commitsAtOnce = false;

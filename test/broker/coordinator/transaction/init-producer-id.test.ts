@@ -9,7 +9,7 @@ describe('InitProducerId', () => {
     expect(await fixture.init()).toEqual({ producerId: 1000, producerEpoch: 1 });
   });
 
-  it('bumps the epoch of a recovering producer, and returns the same response on retry', async () => {
+  it('bumps the epoch for a producer that re-initializes with its current ID and epoch, and returns the same response if the request is retried', async () => {
     const fixture = await TransactionFixture.elected();
     const first = await fixture.init();
     const second = await fixture.init(first);

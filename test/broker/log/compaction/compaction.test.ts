@@ -104,7 +104,7 @@ describe('compaction', () => {
   });
 
   it.each(['gzip', 'snappy', 'lz4', 'zstd'] as const)(
-    'rewrites a batch with its original codec: %s',
+    "keeps a batch's compression codec (%s) when it rewrites the batch",
     async (compression) => {
       const { log, clock } = await bench();
       await write(
@@ -282,7 +282,7 @@ describe('compaction', () => {
     expect((await dump(log))[0]).toBe('1-1 by 7 []');
   });
 
-  it('does not go past the last stable offset, the start of the active segment, or records newer than min.compaction.lag.ms', async () => {
+  it('stops at the last stable offset, at the start of the active segment, and at records newer than min.compaction.lag.ms', async () => {
     const { log, clock } = await bench();
     await write(log, keyed([['a', '1']]));
     await roll(log);
@@ -414,7 +414,7 @@ describe('compaction', () => {
     expect([...last.values()].sort()).toEqual(['v57', 'v58', 'v59']);
   });
 
-  it('does not cause a read that starts in an offset gap to skip records when segments are merged concurrently', async () => {
+  it('does not cause a concurrent read to skip records when that read starts in an offset gap between segments that are being merged', async () => {
     const fs = new HeldFileSystem();
     const { log: written, clock, reopen } = await openLog({ ...POLICY, segmentBytes: 1 }, { fs });
     for (const baseOffset of [0, 5, 6, 7]) {

@@ -39,7 +39,7 @@ describe('an interrupted compaction', () => {
     ['kill -9', false, 1],
     ['a power failure', true, 2],
   ])(
-    'leaves either the old or the new segments after %s at any step',
+    'leaves either the old or the new segments intact if %s occurs at any step',
     { tags: 'both' },
     async (_, tracksDurability, crashSeeds) => {
       const whole = await flushedLog(false, 1);

@@ -24,7 +24,7 @@ const hex = (words: Uint32Array) => Buffer.from(words.buffer, 0, 16).toString('h
 const counting = (bytes: number) => Buffer.from(Array.from({ length: bytes }, (_, at) => at & 0xff));
 
 describe('KeyHash', () => {
-  it('matches the HalfSipHash test vectors, whichever half of its secret is used as the hash key', () => {
+  it('matches the HalfSipHash test vectors with either half of its secret as the hash key', () => {
     const same = new KeyHash(Int32Array.of(...KEY, ...KEY));
     VECTORS.forEach((vector, bytes) => {
       expect(hex(same.of(counting(bytes)))).toBe(vector + vector);

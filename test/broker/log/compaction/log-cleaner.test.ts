@@ -13,8 +13,8 @@ import { append, NOW, readAll, TOPIC_ID, withoutChecksum } from '../fixture.ts';
 const ORDERS = { topic: 'orders', partition: 0 };
 const CHECKPOINT = '/data/cleaner-offset-checkpoint';
 /**
- * Tests advance the clock by one minute, which runs four cleaner rounds. Advancing it by a whole day would run
- * thousands.
+ * Tests advance the clock by one minute at a time, which runs four cleaner rounds. A longer step, such as a whole day,
+ * would run thousands of rounds.
  */
 const MINUTE_MS = 60_000;
 
@@ -151,7 +151,7 @@ describe('LogCleaner', () => {
       });
       return isDone;
     };
-    // The compaction reads and writes a few kB.
+    // The compaction reads and writes a few kilobytes, so it cannot finish this quickly under the initial rate limit.
     expect(await doneWithin(5000)).toBe(false);
     cleaner.maxIoBytesPerSecond = Number.MAX_VALUE;
     expect(await doneWithin(15_000)).toBe(true);
@@ -264,7 +264,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it("tries again to compact a log that was marked as uncleanable once the log's config changes", async () => {
+  it("retries a log that was marked as uncleanable after that log's config changes", async () => {
     const { open } = bench();
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);
@@ -286,7 +286,7 @@ describe('LogCleaner', () => {
   it.each([
     ['twice', 2, '0\n2\norders 0 2\nusers 0 1\n'],
     ['every time', 100, '0\n1\nusers 0 1\n'],
-  ])('retries a compaction a limited number of times when its worker dies %s', async (_, deaths, expected) => {
+  ])('retries a compaction a limited number of times (the worker dies %s)', async (_, deaths, expected) => {
     const inline = new InlineExecutor({ clock: new SimulatedClock(NOW) });
     let asked = 0;
     const { open, checkpoint, fs } = bench(
@@ -330,7 +330,7 @@ describe('LogCleaner', () => {
     await logs.close();
   });
 
-  it('stops on broker shutdown, and compacts nothing with log.cleaner.enable=false', async () => {
+  it('stops when the broker shuts down, and does not run at all if log.cleaner.enable=false', async () => {
     const { clock, open } = bench({}, { maxIoBytesPerSecond: 1 });
     const logs = await open();
     const log = await logs.getOrCreate(ORDERS, TOPIC_ID);

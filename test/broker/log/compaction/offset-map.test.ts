@@ -31,7 +31,7 @@ describe('OffsetMap', () => {
     );
   });
 
-  it('holds exactly one key for every 24 bytes of memory', () => {
+  it('can hold exactly one key for every 24 bytes of memory that it is given', () => {
     const map = new OffsetMap(24 * 10 + 23);
     for (let key = 0; key < 10; key++) put(map, Buffer.from([key]), key);
     expect(() => put(map, Buffer.from([10]), 10)).toThrow(RangeError);

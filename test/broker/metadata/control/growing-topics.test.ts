@@ -135,7 +135,7 @@ describe('an internal topic', () => {
 });
 
 describe('min.insync.replicas of an internal topic', () => {
-  it('never exceeds the achievable ISR size, and reaches its final value once the topic has three replicas', () => {
+  it('never exceeds the largest possible ISR size, and reaches its final value once the topic has three replicas', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createState([1], [1]);
@@ -173,7 +173,7 @@ describe('min.insync.replicas of an internal topic', () => {
     expect(test.minIsr(OFFSETS)).toBeUndefined();
   });
 
-  it('is not set on the topic if the default does not exceed the replica count', () => {
+  it('is not set as a topic override if the topic has enough replicas to meet the default', () => {
     const test = new GrowingCluster();
     test.start(1);
     test.createTopic(OFFSETS, [1]);

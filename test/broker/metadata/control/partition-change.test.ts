@@ -60,7 +60,7 @@ describe('the leader', () => {
     expect(change(foo, { targetIsr: [3], elrEnabled: false })).toEqual({ leader: -1, isr: [3] });
   });
 
-  it('is removed when its replica is removed from the partition, even if no other replica can take over', () => {
+  it('loses leadership when its replica is removed from the partition, even if no other replica can take over', () => {
     const partition = registration({
       ...{ replicas: [2, 3, 0, 1], isr: [0, 1], removingReplicas: [0, 1], addingReplicas: [2, 3], leader: 0 },
     });
@@ -170,7 +170,7 @@ describe('eligible leader replicas', () => {
     expect(change(partition, withoutLeader)).toEqual({ leader: 3, isr: [3], eligibleLeaderReplicas: [1] });
   });
 
-  it('include all replicas when all go offline, and the last known leader is recorded', () => {
+  it('include all replicas if they all go offline; the last known leader is recorded at the same time', () => {
     const gone = change(four, { ...nobody, targetIsr: [], minIsr: 3 });
     expect(gone).toEqual({ leader: -1, isr: [], eligibleLeaderReplicas: [1, 2, 3, 4], lastKnownElr: [1] });
     const partition = registration({ ...four, isr: [], elr: [1, 2, 3, 4], leader: -1, lastKnownElr: [1] });
@@ -179,12 +179,12 @@ describe('eligible leader replicas', () => {
     });
   });
 
-  it('lead to the last known leader being recorded if none of them can be elected, even if that leader stays in the ISR', () => {
+  it('that are all unavailable for election cause the last known leader to be recorded, even if that leader stays in the ISR', () => {
     const partition = registration({ replicas: [1, 2, 3], isr: [1], elr: [2] });
     expect(change(partition, { ...nobody, minIsr: 3 })).toEqual({ leader: -1, lastKnownElr: [1] });
   });
 
-  it('must all be gone before the last known leader can be elected, which also requires unclean recovery unless it is the only replica', () => {
+  it('take precedence over the last known leader, which is elected only when none are left, and only through unclean recovery unless it is the only replica', () => {
     const partition = registration({ ...four, isr: [], leader: -1, lastKnownElr: [1] });
     const elected = { leader: 1, isr: [1], leaderRecoveryState: 1, lastKnownElr: [] };
     expect(change(partition, { ...everyone, minIsr: 3 })).toBeUndefined();

@@ -68,7 +68,7 @@ describe('replicas', () => {
     ]);
   });
 
-  it('are chosen as leaders only in racks that have an unfenced broker', () => {
+  it('are chosen as leaders only if their rack has an unfenced broker', () => {
     const brokers = [
       ...[broker(11, { rack: '1' }), broker(10, { rack: '1' })],
       ...[broker(30, { rack: '3', fenced }), broker(31, { rack: '3', fenced })],

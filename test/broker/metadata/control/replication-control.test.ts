@@ -123,7 +123,7 @@ describe('eligible leader replicas', () => {
     expect(test.partition('foo')).toMatchObject({ leader: 0, isr: [0], lastKnownElr: [], leaderRecoveryState: 0 });
   });
 
-  it('are not required when the only replica of a partition is elected as leader', () => {
+  it('are not needed to elect the only replica of a partition as its leader', () => {
     const test = withMinIsr(1, 0);
     test.fence(0);
     const cleared = new RecordWriter(test.state).write('ClearElrRecord', { topicName: 'foo' });
@@ -322,7 +322,7 @@ describe('a reassignment', () => {
     });
   });
 
-  it('that was requested twice is fully reverted by one cancellation', () => {
+  it('that was requested twice is fully reverted by cancelling it once', () => {
     const test = cluster([0, 1, 2]);
     test.createTopic('foo', [0, 1]);
     for (const target of [[2, 1], [2, 1], null]) expect(test.reassign('foo', 0, target)).toBeNull();
@@ -348,7 +348,7 @@ describe('a reassignment', () => {
     });
   });
 
-  it('back to the original replicas completes immediately', () => {
+  it('whose target is the original set of replicas completes immediately', () => {
     const test = cluster([0, 1, 2, 3]);
     test.createTopic('foo', [0, 1]);
     expect(test.reassign('foo', 0, [2, 3])).toBeNull();

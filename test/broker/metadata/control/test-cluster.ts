@@ -146,7 +146,10 @@ export class TestCluster {
     return response!.partitions[0]!.error;
   }
 
-  /** Starts a reassignment, or cancels one if `replicas` is null. Returns the error. */
+  /**
+   * Starts a reassignment, or cancels one if `replicas` is null. Returns the controller's error for the partition, if
+   * any.
+   */
   reassign(topic: string, partitionIndex: number, replicas: readonly number[] | null): string | null {
     const topics = [{ name: topic, partitions: [{ partitionIndex, replicas }] }];
     const [response] = this.apply(

@@ -78,7 +78,7 @@ describe('unclean recovery', () => {
     expect(test.report(1, [1, 30])).toBe(1);
   });
 
-  it('does not wait for a broker that was unregistered', () => {
+  it('does not wait for a report from a broker that has been unregistered', () => {
     const test = new Crashed();
     test.apply(unregisterBroker(test.state, test.config, 1));
     expect([test.report(2, [1, 20]), test.report(3, [1, 10])]).toEqual([-1, 2]);

@@ -206,7 +206,7 @@ export class SimulatedLog implements RaftLog {
     const kept = entries.filter(({ lastOffset }) => lastOffset >= startOffset);
     const baseOffset = kept[0]?.baseOffset ?? startOffset;
     this.#disk.writtenLog = { startOffset, baseOffset, entries: kept };
-    // File deletions take effect immediately, flushed or not.
+    // File deletions take effect immediately, without waiting for a flush.
     if (isSameFile) {
       const count = Math.max(durable.count - (entries.length - kept.length), 0);
       this.#disk.durableLog = { startOffset, baseOffset, entries: kept, count };

@@ -53,15 +53,15 @@ async function mostEpochs(voters: number, network: NetworkShape): Promise<number
 describe(`a record is committed at least every ${WITHIN_MS} ms for each of ${SEEDS.length} seeds`, {
   tags: 'both',
 }, () => {
-  it.each([3, 5])('when a vote among %i voters takes as long as the election timeout', async (voters) => {
+  it.each([3, 5])('when a round of voting among %i voters takes as long as the election timeout', async (voters) => {
     expect(await mostEpochs(voters, slow)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('when no voter is connected to all the others, and the leader stays the same', async () => {
+  it('when no voter can reach all the other voters (the leader does not change)', async () => {
     expect(await mostEpochs(5, ring)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 
-  it('when one voter cannot reach the leader, and the leader stays the same', async () => {
+  it('when one voter cannot reach the leader (the leader does not change)', async () => {
     expect(await mostEpochs(3, line)).toBeLessThanOrEqual(MOST_EPOCHS);
   });
 });
@@ -119,7 +119,7 @@ describe.each([DAY_MS, -DAY_MS])('after the wall clock jumps by %i ms', (skewMs)
   });
 });
 
-it('a leader that removes itself from the quorum responds to the request before the remaining voter takes over', async () => {
+it('a leader that removes itself from the quorum responds to the removal request before the remaining voter takes over', async () => {
   const quorum = world(1, 2, { delayMs: [1, 4] });
   await quorum.progresses(WITHIN_MS, WITHIN_MS);
   const leader = quorum.nodes.find(({ raft }) => raft?.state === 'leader')!;
@@ -180,7 +180,7 @@ describe('the simulation detects a faulty quorum', () => {
     expect(await mostEpochs(5, ring)).toBeGreaterThan(MOST_EPOCHS);
   });
 
-  it('whose voters are not connected', async () => {
+  it('whose voters cannot reach each other', async () => {
     const quorum = world(1, 3, { delayMs: [1, 4], reaches: () => false });
     await expect(quorum.progresses(DURATION_MS, WITHIN_MS)).rejects.toThrow('nothing was committed');
   });

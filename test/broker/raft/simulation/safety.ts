@@ -39,7 +39,7 @@ export class Safety {
     return true;
   }
 
-  /** Leader completeness: a new leader has all previously committed batches. */
+  /** Checks leader completeness: a new leader must have all previously committed batches. */
   leadsWith(log: readonly Entry[], logStartOffset: number, nodeId: number, epoch: number): void {
     const own = new Map(log.map((entry) => [entry.baseOffset, entry]));
     for (const [offset, committed] of this.#committed) {
@@ -97,7 +97,7 @@ export class Safety {
       throw new Violation(`node ${nodeId} loads a snapshot of offset ${endOffset} that is not its state`);
   }
 
-  /** Log matching: two logs that contain the same batch are identical up to that batch. */
+  /** Checks log matching: if two logs contain the same batch, they must be identical up to that batch. */
   logsMatch(logs: readonly (readonly Entry[])[]): void {
     for (const [i, a] of logs.entries()) {
       for (const b of logs.slice(i + 1)) {

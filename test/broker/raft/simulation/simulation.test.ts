@@ -70,26 +70,34 @@ describe.skipIf(process.env.SEED !== undefined)('detects a faulty implementation
     await find(TWO_LEADERS);
   });
 
-  it('responds before the quorum state is durable', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
-    await find(TWO_LEADERS, { quorumState: true });
-  });
+  it(
+    'responds to a request before its quorum state has been persisted',
+    forSeeds(MUTATION_SEEDS, SEED_MS),
+    async () => {
+      await find(TWO_LEADERS, { quorumState: true });
+    },
+  );
 
   it('acknowledges records before they are flushed to disk', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     await find(/without the committed batch/, { flushes: true });
   });
 
-  it("commits an earlier epoch's records by counting replicas", forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
-    mutate(
-      LeaderProgress.prototype,
-      'fetched',
-      (original) =>
-        function (this: LeaderProgress, ...args) {
-          Object.assign(this, { epochStartOffset: -1 });
-          return original.apply(this, args);
-        },
-    );
-    await find(/commits up to a record of epoch/);
-  });
+  it(
+    'commits records from an earlier epoch merely because a majority of the replicas has them',
+    forSeeds(MUTATION_SEEDS, SEED_MS),
+    async () => {
+      mutate(
+        LeaderProgress.prototype,
+        'fetched',
+        (original) =>
+          function (this: LeaderProgress, ...args) {
+            Object.assign(this, { epochStartOffset: -1 });
+            return original.apply(this, args);
+          },
+      );
+      await find(/commits up to a record of epoch/);
+    },
+  );
 
   it('never detects log divergence', forSeeds(MUTATION_SEEDS, SEED_MS), async () => {
     mutate(RaftCore.prototype, 'endOffsetForEpoch', () => (epoch) => ({ endOffset: Number.MAX_SAFE_INTEGER, epoch }));

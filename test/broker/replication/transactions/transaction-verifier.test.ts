@@ -26,7 +26,7 @@ function verifierWith(
 }
 
 describe('transaction verification', () => {
-  it('sends a request to the coordinator', async () => {
+  it('asks the transaction coordinator to verify the partitions', async () => {
     const asked: unknown[] = [];
     const { verifier } = verifierWith(async (...request) => {
       asked.push(request);
@@ -41,7 +41,7 @@ describe('transaction verification', () => {
     ['a broker without permission', () => new KafkaError('CLUSTER_AUTHORIZATION_FAILED', ''), 'INVALID_TXN_STATE'],
     ['a coordinator that cannot be reached', () => new Error('closed'), 'NETWORK_EXCEPTION'],
     ['a coordinator that predates verification', () => new KafkaError('UNSUPPORTED_VERSION', ''), 'NONE'],
-  ])('translates the error caused by %s', async (_what, failure, error) => {
+  ])('maps the failure caused by %s to an error code for the producer', async (_what, failure, error) => {
     const { verifier } = verifierWith(() => Promise.reject(failure()));
     expect(await verifier.verify(REQUEST)).toEqual([error, error]);
   });

@@ -9,7 +9,7 @@ interface Asked extends VerificationRequest {
   response(...errors: ErrorName[]): void;
 }
 
-/** Partitions of the topic `orders`, and a coordinator whose responses the test controls. */
+/** Creates partitions of the topic `orders`, and a fake transaction coordinator whose responses the test controls. */
 async function bench(count = 1, isVerificationEnabled = () => true) {
   const partitions = await Promise.all(
     Array.from({ length: count }, async (_, partition) => ({
@@ -85,7 +85,7 @@ describe('transactional batches', () => {
     expect(asked).toHaveLength(1);
   });
 
-  it('for additional partitions are verified together once the in-flight request completes', async () => {
+  it('for other partitions are verified in a single request after the in-flight verification request completes', async () => {
     const { asked, results, write } = await bench(3);
     write(0, 0);
     await settled();

@@ -20,7 +20,7 @@ describe('PLAIN server', () => {
     expect(message.split('\0')[1]).toBe(identity?.principal.name);
   });
 
-  // The messages match Apache Kafka's PlainSaslServer, and are visible to clients.
+  // Clients see these error messages, which match those of Apache Kafka's PlainSaslServer.
   test.each([
     ['', 'Invalid SASL/PLAIN response: expected 3 tokens, got 1'],
     ['alice\0secret', 'Invalid SASL/PLAIN response: expected 3 tokens, got 2'],

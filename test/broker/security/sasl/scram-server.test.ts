@@ -45,7 +45,7 @@ function say(exchange: ScramServer, message: string) {
   return { challenge: challenge.toString(), identity };
 }
 
-/** Runs a full exchange with Samsa's own client. */
+/** Runs a complete SCRAM exchange between the server and Samsa's own SCRAM client. */
 function login(exchange: ScramServer, client: ScramClient) {
   const { challenge } = say(exchange, client.first());
   const { challenge: last, identity } = say(exchange, client.final(challenge));
@@ -117,7 +117,7 @@ describe('SCRAM server', () => {
     );
   });
 
-  test('accepts a username with commas and equals signs, also as the authorization ID', () => {
+  test('accepts commas and equals signs in the username and in the authorization ID', () => {
     const exchange = server({ 'a=2C,b': cheap.get(SHA_256)! });
     expect(say(exchange, 'n,a=a=3D2C=2Cb,n=a=3D2C=2Cb,r=n').challenge).toMatch(/^r=n.{24},s=c2FsdA==,i=4096$/);
   });

@@ -53,7 +53,7 @@ function begin(maxReauthMs = 0) {
 }
 
 describe('a SASL session', () => {
-  test('completes after the handshake and tokens, with or without a preceding ApiVersions', () => {
+  test('is authenticated after the handshake and the token exchange, whether or not an ApiVersions request came first', () => {
     for (const first of [['ApiVersions', 'SaslHandshake'], ['SaslHandshake']] as Incoming[][]) {
       const { session, known, authenticate } = begin();
       for (const incoming of first) {
@@ -69,7 +69,7 @@ describe('a SASL session', () => {
     }
   });
 
-  test("reports the mechanism's error message, or else a generic invalid credentials message", () => {
+  test('reports the mechanism\'s error message if there is one, and a generic "invalid credentials" message otherwise', () => {
     expect(begin().login('told')).toMatchObject({ errorCode: 58, errorMessage: 'no' });
     expect(begin().login('guess')).toMatchObject({
       errorCode: 58,
@@ -95,7 +95,7 @@ describe('a SASL session', () => {
     expect(session.isExpired).toBe(false);
     clock.advance(1);
     expect(session.isExpired).toBe(true);
-    // An already expired token yields an expired session.
+    // If the token has already expired, the session expires immediately.
     const late = begin();
     expect(late.login(`token alice ${START_MS - 1}`)).toMatchObject({ sessionLifetimeMs: 0 });
     expect(late.session.isExpired).toBe(true);
@@ -172,7 +172,7 @@ describe('the SASL state table', () => {
     for (const state of states) if (state !== 'COMPLETE') expect(saslVerdicts[state].other).not.toBe('serve');
   });
 
-  test('allows no sequence of messages to authenticate a client without a valid token, or after a failure', () => {
+  test('never authenticates a client without a valid token or after a failure, regardless of the sequence of messages', () => {
     const action = fc.oneof(
       fc.record({ incoming: fc.constantFrom<Incoming>('ApiVersions', 'SaslAuthenticate', 'other') }),
       fc.record({ mechanism: fc.constantFrom('A', 'B', 'C'), version: fc.nat(1) }),

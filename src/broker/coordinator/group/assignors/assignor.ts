@@ -31,7 +31,9 @@ export interface GroupSpec {
 /** The new assignment of each member, by member ID. */
 export type GroupAssignment = ReadonlyMap<string, Assignment>;
 
-/** Clients select an assignor by its name, as listed in `group.consumer.assignors`. */
+/**
+ * A server-side partition assignor. Clients select one by its name, which must be listed in `group.consumer.assignors`.
+ */
 export type Assignor = Job<GroupSpec, GroupAssignment>;
 
 export function toAssignment(

@@ -39,8 +39,8 @@ export const rangeAssignor: Assignor = {
 };
 
 /**
- * Takes the next subscriber's range. If the partitions do not divide evenly, the first subscribers each get one extra
- * partition.
+ * Returns the range of partitions for the topic's next subscriber. If the partitions do not divide evenly, the first
+ * subscribers each get one extra partition.
  */
 function nextRange(topic: Topic): number[] {
   const range: number[] = [];

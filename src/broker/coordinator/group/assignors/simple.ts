@@ -47,7 +47,10 @@ export const simpleAssignor: Job<ShareGroupSpec, GroupAssignment> = {
   },
 };
 
-/** Each topic is balanced on its own, unless all members subscribe to the same topics. */
+/**
+ * Groups the topics into pools that are balanced independently. If all members subscribe to the same topics, there is a
+ * single pool. Otherwise, each topic forms its own pool.
+ */
 function poolsOf({ members, isHomogeneous }: ShareGroupSpec): Iterable<readonly string[]> {
   if (isHomogeneous) return Array.from(members.values(), ({ topicIds }) => [...topicIds]).slice(0, 1);
   const subscribed = new Set<string>();

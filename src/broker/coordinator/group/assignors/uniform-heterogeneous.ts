@@ -78,7 +78,10 @@ function byPartitionsPerSubscriber(a: Topic, b: Topic): number {
   );
 }
 
-/** Kafka compares topic IDs as two signed 64-bit integers. */
+/**
+ * Converts a topic ID to a string that sorts in the same order as in Kafka, which compares topic IDs as two signed
+ * 64-bit integers.
+ */
 function sortKeyOf(topicId: string): string {
   const bytes = Buffer.from(topicId, 'base64url');
   bytes[0]! ^= 0x80;
@@ -176,7 +179,10 @@ class SubscriberLoads {
     return this.#members[this.#nextLeast++]!;
   }
 
-  /** Calls `take` for one member after another, starting with the most loaded, until it returns a partition. */
+  /**
+   * Tries to take a partition away from a member, starting with the most loaded one. Calls `take` for each member in
+   * turn until it returns a partition.
+   */
   takeFromMostLoaded(take: (member: number) => number | undefined): number | undefined {
     for (;;) {
       if (this.#nextMost < this.#mostStart) this.#extendMostLoaded();

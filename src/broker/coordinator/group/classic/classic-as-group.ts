@@ -22,8 +22,8 @@ export class ClassicAsGroup implements Group {
   }
 
   /**
-   * Always returns the latest state name. Rebalances happen only in memory, so there are no earlier snapshots to read
-   * from.
+   * Returns the name of the group's current state. Unlike persisted state, it cannot be read from an earlier snapshot,
+   * because classic rebalances happen only in memory.
    */
   stateName(): string {
     return STATE_NAMES[this.#group.state];
@@ -52,7 +52,7 @@ export class ClassicAsGroup implements Group {
     if (group.isIn('COMPLETING_REBALANCE')) {
       throw new KafkaError('REBALANCE_IN_PROGRESS', `group ${groupId} is waiting for the leader's assignment`);
     }
-    // A commit counts as a heartbeat.
+    // An offset commit counts as a heartbeat, so restart the member's session timer.
     restartSession(this.#groups, group, member);
     return null;
   }

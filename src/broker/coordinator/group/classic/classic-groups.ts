@@ -68,8 +68,8 @@ export class ClassicGroups {
   }
 
   /**
-   * Adds a group to the in-memory groups if it previously had only committed offsets. Call this when a member joins, so
-   * that the group's memory is charged to that client's memory budget.
+   * Starts keeping a group in memory that until now existed only as committed offsets. Call this when a member joins,
+   * so that the group's memory is charged to that client's memory budget.
    */
   keep(group: ClassicGroup): void {
     if (this.#live.has(group.groupId)) return;

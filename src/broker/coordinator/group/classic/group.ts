@@ -25,7 +25,10 @@ export interface ClassicGroupInit {
 export class ClassicGroup {
   readonly groupId: string;
   #state: ClassicState;
-  /** Distinguishes the initial rebalance, which waits for more members, from later rebalances. */
+  /**
+   * The state before the last transition. It is used to tell the group's initial rebalance, which waits for more
+   * members to join, from later rebalances.
+   */
   #previousState: ClassicState = 'DEAD';
   generationId: number;
   protocolType: string | null;

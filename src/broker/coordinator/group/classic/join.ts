@@ -26,8 +26,8 @@ const NO_MEMBER_ID = '';
 const NEW_MEMBER_TIMEOUT_MS = 5 * 60 * 1000;
 
 /**
- * When a member rejoins, the memory budget check exempts this many bytes of its protocols, and the same number of bytes
- * of the other request fields.
+ * A rejoining member gets an allowance of this many bytes for its protocol metadata, and the same allowance for its
+ * other request fields. Only bytes beyond the allowance count against the memory budget.
  */
 const REJOIN_BYTES = 2000;
 
@@ -149,7 +149,8 @@ function joinAsKnown(groups: ClassicGroups, group: ClassicGroup, join: Join): Gr
     case 'PREPARING_REBALANCE':
       return rejoin(groups, group, member, join);
     case 'COMPLETING_REBALANCE':
-      // The member missed its JoinGroup response, so resend it.
+      // A member that rejoins with unchanged protocols has probably missed its JoinGroup response, so send the response
+      // again.
       if (member.offersSame(join.protocols)) return respondWithGeneration(group, join);
       return rejoin(groups, group, member, join);
     case 'STABLE':

@@ -35,7 +35,10 @@ function leave(groups: ClassicGroups, group: ClassicGroup, leaver: LeavingMember
   }
 }
 
-/** Administrators may identify a static member by its instance ID alone. */
+/**
+ * Returns the member ID of a leaving member. An admin client may identify a static member by its instance ID alone, in
+ * which case the member ID is looked up.
+ */
 function memberIdOf(group: ClassicGroup, { memberId, groupInstanceId }: LeavingMember): string {
   if (memberId !== '' || groupInstanceId === null) return memberId;
   return group.staticMemberId(groupInstanceId) ?? memberId;

@@ -5,7 +5,7 @@ import type { JoinRequest, JoinResult, MemberProtocol, SyncResult } from '../req
 /** Sends the response to a request. Only the first call has an effect. */
 export type Reply<T> = (response: T) => void;
 
-/** A JoinGroup request with its context. */
+/** A JoinGroup request, together with the callback that sends its response. */
 export interface Join extends JoinRequest {
   readonly reply: Reply<JoinResult>;
 }
@@ -58,7 +58,10 @@ export class ClassicMember {
     this.assignment = init.assignment ?? EMPTY_ASSIGNMENT;
   }
 
-  /** Updates the member from a new JoinGroup request, and fails its previous one if that is still pending. */
+  /**
+   * Updates the member from a new JoinGroup request. If the member's previous JoinGroup request is still pending, that
+   * request receives an error response.
+   */
   update(join: Join, ledger: StateLedger): void {
     this.charge?.release();
     this.charge = ledger.charge(heapBytes(join));

@@ -100,7 +100,8 @@ function assign(groups: ClassicGroups, group: ClassicGroup, assignments: Readonl
 function fail(groups: ClassicGroups, group: ClassicGroup, error: KafkaError): void {
   const name = toCoordinatorError(error);
   failSyncs(groups, group, name);
-  // Starting the rebalance creates no records, because no member has rejoined yet.
+  // The result of this call can be ignored. Starting the rebalance produces no records to write, because no member has
+  // rejoined yet.
   prepareRebalance(groups, group, `the assignment could not be written: ${name}`);
 }
 

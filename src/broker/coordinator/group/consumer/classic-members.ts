@@ -178,7 +178,10 @@ function rejoinRequired(
   return new KafkaError('REBALANCE_IN_PROGRESS', `Member ${memberId} must rejoin group ${groupId}.`);
 }
 
-/** @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION */
+/**
+ * Returns the classic protocol member that sent a request, after checking its identity and generation.
+ * @throws UNKNOWN_MEMBER_ID, FENCED_INSTANCE_ID, ILLEGAL_GENERATION
+ */
 function classicMember(
   group: ConsumerGroup,
   { memberId, groupInstanceId, generationId }: MemberIdentity & { readonly generationId: number },

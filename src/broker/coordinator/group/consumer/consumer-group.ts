@@ -1,4 +1,7 @@
-/** The persisted state of a consumer group (KIP-848). Members send heartbeats, and the broker assigns partitions. */
+/**
+ * The persisted state of a consumer group that uses the KIP-848 protocol, in which members only send heartbeats and the
+ * broker assigns the partitions.
+ */
 import { LATEST, type SnapshotRegistry, TimelineMap } from '../../runtime/timeline.ts';
 import { toAssignment } from '../assignors/assignor.ts';
 import type { Group } from '../group.ts';

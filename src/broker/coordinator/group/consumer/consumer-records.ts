@@ -45,7 +45,10 @@ export function patternRecord(groupId: string, regularExpression: string, value:
   return { kind: 'ConsumerGroupRegularExpression', key: { groupId, regularExpression }, value };
 }
 
-/** Deletes the record in which Kafka versions before 4.1 stored the group's topics. */
+/**
+ * Returns a tombstone for the ConsumerGroupPartitionMetadata record, in which Kafka versions before 4.1 stored the
+ * group's topics.
+ */
 export function oldTopicsTombstone(groupId: string): ModernRecord {
   return { kind: 'ConsumerGroupPartitionMetadata', key: { groupId }, value: null };
 }

@@ -45,7 +45,7 @@ export function removeLeavers(
   return { records: found.size === 0 ? [] : removeMembers(state, group, [...found]), response };
 }
 
-/** Administrators may identify a static member by its instance ID alone. */
+/** Returns the member that is leaving. An admin client may identify a static member by its instance ID alone. */
 function memberOf(group: ConsumerGroup, { memberId, groupInstanceId }: LeavingMember): ConsumerMember {
   if (groupInstanceId === null) return group.member(memberId);
   const id = memberId === '' ? group.instance(groupInstanceId)?.memberId : memberId;

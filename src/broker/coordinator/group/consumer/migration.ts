@@ -163,7 +163,8 @@ function downgrade(state: GroupState, groupId: string): GroupWrite<void> {
       const live = error === null ? state.classic.get(groupId) : undefined;
       if (live === undefined) return;
       for (const member of live.members()) restartSession(state.classic, live, member);
-      // Starting the rebalance creates no records, because no member has rejoined yet.
+      // The result of this call can be ignored. Starting the rebalance produces no records to write, because no member
+      // has rejoined yet.
       if (live.canRebalance) prepareRebalance(state.classic, live, 'the group was downgraded from consumer to classic');
     },
   };

@@ -19,7 +19,7 @@ export type Heartbeat = Decoded<typeof consumerGroupHeartbeatRequest>;
 export interface HeartbeatResult {
   readonly memberId: string;
   readonly memberEpoch: number;
-  /** The delay until the next heartbeat; 0 if the member has left. */
+  /** How long the member should wait before sending its next heartbeat. It is 0 if the member has left the group. */
   readonly heartbeatIntervalMs: number;
   /** The member's full assignment; null if the member has already acknowledged it. */
   readonly assignment: { readonly topicPartitions: ReportedPartitions } | null;
@@ -35,7 +35,10 @@ export interface HeartbeatClient {
   readonly match: PatternMatcher;
 }
 
-/** @throws INVALID_REQUEST, UNSUPPORTED_ASSIGNOR */
+/**
+ * Validates the fields of a ConsumerGroupHeartbeat request.
+ * @throws INVALID_REQUEST, UNSUPPORTED_ASSIGNOR
+ */
 export function checkHeartbeat(
   request: Heartbeat,
   { createsMemberId }: HeartbeatClient,

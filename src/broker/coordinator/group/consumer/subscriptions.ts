@@ -1,4 +1,7 @@
-/** Member subscriptions: topic names, and a regular expression that is resolved in the background. */
+/**
+ * Manages the members' subscriptions. A subscription can have a list of topic names and a regular expression, which is
+ * resolved to topic names in the background.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { MetadataImage } from '../../../metadata/image/image.ts';
 import type { GroupState } from '../group-state.ts';

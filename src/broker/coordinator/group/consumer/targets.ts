@@ -20,7 +20,8 @@ export function preferredAssignor(state: GroupState, members: Iterable<ConsumerM
   let [preferred, maxVotes] = [state.config.consumerAssignors[0]!, 0];
   for (const { subscription } of members) {
     const { serverAssignor: name } = subscription;
-    // Another broker may have persisted the name of an assignor that this broker does not have.
+    // Ignore unknown assignors. The member's preference may have been stored by a previous coordinator that supported
+    // an assignor this broker does not have.
     if (name === null || !ASSIGNORS.has(name)) continue;
     const count = (votes.get(name) ?? 0) + 1;
     votes.set(name, count);
@@ -51,7 +52,7 @@ function specOf(
   members: ReadonlyMap<string, ConsumerMember>,
 ): GroupSpec {
   const image = state.image();
-  /** Members with the same subscription share one set of topic IDs. */
+  /** Cache the sets of topic IDs, so that members with the same subscription can share a single set. */
   const topicIdsBySubscription = new Map<string, ReadonlySet<string>>();
   const keys = new Map<readonly string[], string>();
   const partitionCounts = new Map<string, number>();

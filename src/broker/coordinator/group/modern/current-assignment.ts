@@ -11,7 +11,7 @@ export type OwnedPartitions = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 /** Kafka's member state codes. Any other value in the log must have been written by a newer broker version. */
 export const MemberState = {
-  /** The member has its target assignment. */
+  /** The member owns exactly the partitions in its target assignment. */
   STABLE: 0,
   /** The member must revoke partitions before it can advance to the next epoch. */
   UNREVOKED_PARTITIONS: 1,

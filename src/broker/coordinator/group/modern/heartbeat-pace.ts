@@ -11,11 +11,11 @@ import type { Clock } from '../../../../common/platform/clock.ts';
  * minimum gap between the heartbeats of any two members in that phase.
  */
 const PACES = {
-  /** The member has its target assignment. */
+  /** The member already owns exactly the partitions in its target assignment. */
   stable: { minMs: 2000, spacingMs: 2 },
   /**
-   * The interval is longer than for `stable`, so that previous owners can revoke their partitions before the member's
-   * next heartbeat.
+   * The member has not reached its target assignment yet. The interval is longer than for `stable`, so that the
+   * previous owners of its new partitions have time to revoke them before its next heartbeat.
    */
   reconciling: { minMs: 2500, spacingMs: 0.5 },
   /**
@@ -29,7 +29,7 @@ export type MemberPhase = keyof typeof PACES;
 
 export class HeartbeatPace {
   readonly #clock: Clock;
-  /** The time of the latest scheduled heartbeat, by phase. */
+  /** For each phase, the time at which the last heartbeat scheduled so far is due. */
   readonly #planned = new Map<MemberPhase, number>();
 
   constructor(clock: Clock) {

@@ -19,7 +19,7 @@ export interface SenderIdentity {
 
 export interface Sender<M extends ModernMember> {
   readonly member: M;
-  /** The static member that the sender replaces. */
+  /** The existing static member that the sender of the heartbeat replaces, or null if there is none. */
   readonly replaced: M | null;
 }
 

@@ -52,7 +52,7 @@ export abstract class ModernGroup<M extends ModernMember> {
   readonly groupId: string;
   /** The group's members, keyed by member ID. */
   readonly members: TimelineMap<string, M>;
-  /** The group's members, keyed by member ID. */
+  /** The target assignment of each member, keyed by member ID. */
   readonly targets: TimelineMap<string, Assignment>;
   /** The value of `GroupState.topicsVersion` when `metadataHash` was last checked. */
   checkedTopicsVersion = -1;
@@ -172,7 +172,10 @@ export abstract class ModernGroup<M extends ModernMember> {
     return memberId === undefined ? undefined : this.members.get(memberId);
   }
 
-  /** Only consumer groups can have classic members, and only during online migration. */
+  /**
+   * Whether the member uses the classic protocol. Only consumer groups can have such members, and only during an online
+   * migration.
+   */
   usesClassicProtocol(_member: M): boolean {
     return false;
   }

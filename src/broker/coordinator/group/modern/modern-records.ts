@@ -52,7 +52,7 @@ import { bodyOf, withPrefix } from '../../runtime/record-bytes.ts';
 
 const messages = {
   ConsumerGroupMetadata: { key: consumerGroupMetadataKey, value: consumerGroupMetadataValue },
-  /** Written only by Kafka versions before 4.1. */
+  /** This record type is written only by Kafka versions before 4.1. */
   ConsumerGroupPartitionMetadata: {
     key: consumerGroupPartitionMetadataKey,
     value: consumerGroupPartitionMetadataValue,

@@ -15,7 +15,10 @@ export interface ModernMember {
 
 export class Roster<M extends ModernMember> {
   numMembers = 0;
-  /** The owner of each partition, by `ModernGroup.ownerKey`. */
+  /**
+   * The ID of the member that owns each partition. The outer map is keyed by `ModernGroup.ownerKey`, and the inner map
+   * by partition number.
+   */
   readonly owners = new Map<string, Map<number, string>>();
   /** Static member IDs by instance ID. */
   readonly instances = new Map<string, string>();

@@ -98,7 +98,8 @@ export function updatedTarget<M extends ModernMember, Spec>(
 function fits<M extends ModernMember>(group: ModernGroup<M>, epoch: number, result: GroupAssignment): boolean {
   const { epoch: latest, assignmentEpoch } = group.epochs();
   if (latest < epoch || assignmentEpoch >= epoch) return false;
-  // Members that joined during the computation have bumped the epoch and have no target yet.
+  // If members joined during the computation, the group epoch has advanced and they have no target assignment yet. The
+  // result is still valid as long as it covers every member that does have one.
   if (latest > epoch) return [...group.targets.keys()].every((memberId) => result.has(memberId));
   // No further assignment will be computed for this epoch, so this one must not include a member whose join was
   // reverted.

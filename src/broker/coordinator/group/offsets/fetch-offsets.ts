@@ -24,7 +24,7 @@ export function fetchOffsets(
   const check = group instanceof ModernGroup ? group.checkFetch(reader.memberId, reader.memberEpoch, at) : null;
   const offsets = partitions === null ? allOffsets(state, groupId, at) : someOffsets(state, groupId, partitions, at);
   if (check === null) return offsets;
-  // Requests before version 10 have no topic IDs.
+  // Look up the topic IDs by name, because OffsetFetch requests before version 10 do not include them.
   const { topicsByName } = state.image();
   for (const { topic, partition } of offsets) check(topic, topicsByName.get(topic)?.id ?? ZERO_UUID, partition);
   return offsets;
@@ -43,7 +43,10 @@ function someOffsets(
   });
 }
 
-/** An offset of a deleted topic does not apply to a new topic with the same name. */
+/**
+ * Whether a committed offset belongs to the requested topic. An offset committed for a deleted topic must not be
+ * returned for a new topic with the same name.
+ */
 function isSameTopic(committedId: string, requestedId: string): boolean {
   return committedId === ZERO_UUID || requestedId === ZERO_UUID || committedId === requestedId;
 }

@@ -101,7 +101,8 @@ export function shareHeartbeat(
 
   const needsState = lacksState(state, group, subscription.subscribedTopicNames);
   const maxIntervalMs = state.config.groupNumber(groupId, 'share.heartbeat.interval.ms');
-  // Share group members reconcile independently of each other.
+  // Only this member's own epoch matters here, because share group members never have to wait for each other to release
+  // partitions.
   const isAtTarget = current.epoch === epoch;
   const heartbeatIntervalMs = state.pace.next(isAtTarget && !needsState ? 'stable' : 'initializing', maxIntervalMs);
   // A member acknowledges an assignment by sending that assignment's epoch in a heartbeat. The assignment is final once
@@ -190,7 +191,7 @@ function shareAssigning(state: GroupState, group: ShareGroup): Assigning<ShareMe
 }
 
 function specOf(image: MetadataImage, group: ShareGroup, members: ReadonlyMap<string, ShareMember>): ShareGroupSpec {
-  /** Members with the same subscription share one set of topic IDs. */
+  /** Cache the sets of topic IDs, so that members with the same subscription can share a single set. */
   const topicIdsByNames = new Map<string, ReadonlySet<string>>();
   const specs = new Map<string, MemberSpec>();
   for (const [memberId, { subscription }] of members) {

@@ -40,7 +40,10 @@ export function groupTombstones(groupId: string): ModernRecord[] {
   ];
 }
 
-/** Share group members commit no offsets, so the epoch in which a partition was assigned is irrelevant. */
+/**
+ * Converts an assignment to `OwnedPartitions`. The epoch in which each partition was assigned is irrelevant here,
+ * because share group members do not commit offsets.
+ */
 export function toOwned(assignment: Assignment): OwnedPartitions {
   return new Map(Array.from(assignment, ([id, partitions]) => [id, new Map(partitions.map((each) => [each, 0]))]));
 }

@@ -40,8 +40,8 @@ export class ShareGroup extends ModernGroup<ShareMember> implements Group {
   readonly statePartitions: TimelineValue<StatePartitions>;
 
   constructor(groupId: string, registry: SnapshotRegistry) {
-    // An administrator can create the group without members. Kafka then reports an empty assignment at the initial
-    // epoch.
+    // A share group can exist before any member joins, if an administrator creates it. Start with the assignment epoch
+    // equal to the group epoch, because that is what Kafka reports for such a group.
     super(groupId, registry, { ...NEW_EPOCHS, assignmentEpoch: NEW_EPOCHS.epoch });
     this.statePartitions = new TimelineValue(registry, NO_STATE_PARTITIONS);
   }

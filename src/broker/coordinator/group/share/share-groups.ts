@@ -29,7 +29,10 @@ import {
 } from './state-changes.ts';
 
 export interface ShareGroupsOptions {
-  /** Resolves when the operation's records are committed. */
+  /**
+   * Runs a write operation on the group's coordinator partition, and resolves once the records that it produces are
+   * committed.
+   */
   write<T>(groupId: string, name: string, operation: (state: GroupState) => GroupWrite<T>, payer?: string): Promise<T>;
   read<T>(groupId: string, operation: (state: GroupState, committed: Offset) => T): Promise<T>;
   readonly persister: Persister;

@@ -26,8 +26,8 @@ export type StartOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
 export interface Initialization {
   /**
-   * The group epoch. It is bumped when the last member leaves, so it fences the partition leaders that served those
-   * members.
+   * The epoch of the new share state, which is set to the group epoch. The group epoch is bumped when the last member
+   * leaves, so this fences any writes from partition leaders that were still serving the former members.
    */
   readonly stateEpoch: number;
   readonly startOffsets: StartOffsets;
@@ -136,7 +136,7 @@ export function endDeletion(state: GroupState, groupId: string, done: ReadonlySe
   return { records, response: undefined };
 }
 
-/** The records that remove deleted topics from all share groups. */
+/** Returns the records that remove deleted topics from the state of every share group. */
 export function forgetDeletedTopics(state: GroupState): ModernRecord[] {
   const { topicsById } = state.image();
   return [...state.groups.values()].flatMap((group) => {

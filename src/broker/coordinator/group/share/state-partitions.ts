@@ -53,7 +53,7 @@ export function statePartitionsRecord(
   return { kind: 'ShareGroupStatePartitionMetadata', key: { groupId }, value };
 }
 
-/** The IDs of all topics that may have state. */
+/** Returns the IDs of all topics for which the group may have state on the share coordinators. */
 export function topicsWithState({ initializing, initialized, deleting }: StatePartitions): Set<string> {
   return new Set([...initializing.keys(), ...initialized.keys(), ...deleting]);
 }

@@ -29,7 +29,7 @@ export interface ConfiguredSubtopology extends Subtopology {
 }
 
 export interface ConfiguredTopology {
-  /** Why the topology cannot run; null if it can. */
+  /** The reason why the topology cannot run, such as a missing source topic, or null if it can run. */
   readonly problem: Status | null;
   /** The resolved subtopologies, keyed and sorted by subtopology ID. The map is empty if `problem` is set. */
   readonly subtopologies: ReadonlyMap<string, ConfiguredSubtopology>;

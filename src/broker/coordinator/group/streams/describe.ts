@@ -39,7 +39,8 @@ function subtopologiesOf(state: GroupState, group: StreamsGroup, topology: Topol
     const { problem, subtopologies } = checkedTopology(state, group, topology);
     if (problem === null) return [...subtopologies.values()];
   } catch (failure) {
-    // Some topology errors surface only after the source topics exist. Heartbeats report them to the members.
+    // Ignore an invalid topology here, so that the group can still be described. Some topology errors appear only once
+    // the source topics exist, and members learn of them from their heartbeat responses.
     if (!(failure instanceof KafkaError)) throw failure;
   }
   return topology.subtopologies.toSorted(bySubtopologyId);

@@ -40,7 +40,7 @@ export class Endpoints {
     this.#inputs = new Map(subtopologies.map((each) => [each.subtopologyId, inputsOf(each).map(counted)]));
   }
 
-  /** One entry for each member that has an endpoint. */
+  /** Lists the endpoint of each member that has one, together with the partitions that the member hosts. */
   of(members: Iterable<Member>): EndpointPartitions[] {
     return [...members].flatMap((member) => this.#entries.get(member) ?? this.#newEntry(member) ?? []);
   }

@@ -190,7 +190,8 @@ function endpointsFor(
   const { userEndpoint } = member.subscription;
   const isMoved = !isDeepStrictEqual(sender.member.subscription.userEndpoint, userEndpoint);
   if (isMoved || (hasNewTasks && userEndpoint !== null)) group.endpointsEpoch++;
-  // Replaying the first heartbeat's records creates a new group object, whose endpoints epoch starts at 0.
+  // Report epoch 0 for a group that this heartbeat creates. Replaying the heartbeat's records builds a new group
+  // object, whose endpoints epoch starts at 0.
   const endpointInformationEpoch = state.streamsGroup(group.groupId) === group ? group.endpointsEpoch : 0;
   if (group.endpointsEpoch === knownEpoch) return { endpointInformationEpoch };
   const members = nextMembers({ group, member, replacedId: sender.replaced?.memberId ?? null }).values();

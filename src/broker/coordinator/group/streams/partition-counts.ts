@@ -15,7 +15,10 @@ const MAX_PASSES = 200;
 /** The number of partitions of a topic; undefined if it does not exist. */
 export type ExistingCount = (topic: string) => number | undefined;
 
-/** Thrown when topics that must have equal partition counts do not. An administrator can fix this. */
+/**
+ * Thrown when topics that must have the same number of partitions have different numbers. The topology itself is valid,
+ * so an administrator can resolve the problem by changing the topics.
+ */
 export class IncorrectPartitions extends Error {}
 
 /**

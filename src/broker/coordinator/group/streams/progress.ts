@@ -29,7 +29,10 @@ import { updatedTaskTarget } from './targets.ts';
 import { ROLES, type Role, roleOf, subtopologyOf, taskKey } from './tasks.ts';
 import { withoutTags } from './topology.ts';
 
-/** The fields of a static member that can affect the assignment. */
+/**
+ * The member fields that can affect the assignment. When a static member rejoins, a new assignment is needed only if
+ * one of these has changed.
+ */
 const ASSIGNED_BY = ['topologyEpoch', 'rackId', 'clientTags', 'processId'] as const;
 
 export interface Turn {

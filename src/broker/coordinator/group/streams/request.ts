@@ -24,7 +24,7 @@ export interface StreamsClient {
 
 export type StreamsResponse = Omit<Encodable<typeof streamsGroupHeartbeatResponse>, 'status'> & {
   readonly memberEpoch: number;
-  /** The delay until the next heartbeat; 0 if the member has left. */
+  /** How long the member should wait before sending its next heartbeat. It is 0 if the member has left the group. */
   readonly heartbeatIntervalMs: number;
   readonly status: readonly Status[];
 };

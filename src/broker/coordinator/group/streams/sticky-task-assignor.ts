@@ -243,7 +243,10 @@ interface Task {
   readonly isStateful: boolean;
   /** The member that previously ran the task. */
   previousActive: Member | undefined;
-  /** The members that hold local state for the task, best candidate first. */
+  /**
+   * The members that have a local copy of the task's state, ordered from most to least suitable for taking over the
+   * task.
+   */
   readonly copies: Copy[];
 }
 

@@ -26,7 +26,10 @@ export interface StreamsMember extends ModernMember {
 /** The sum of each task's changelog offsets, keyed by subtopology ID and then by partition. */
 export type TaskOffsets = ReadonlyMap<string, ReadonlyMap<number, number>>;
 
-/** The changelog offsets that a member's task state has reached, and the changelog end offsets. */
+/**
+ * For each of a member's tasks, how far its local state has caught up with the changelog topics (`offsets`), and the
+ * end offsets of those topics (`endOffsets`).
+ */
 export interface MemberOffsets {
   readonly offsets: TaskOffsets;
   readonly endOffsets: TaskOffsets;
@@ -86,7 +89,8 @@ export class StreamsGroup extends ModernGroup<StreamsMember> implements Group {
   checkedTopology: CheckedTopology | null = null;
 
   constructor(groupId: string, registry: SnapshotRegistry) {
-    // Members waiting for the first assignment are at epoch 1.
+    // Start the assignment epoch at 1, which is the member epoch that members receive while they wait for the group's
+    // first assignment.
     super(groupId, registry, { ...NEW_EPOCHS, assignmentEpoch: 1 });
     this.#metadata = new TimelineValue(registry, NEW_METADATA);
     this.#topology = new TimelineValue<StoredTopology | null>(registry, null);

@@ -92,7 +92,10 @@ function toStored(tasks: OwnedPartitions): Record<Role, StoredTasks> {
   );
 }
 
-/** Kafka versions before 4.2 did not store the epoch in which each task was assigned. */
+/**
+ * Converts stored tasks to their in-memory form. Kafka versions before 4.2 did not store the epoch in which each task
+ * was assigned, so it defaults to the member epoch.
+ */
 function fromStored(stored: Readonly<Record<Role, StoredTasks>>, memberEpoch: number): OwnedPartitions {
   const unknown = Math.max(memberEpoch, 0);
   return new Map(

@@ -71,7 +71,10 @@ function delayedBy(config: string): Status {
   return status('ASSIGNMENT_DELAYED', `Assignment delayed due to the configured ${config}.`);
 }
 
-/** A topology that cannot run has no subtopologies, so all tasks are revoked. */
+/**
+ * Defines how the target assignment of a streams group is computed. If the topology cannot run, it has no resolved
+ * subtopologies, so the assignment is empty and all tasks are revoked.
+ */
 function assigning(
   state: GroupState,
   group: StreamsGroup,
@@ -100,8 +103,8 @@ function assigning(
 }
 
 /**
- * The assignor starts from a member's current tasks rather than its previous target, because those are the tasks whose
- * state is on its disk.
+ * Builds the assignor's input for one member. It uses the member's current tasks instead of its previous target
+ * assignment, because the member has local state for its current tasks.
  */
 function specOf(group: StreamsGroup, { memberId, subscription, current }: StreamsMember): StreamsMemberSpec {
   const { activeTasks, standbyTasks } = listedOwned(current.assigned);

@@ -40,5 +40,5 @@ export interface StreamsGroupSpec {
   readonly numStandbyReplicas: number;
 }
 
-/** Computes each member's new tasks, by member ID. */
+/** An assignor for streams groups. It returns each member's new tasks, keyed by member ID. */
 export type TaskAssignor = Job<StreamsGroupSpec, ReadonlyMap<string, MemberTasks>>;

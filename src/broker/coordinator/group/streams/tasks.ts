@@ -49,7 +49,10 @@ export function keyed<T extends TaskIds>(tasks: Readonly<Record<Role, readonly T
   );
 }
 
-/** The tasks that a heartbeat reports; null if it omits them because they have not changed. */
+/**
+ * Returns the tasks that a heartbeat reports as owned, or null if the heartbeat omits them because they have not
+ * changed.
+ */
 export function reportedTasks(tasks: Readonly<Record<Role, readonly TaskIds[] | null>>): ReportedPartitions | null {
   return tasks.activeTasks && keyed(tasks).map(([topicId, { partitions }]) => ({ topicId, partitions }));
 }

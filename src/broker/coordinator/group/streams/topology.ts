@@ -10,7 +10,9 @@ import type { ValueOf } from '../modern/modern-records.ts';
 
 export type Topology = ValueOf<'StreamsGroupTopology'>;
 export type Subtopology = Topology['subtopologies'][number];
-/** A repartition or changelog topic. A partition count or replication factor of 0 lets the broker choose. */
+/**
+ * A repartition or changelog topic. If its partition count or replication factor is 0, the broker chooses the value.
+ */
 export type InternalTopic = Subtopology['stateChangelogTopics'][number];
 
 /**

@@ -68,7 +68,10 @@ function verifier(config: OAuthConfig, clock: Clock, logger: Logger) {
   return signed;
 }
 
-/** `jose` error messages can contain parts of the token, so only messages about claims are passed on. */
+/**
+ * Error messages from `jose` can contain parts of the token, so they are replaced with fixed text unless the error
+ * concerns the token's claims.
+ */
 function refuse(failure: unknown): never {
   const isAboutClaims = failure instanceof errors.JWTClaimValidationFailed || failure instanceof errors.JWTExpired;
   if (isAboutClaims) throw new InvalidToken(failure.message);
@@ -114,7 +117,9 @@ class KeySet {
     this.#logger = logger;
   }
 
-  /** Finds the key that signed a token. Rejects with a `jose` error. */
+  /**
+   * Finds the key that was used to sign a token. The promise rejects with a `jose` error if there is no matching key.
+   */
   readonly find: JWTVerifyGetKey = async (header, token) => {
     if (this.#clock.monotonic() - this.#readMs >= this.#config.refreshMs) await this.#refresh();
     try {

@@ -167,8 +167,8 @@ export class ConsumerInstance {
   commit(offsets: readonly TopicPartitionOffset[] | null): Promise<void> {
     return this.#mutex.run(async () => {
       const wanted = offsets ?? this.#consumedPositions();
-      // Reject missing partitions now: the Kafka client would retry for a minute, blocking the instance's other
-      // requests.
+      // Reject nonexistent partitions immediately. Otherwise the Kafka client would retry for a minute and block the
+      // instance's other requests.
       const there = new Set(await existing(this.#cluster, offsets ?? []));
       const missing = offsets?.find((each) => !there.has(each));
       if (missing)

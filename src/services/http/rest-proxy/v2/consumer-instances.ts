@@ -25,7 +25,7 @@ interface Kept {
   readonly instance: ConsumerInstance;
   readonly client: LocalClient;
   readonly holder: string;
-  /** The login used by the most recent request to this instance. */
+  /** The login that authenticated the most recent request to this instance. */
   login: Login;
   /** Expiry time on the monotonic clock. */
   endsMs: number;
@@ -105,7 +105,7 @@ export class ConsumerInstances {
     late.cancel();
   }
 
-  /** Abandons all instances without committing or leaving their groups. */
+  /** Stops all instances abruptly, without committing their offsets or removing them from their groups. */
   async abandonAll(): Promise<void> {
     for (const { instance } of this.#kept.values()) instance.abandon();
     await Promise.allSettled([...this.#kept.keys()].map((key) => this.#close(key)));

@@ -71,8 +71,8 @@ export function consumerRoutes(app: FastifyInstance, context: HttpContext, insta
 
   app.post<{ Params: InstanceParams; Body: Body }>(`${INSTANCE}/subscription`, async (request, reply) => {
     const match = patternMatcher(context.sandbox, context.poolClientOf(request), 'java');
-    // Check that the instance exists before compiling the pattern, and again afterwards, since it may be deleted in
-    // between.
+    // Check that the instance exists before compiling the pattern. It is checked again afterwards, because the instance
+    // may be deleted in the meantime.
     of(request);
     if (request.body?.topic_pattern !== undefined) context.checkMayRead(request, 'GROUP', request.params.group);
     const topics = await topicsIn(request.body, match);

@@ -35,7 +35,7 @@ export function contentTypeOf(format: Format): string {
   return `application/vnd.kafka.${format}.v2+json`;
 }
 
-/** Selects the keys and values in a produce request, which are kept as raw JSON text. */
+/** Matches the paths of the keys and values in a produce request, so that the parser keeps them as raw JSON text. */
 export const isRecordData: IsKept = ([list, , part]) => list === 'records' && (part === 'key' || part === 'value');
 
 /** Converts a key or value from its REST Proxy format to the representation used by Samsa's native HTTP API. */

@@ -13,7 +13,7 @@ import { RestError } from '../rest-error.ts';
 import { formatOf, toJsonValue } from './formats.ts';
 import { RestCode, restError } from './rest-error.ts';
 
-/** Per-record error codes. */
+/** The error codes that a produce response reports for individual records. */
 const NON_RETRIABLE = 1;
 const RETRIABLE = 2;
 

@@ -21,7 +21,7 @@ const SOURCES = [
   'DYNAMIC_BROKER_LOGGER_CONFIG',
 ];
 
-/** A config change, sent alone or as part of a batch. */
+/** The schema of a single config change, which may be sent on its own or as part of a batch. */
 const change = {
   type: 'object',
   properties: { name: { type: 'string' }, value: { type: ['string', 'number', 'boolean', 'null'] }, operation: {} },

@@ -22,7 +22,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
     const { cluster } = scope.client;
     const data = [];
     for (const { groupId, type } of await listGroups(cluster)) {
-      // The API can represent only classic and consumer groups.
+      // Skip other group types, because the REST Proxy API can represent only classic and consumer groups.
       if (type !== 'classic' && type !== 'consumer') continue;
       data.push(groupResource(scope, await findGroup(cluster, groupId)));
     }

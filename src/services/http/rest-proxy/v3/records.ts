@@ -121,7 +121,7 @@ export async function recordRoutes(app: FastifyInstance, context: HttpContext): 
   });
 }
 
-/** Keys and values in a record or batch are kept as raw JSON text. */
+/** Whether the path points to the data of a record's key or value, which the parser keeps as raw JSON text. */
 function isRecordData(path: JsonPath): boolean {
   return path.at(-1) === 'data' && (path.at(-2) === 'key' || path.at(-2) === 'value');
 }
@@ -245,7 +245,8 @@ function toJsonValue(given: Data, what: string): JsonValue {
 function timeIn(timestamp: string | number | null | undefined): number | undefined {
   if (timestamp === undefined || timestamp === null) return undefined;
   const { seconds = Number.NaN, nanos = 0 } = parseInstant(String(timestamp)) ?? {};
-  // Kafka timestamps have millisecond precision. Confluent's REST Proxy also truncates extra digits.
+  // Drop any sub-millisecond digits, because Kafka timestamps have millisecond precision. Confluent's REST Proxy does
+  // the same.
   const time = typeof timestamp === 'number' ? timestamp : seconds * 1000 + Math.floor(nanos / 1e6);
   if (!Number.isInteger(time) || Number.isNaN(new Date(time).getTime()))
     throw badRequest('timestamp must be a valid ISO 8601 date with a time and a time zone: 2024-02-29T12:00:00Z');

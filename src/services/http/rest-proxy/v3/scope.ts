@@ -13,7 +13,7 @@ export interface ClusterParams {
 /** Path segments relative to a cluster, such as `['topics', 't']`. */
 type Path = readonly (string | number)[];
 
-/** The cluster that a request targets. Builds the resources, links and lists in the response. */
+/** Represents the cluster that a request targets, and builds the resources, links and lists for the response. */
 export class Scope {
   readonly client: LocalClient;
   readonly metadata: ClusterMetadata;

@@ -1,4 +1,7 @@
-/** ACL routes, which use names instead of Kafka's numeric codes. */
+/**
+ * Routes for managing ACLs. They identify operations, resource types and permissions by name instead of by Kafka's
+ * numeric codes.
+ */
 import type { FastifyInstance } from 'fastify';
 import { type Acl, AclOperation, AclPermission, PatternType, ResourceType } from '../../../../../protocol/acls.ts';
 import { KafkaError } from '../../../../../protocol/errors.ts';
@@ -108,7 +111,7 @@ function named(acl: Acl): NamedAcl[] {
   ];
 }
 
-/** The lookup cannot fail, because the schema allows only known names. */
+/** Returns the numeric code for a name. The lookup cannot fail, because the request schema allows only known names. */
 function codeOf(codes: Readonly<Record<string, number>>, name: string): number {
   return codes[name.toUpperCase()]!;
 }

@@ -20,8 +20,8 @@ import { Schemas } from '../../schemas.ts';
 import { type BrokerRouteOptions, logDirOf } from '../broker.ts';
 
 /**
- * How long to wait for other nodes. The timeout is short because the console must show an unreachable node within
- * seconds.
+ * How long to wait for other nodes to respond. The timeout is short so that the console can report an unreachable node
+ * within seconds.
  */
 const TIMEOUT = { timeoutMs: 2_000 };
 

@@ -88,7 +88,10 @@ function ownerOf({ name, id = '' }: Route['Params']): { level: Level; type: numb
   return id === 'default' ? { level: 'all brokers', type, name: '' } : { level: 'broker', type, name: id };
 }
 
-/** Rejects unknown config names. Kafka would store a misspelled broker config, assuming that it belongs to a plugin. */
+/**
+ * Rejects unknown config names. Without this check, a misspelled broker config would be stored, because Kafka assumes
+ * that an unknown name belongs to a plugin.
+ */
 function rejectUnknown(name: string, level: Level): void {
   if (level === 'topic') {
     rejectUnknownTopicConfigs({ [name]: '' });
@@ -97,7 +100,9 @@ function rejectUnknown(name: string, level: Level): void {
   }
 }
 
-/** Guesses whether a config is sensitive when DescribeConfigs did not return it. */
+/**
+ * Guesses from its name whether a config is sensitive. This is used for configs that DescribeConfigs did not return.
+ */
 function isSecretKey(name: string): boolean {
   return name.startsWith('listener.name.') || findBrokerKey(name)?.type === 'PASSWORD';
 }

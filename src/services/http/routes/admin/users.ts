@@ -37,9 +37,10 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     }),
     async (request, reply) => {
       const { name } = request.params;
-      // Changing the caller's own password may close the connection, so the work must outlive the connection.
+      // Use `outliving`, because a user who changes their own password may be disconnected before the work has
+      // finished.
       await context.outliving(request, async ({ cluster }) => {
-        // Kafka allows only one alteration per user in a request.
+        // Send a separate request for each mechanism, because Kafka allows only one change per user in a request.
         for (const mechanism of scramMechanisms) await setPassword(cluster, name, request.body.password, mechanism);
       });
       reply.status(204);

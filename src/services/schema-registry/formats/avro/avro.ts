@@ -156,7 +156,7 @@ class CanonicalWriter {
   #addCustom(out: JsonMap, json: JsonMap, reserved: readonly string[]): void {
     const keys = [...json.keys()].filter((key) => !reserved.includes(key));
     const logical = json.get('logicalType') === 'decimal' ? ['logicalType', 'precision', 'scale'] : ['logicalType'];
-    // Setting a key twice is harmless: it keeps its original position.
+    // A key may be added twice here. That is harmless, because it keeps the position at which it was first added.
     for (const key of this.#isNormalized ? [...logical, ...keys.sort()] : keys) this.#addValue(out, json, key);
   }
 

@@ -69,7 +69,7 @@ class Decoder {
       case 'array':
         return `[${this.#blocks(() => this.value(type.items, depth + 1)).join()}]`;
       case 'map': {
-        // As in Avro's libraries, the last value of a repeated key wins.
+        // If a map key occurs more than once, its last value is used, as in the Apache Avro libraries.
         const entries = new Map(this.#blocks(() => [this.#string(), this.value(type.items, depth + 1)] as const));
         return `{${Array.from(entries, ([key, value]) => `${key}:${value}`).join()}}`;
       }

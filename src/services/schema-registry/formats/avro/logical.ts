@@ -52,7 +52,10 @@ export function timeOf(type: AvroType, text: string): bigint | undefined {
   return BigInt(instant.seconds) * 10n ** BigInt(digits) + BigInt(instant.nanos / 10 ** (9 - digits));
 }
 
-/** Describes the format that `timeOf` accepts for this type. The text follows "must be" in an error message. */
+/**
+ * Describes the format that `timeOf` accepts for this type, as a phrase that completes an error message ending in "must
+ * be".
+ */
 export function timeAdvice(type: AvroType): string | undefined {
   if (isDate(type)) return 'a valid date, such as "2024-02-29"';
   const digits = digitsOf(type);

@@ -8,7 +8,10 @@ import { isStrings, type JsonMap, JsonNumber, type JsonTree, numberOf } from '..
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const;
 
 interface Written {
-  /** The type's JSON object; empty if the type is a bare name or a union. */
+  /**
+   * The JSON object that defines the type in the schema. It is empty if the type is written as a plain name or as a
+   * union.
+   */
   readonly json: JsonMap;
 }
 

@@ -32,7 +32,8 @@ function compare(pairs: Pairs, reader: Shape, writer: Shape): Incompatibility[] 
   if (writer.kind === 'allOf' || writerParts.length === 1) {
     for (const part of writerParts) if (pairs.fits(reader, part)) return [];
   }
-  // Kafka Connect's converter changed the JSON type of decimals between versions, so treat both types as compatible.
+  // Different versions of Kafka Connect's converter use different JSON types for decimals, so treat those types as
+  // compatible.
   if ([reader, writer].every(({ json }) => json.get('connect.type') === 'bytes')) return [];
   return [problem('TYPE_CHANGED', '', `The type is ${reader.kind} in {reader} and ${writer.kind} in {writer}`)];
 }

@@ -1,4 +1,7 @@
-/** Compatibility of objects and arrays. A schema's content model defines how it treats unlisted properties or items. */
+/**
+ * Checks the compatibility of object and array schemas. A schema's "content model" defines how it treats properties or
+ * items that it does not list.
+ */
 import { type Comparison, type Incompatibility, problem } from '../format.ts';
 import { isStrings, type JsonTree } from '../json-tree.ts';
 import { patternOf } from './patterns.ts';

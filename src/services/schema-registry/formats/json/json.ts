@@ -104,7 +104,7 @@ function compileValidator(graph: SchemaGraph, root: Subschema): (value: unknown)
     try {
       if (validate(value)) return;
     } catch (failure) {
-      // This also catches stack overflows caused by a recursive schema.
+      // Validation can also throw because a recursive schema overflows the stack.
       throw invalidValue(`the value cannot be checked: ${messageOf(failure)}`, failure);
     }
     const { instancePath, message, params } = validate.errors!.at(-1)!;

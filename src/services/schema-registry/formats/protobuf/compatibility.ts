@@ -44,7 +44,8 @@ export function protobufProblems(reader: Linked, writer: Linked): Incompatibilit
 function compare(messages: Messages, reader: Declaration, writer: Declaration): Incompatibility[] {
   const [now, before] = [membersOf(reader), membersOf(writer)];
   const problems = mergedOneofs(now, before);
-  // Removing an entire oneof is a compatible change.
+  // Find the oneofs that still exist in the reader schema. Removing an entire oneof is a compatible change, so only
+  // these need to be checked.
   const remaining = new Set([...now].flatMap(([number, { oneof }]) => [oneof, before.get(number)?.oneof]));
   for (const [number, written] of before) {
     const { field, oneof } = written;

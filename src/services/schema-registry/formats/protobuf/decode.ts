@@ -96,7 +96,7 @@ class Decoder {
         continue;
       }
       if (field.partOf !== null) {
-        // If several members of a oneof are present, the last one wins.
+        // If several fields of the same oneof are present, only the last one is kept.
         const earlier = oneofs.get(field.partOf);
         if (earlier !== undefined && earlier !== field) known.delete(earlier);
         oneofs.set(field.partOf, field);
@@ -114,7 +114,8 @@ class Decoder {
     const items: string[] = [];
     for (const each of all) {
       if (each.wireType === WireType.LEN && wireType !== WireType.LEN && !field.delimited) {
-        // A packed field. Parsers must accept both packed and unpacked encoding, regardless of the schema.
+        // The field uses packed encoding. Parsers must accept both packed and unpacked encoding, regardless of what the
+        // schema declares.
         const reader = protobuf.Reader.create(each.value);
         while (reader.pos < reader.len) items.push(this.#number(type, reader));
       } else items.push(this.#value(type, merged(type, wireType, [each]), depth));
@@ -200,8 +201,8 @@ class Decoder {
 }
 
 /**
- * Merges repeated occurrences of a non-repeated field as Protobuf specifies: messages are merged, the last scalar value
- * wins, and a missing value defaults to zero.
+ * Combines multiple occurrences of a singular field as the Protobuf specification requires: messages are merged, and
+ * the last scalar value wins. If there are no occurrences, the result is the zero value.
  */
 function merged(type: ValueType, wireType: number, all: readonly WireField[]): Buffer {
   const wrong = all.find((each) => each.wireType !== wireType);

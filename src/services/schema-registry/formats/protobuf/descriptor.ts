@@ -80,7 +80,8 @@ export interface FileDescriptor extends Declared {
 type Declarations = Required<Pick<FileDescriptor, 'messageType' | 'enumType' | 'service' | 'extension'>>;
 
 /**
- * The options of a file's declarations. In the text passed to protobufjs, the placeholder `(_N)` stands for entry N.
+ * The options of all declarations in a file. In the text that is passed to protobufjs, options are replaced by a
+ * placeholder `(_N)`, where N is an index into this table.
  */
 export type OptionTable = readonly Option[][];
 
@@ -142,7 +143,7 @@ export function* optionOwners(file: FileDescriptor): Generator<OptionOwner> {
   }
 }
 
-/** The file itself and all its messages, with their full names. */
+/** Yields each scope in the file (the file itself and every message in it) together with its full name. */
 export function* scopesIn(file: FileDescriptor): Generator<[string, MessageDescriptor]> {
   const scopes: [string, MessageDescriptor][] = [[scopeOf(file), { ...file, nestedType: file.messageType ?? [] }]];
   for (const [scope, message] of scopes) {
@@ -160,7 +161,7 @@ function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescri
   // In a descriptor, each proto3 optional field has a synthetic oneof, which must be listed after all explicitly
   // declared oneofs.
   const isOwn = (oneof: protobuf.OneOf): boolean => oneof.fieldsArray[0]?.options?.proto3_optional !== true;
-  // protobufjs also creates a oneof for an optional extension.
+  // Skip the synthetic oneofs that protobufjs creates for optional extension fields.
   const all = type.oneofsArray.filter((each) => each.fieldsArray[0]?.extend === undefined);
   const oneofs = [...all.filter(isOwn), ...all.filter((each) => !isOwn(each))];
   const indexes = new Map(oneofs.flatMap(({ oneof }, index) => oneof.map((name) => [name, index] as const)));
@@ -190,7 +191,8 @@ function describeMessage(type: protobuf.Type, table: OptionTable): MessageDescri
 function describeField(field: protobuf.FieldBase, table: OptionTable, oneofIndex?: number): FieldDescriptor {
   const { name, id, extend } = field;
   const all = optionsOf(field.options, table);
-  // `default` and `json_name` use option syntax, but are separate descriptor fields.
+  // `default` and `json_name` are written like options in a `.proto` file, but a descriptor stores them in fields of
+  // their own.
   const [fallback, json] = ['default', 'json_name'].map((key) => all?.findLast((each) => each.name === key)?.value);
   const jsonName = json?.toString();
   const rule = 'rule' in field && typeof field.rule === 'string' ? field.rule : 'optional';
@@ -211,7 +213,8 @@ function describeField(field: protobuf.FieldBase, table: OptionTable, oneofIndex
 }
 
 /**
- * Formats a default as in a descriptor: bytes escaped, strings unescaped, and numbers in their shortest decimal form.
+ * Formats a field's default value the way a descriptor stores it: bytes are escaped, strings are not, and numbers use
+ * their shortest decimal form.
  */
 function defaultOf(value: OptionValue, type: string): string {
   if (Buffer.isBuffer(value)) return type === 'bytes' ? escaped(value, false) : value.toString();

@@ -5,7 +5,7 @@ import { invalidValue } from '../../errors.ts';
 
 /** The JSON property that holds any fields that the schema does not declare, as their base64-encoded wire format. */
 export const UNKNOWN_FIELDS = '@unknown';
-/** The same recursion limit as in the official Protobuf libraries. */
+/** The maximum nesting depth of messages, which matches the recursion limit of the official Protobuf libraries. */
 export const MAX_MESSAGE_DEPTH = 100;
 
 export const WireType = { VARINT: 0, I64: 1, LEN: 2, START_GROUP: 3, END_GROUP: 4, I32: 5 } as const;

@@ -19,7 +19,7 @@ import {
 import { type ProtoFile, parseFile } from './parse.ts';
 import { standardImport } from './standard-imports.ts';
 
-/** A message or an enum. */
+/** The declaration of a message or enum type in a `.proto` file. */
 export interface Declaration {
   /** The fully qualified name, with a leading dot. */
   readonly fullName: string;
@@ -70,7 +70,7 @@ export class Linker {
       const type = message && this.#objectOf(fullName);
       for (const field of message?.field ?? []) {
         this.#resolveField(field, fullName);
-        // protobufjs has no object for a map entry; the value type is set on the map field.
+        // protobufjs has no separate object for a map entry type, so set the value type on the map field itself.
         const entry = this.declarations.get(field.typeName ?? '')?.message;
         const object = type instanceof protobuf.Type ? fieldObject(type, field.name!, entry) : undefined;
         const named = object instanceof protobuf.MapField ? entry?.field?.[1]?.typeName : field.typeName;

@@ -31,7 +31,7 @@ export class OptionCodec {
   readonly #linkers: readonly Linker[];
   readonly #members = new Map<string, ReadonlyMap<string | number, Member>>();
 
-  /** @param linkers where to look up declarations, in order of precedence */
+  /** @param linkers the linkers in which option declarations are looked up, in order of precedence */
   constructor(linkers: readonly Linker[]) {
     this.#linkers = linkers;
   }
@@ -129,7 +129,9 @@ export class OptionCodec {
     }
   }
 
-  /** Extension names are resolved from the innermost scope outwards. */
+  /**
+   * Looks up a field or extension of `type` by name. Extension names are resolved from the innermost scope outwards.
+   */
   #named(type: Declaration, name: string, scope: string): Member | undefined {
     const members = this.#membersOf(type);
     // Also try the name in brackets, because Java clients drop the brackets around some extension names when they

@@ -16,7 +16,7 @@ interface Statement {
   readonly line: number;
 }
 
-/** Matches the statements that affect how the rest of the file is interpreted. */
+/** Matches the statements, such as `syntax` and `package`, that affect how the rest of the file is interpreted. */
 const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
 /**
  * The maximum number of tokens per declaration. A limit is needed because protobufjs's parsing time is quadratic in the
@@ -24,7 +24,10 @@ const CONTEXT = /^(syntax|edition|package|option\s+features)\b/;
  */
 const MAX_TOKENS = 6000;
 const MAX_ENUM_TOKENS = 24_000;
-/** Custom options count less toward the token limit, because protobufjs sees only a placeholder. */
+/**
+ * The weight of a custom option toward the token limit. It is low because protobufjs parses only a placeholder, not the
+ * option itself.
+ */
 const TOKENS_PER_CUSTOM_OPTION = 0.25;
 const MAX_CONTEXT_LENGTH = 2000;
 

@@ -6,7 +6,7 @@ import { createRequire } from 'node:module';
 import protobuf from 'protobufjs';
 
 const require = createRequire(import.meta.url);
-/** The standard files that are not in `protobuf.common`. */
+/** The standard `google/protobuf` files that protobufjs does not provide in `protobuf.common`. */
 const OF_PROTOBUF = new Map<string, () => protobuf.INamespace>([
   ['api', () => require('protobufjs/google/protobuf/api.json')],
   ['descriptor', () => require('protobufjs/google/protobuf/descriptor.json')],
@@ -70,7 +70,8 @@ const OF_GOOGLE = new Map(
 );
 
 const OF_CONFLUENT = new Map([
-  // The option extensions are omitted, because each schema would otherwise need its own copy of `descriptor.proto`.
+  // This copy of the file omits the extensions that declare options, because with them each schema would need its own
+  // copy of `descriptor.proto`.
   [
     'confluent/meta.proto',
     `package confluent; ${message('Rule', 'string name, string doc, string expr, string sql')}

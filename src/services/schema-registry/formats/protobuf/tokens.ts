@@ -59,7 +59,7 @@ export class Tokens {
     return text;
   }
 
-  /** Reads `name = value`. A list produces one option per item. */
+  /** Reads an option of the form `name = value`. If the value is a list, returns one option per item. */
   option(): Option[] {
     const path: string[] = [];
     while (!this.#skip('=')) {

@@ -12,7 +12,7 @@ interface TextType {
    * invalid.
    */
   parse(text: string): JsonTree[] | undefined;
-  /** Formats the value as text, given its first two fields as parsed JSON. */
+  /** Formats the message as a string, given the values of its first two fields as parsed JSON. */
   print(first: unknown, second: unknown): string;
 }
 

@@ -7,7 +7,7 @@ import type {
   GroupSpec,
 } from '../../../../../src/broker/coordinator/group/assignors/assignor.ts';
 
-/** Each entry is a topic index followed by partition numbers. */
+/** A compact form of an assignment, in which each entry is a topic index followed by that topic's partition numbers. */
 type CompactAssignment = readonly (readonly [topic: number, ...partitions: number[]])[];
 
 interface Line {

@@ -44,7 +44,7 @@ describe('tasks', () => {
     expect(await group.beat('b', 3)).toMatchObject({ memberEpoch: 4, tasks: 'a0_0 a0_1' });
   });
 
-  it('never have their standby replica in the same process as the active task', async () => {
+  it('never have a standby replica assigned to the process that runs the active task', async () => {
     const { group } = await start(ONE_STANDBY);
     await group.enter('a', { processId: 'one' });
     await group.enter('b', { processId: 'one' });
@@ -128,7 +128,7 @@ describe('tasks', () => {
     expect(members[0]?.targetAssignment.activeTasks[0]?.partitions).toHaveLength(600);
   });
 
-  it('may have at most 100,000 offsets reported for them in one heartbeat', async () => {
+  it('cannot have more than 100,000 task offsets reported in a single heartbeat', async () => {
     const { group } = await start();
     await group.enter('a');
     const offsets = Array.from({ length: 100_001 }, (_, partition) => ({ subtopologyId: '0', partition, offset: 1 }));
@@ -210,7 +210,7 @@ describe('a streams group', () => {
     expect(await group.report('a', 2, '')).toMatchObject({ tasks: 'a0_0 a0_1', status: [] });
   });
 
-  it('detects a topic change again if the epoch bump for that change was not persisted', async () => {
+  it('detects a topic change a second time if the resulting epoch bump could not be persisted', async () => {
     const { fixture, group } = await start();
     await group.enter('a');
     await fixture.setTopics({ orders: 3, store: 3 });
