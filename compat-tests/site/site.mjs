@@ -85,23 +85,21 @@ try {
     dark: { colorScheme: 'dark' },
     narrow: { viewport: { width: 400, height: 800 } },
   })) {
-    await scenario(`axe-core reports no serious violations: ${look}`, () =>
-      onPage(
-        url,
-        async (page) => {
-          for (const name of AUDITED) await seriousOn(await visit(page, `${name}.html`), `site ${look} ${name}`);
-        },
-        options,
-      ),
-    );
+    for (const name of AUDITED) {
+      await scenario(`axe-core reports no serious violations: ${name}, ${look}`, () =>
+        onPage(`${url}/${name}.html`, async (page) => seriousOn(await rendered(page), `site ${look} ${name}`), options),
+      );
+    }
   }
 
-  await scenario('every guide fits on a screen 400 px wide, and its diagrams render', () =>
+  await scenario('every guide fits a screen of 400 px, and its diagrams render', () =>
     onPage(
       url,
       async (page) => {
-        for (const name of pages.filter((path) => /^(reference\/)?[^/]+$/.test(path) && path !== '404.html'))
-          await fitsWindow(await visit(page, name), `site 400 ${name}`);
+        for (const name of pages.filter((path) => /^(reference\/)?[^/]+$/.test(path) && path !== '404.html')) {
+          await page.goto(`${url}/${name}`);
+          await fitsWindow(await rendered(page), `site 400 ${name}`);
+        }
       },
       { viewport: { width: 400, height: 800 } },
     ),
@@ -118,8 +116,7 @@ function scenario(name, work) {
   });
 }
 
-async function visit(page, name) {
-  await page.goto(`${url}/${name}`);
+async function rendered(page) {
   await page.waitForFunction(() => document.querySelector('.diagram:empty') === null, undefined, { timeout: 60_000 });
   return page;
 }

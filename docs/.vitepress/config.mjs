@@ -42,7 +42,14 @@ export default defineConfig({
       provider: 'local',
       options: {
         detailedView: true,
-        miniSearch: { searchOptions: { combineWith: 'AND', fuzzy: 0.1 } },
+        miniSearch: {
+          searchOptions: {
+            combineWith: 'AND',
+            fuzzy: 0.1,
+            // Ranks the guides above the generated references.
+            boostDocument: (url) => (url.includes('/reference/') ? 0.3 : 1),
+          },
+        },
         _render: (source, page, markdown) =>
           /^(adr|source)\//.test(page.relativePath) ? '' : markdown.render(source, page),
       },
