@@ -256,6 +256,8 @@ await runScenarios({
     onPage(`${large.url}/#/topics/${largeTopic}`, async (page) => {
       await page.getByRole('button', { name: 'Send message' }).click();
       const dialog = page.getByRole('dialog');
+      // The topic has a value schema, which the form preselects.
+      await dialog.getByLabel('Value is').selectOption('text');
       await dialog.getByLabel('Key', { exact: true }).fill('needle-key');
       await dialog.getByLabel('Value', { exact: true }).fill('{"amount":12345678901234567890,"note":"a needle"}');
       await dialog.getByRole('button', { name: 'Add header' }).click();

@@ -110,8 +110,10 @@ class BrokerTest {
   @Test
   void aWaitReportsWhatIsMissing() {
     samsa.produce("orders", "tea");
+    samsa.waitForRecords("orders", 1);
     var timeout = samsa.waitTimeout();
-    samsa.setWaitTimeout(Duration.ofMillis(1));
+    // The message has the count only if one check completes before the timeout.
+    samsa.setWaitTimeout(Duration.ofSeconds(1));
     try {
       var failure = assertThrows(SamsaException.class, () -> samsa.waitForRecords("orders", 3));
       assertEquals("REQUEST_TIMED_OUT", failure.error());
