@@ -4,7 +4,7 @@
  * `EXAMPLES` sets the number of requests per operation, and `SEED` selects them.
  */
 import { spawn } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ensureBuilt, ensureInstalled } from '../../scripts/bootstrap.mjs';
@@ -29,6 +29,12 @@ const python = pythonWith('http');
 const broker = await startSamsaWithHttp({ settings: ['http.consume.max.wait.ms=20'] });
 const { url } = broker;
 const place = mkdtempSync(join(tmpdir(), 'samsa-fuzz-'));
+// Schemathesis's default list of rejections lacks 431, which is the response to a URL that exceeds the header size limit.
+const rejections = [400, 401, 403, 404, 405, 406, 409, 415, 422, 428, 429, 431, '5xx'];
+writeFileSync(
+  join(place, 'schemathesis.toml'),
+  `[checks.negative_data_rejection]\nexpected-statuses = ${JSON.stringify(rejections.map(String))}\n`,
+);
 try {
   const args = ['-m', 'schemathesis.cli', 'run', `${url}/openapi.json`, '--seed', seed, '-n', examples];
   const { code, output } = await run(python, [
@@ -40,7 +46,8 @@ try {
   const [, cases = '0'] = /(\d+) generated/.exec(output) ?? [];
   const holds = code === 0 && Number(cases) > Number(examples) && (await fetch(`${url}/ready`)).ok;
   console.log(`${holds ? 'ok' : 'not ok'} schemathesis finds no failures in ${cases} requests`);
-  if (!holds) console.error(output.slice(output.search(/ERRORS|FAILURES/)).slice(0, 12_000));
+  const failures = output.slice(output.search(/ERRORS|FAILURES/));
+  if (!holds) console.error(failures.replaceAll(/^(.{300}).+/gm, '$1…').slice(0, 6000));
   process.exitCode = holds ? 0 : 1;
 } finally {
   await broker.stop();
