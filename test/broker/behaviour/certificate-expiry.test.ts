@@ -87,10 +87,10 @@ test('metrics, cluster health and samsa doctor report certificate expiry for the
   const config = clientConfig(new Map([['bootstrap.servers', `127.0.0.1:${port}`]]), () => '');
   const ports = { clock: new StoppedClock(), network: nodeNetwork, random: systemRandom };
   for await (const finding of diagnose({ host: '127.0.0.1', port }, config, ports)) diagnosed.push(finding);
-  for (const found of [findings, diagnosed]) {
-    expect(found.filter(({ text }) => text.includes('certificate'))).toMatchObject([
-      { status: 'problem', text: expect.stringContaining('listener https on node 1 expired') },
-      { status: 'warning', text: expect.stringContaining('listener SSL on node 1 expires') },
-    ]);
-  }
+  const expiring = { status: 'warning', text: expect.stringContaining('listener SSL on node 1 expires') };
+  const expired = { status: 'problem', text: expect.stringContaining('listener https on node 1 expired') };
+  const isAboutCertificate = ({ text }: { text: string }): boolean => text.includes('certificate');
+  // Cluster health lists the most severe finding first, and `doctor` reports its findings as it goes.
+  expect(findings.filter(isAboutCertificate)).toMatchObject([expired, expiring]);
+  expect(diagnosed.filter(isAboutCertificate)).toMatchObject([expiring, expired]);
 });

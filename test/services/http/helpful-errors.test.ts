@@ -25,7 +25,7 @@ test.each([
   [
     '/produce',
     { topic: 't', value: 1 },
-    'value is 1, which is not valid. Text, or {"base64": …} for bytes, or {"json": …} for the JSON text of a value, or null for none.',
+    'value is 1, which is not valid. A string for text, {"base64": …} for binary data, {"json": …} for a value that is stored as JSON text, or null for no value.',
   ],
   ['/produce', { topic: 't', partition: '1' }, 'partition must be of type integer, not "1"'],
   ['/topics', { name: 't', partition: 3 }, 'the body has no property "partition"; did you mean partitions?'],
