@@ -281,16 +281,16 @@ describe('embedded broker', () => {
     await expect(start({ storage: { directory: '/none', directroy: '/none' } })).rejects.toThrow(
       'storage has no option directroy; it has directory. Did you mean directory?',
     );
-    // @ts-expect-error
+    // @ts-expect-error: a misspelled key
     await expect(startBroker({ configs: { 'num.partition': 3 } })).rejects.toThrow(
       'num.partition cannot be set: there is no such configuration key. Did you mean num.partitions?',
     );
-    // @ts-expect-error
+    // @ts-expect-error: a key that Kafka has removed
     await expect(startBroker({ configs: { port: 9092 } })).rejects.toThrow('Use listeners=PLAINTEXT://host:port.');
     const broker = await started({ configs: { 'listener.name.plaintext.ssl.client.auth': 'none' } });
     const create: (name: string, options: object) => Promise<void> = broker.createTopic.bind(broker);
     await expect(create('t', { partitions: 3 })).rejects.toThrow('Did you mean numPartitions?');
-    // @ts-expect-error
+    // @ts-expect-error: a misspelled key
     await expect(broker.createTopic('t', { configs: { 'retention.msec': 1 } })).rejects.toMatchObject({
       error: 'INVALID_CONFIG',
       message: 'Unknown topic config name: retention.msec. Did you mean retention.ms?',
@@ -323,7 +323,7 @@ describe('embedded broker', () => {
     const lines: [level: string, message: string, fields: unknown][] = [];
     const write = (level: string) => (message: string, fields?: object) => void lines.push([level, message, fields]);
     const logger = { debug: write('debug'), log: write('log'), warn: write('warn'), error: write('error') };
-    // @ts-expect-error
+    // @ts-expect-error: a key of another vendor's broker
     const broker = await started({ logger, configs: { 'confluent.support.metrics.enable': false } });
     expect(lines[0]).toEqual(['warn', expect.stringContaining('confluent.support.metrics.enable'), {}]);
     expect(lines).toContainEqual(['log', expect.any(String), expect.objectContaining({ logger: expect.any(String) })]);
@@ -346,7 +346,7 @@ describe('embedded broker', () => {
     const second = await started({ storage: { directory }, topics: { orders: 1 } });
     expect((await second.getTopicMetadata('orders')).partitions).toHaveLength(3);
 
-    // @ts-expect-error
+    // @ts-expect-error: a misspelled key
     await expect(startBroker({ topics: { orders: { configs: { 'cleanup.polcy': 'x' } } } })).rejects.toThrow(
       'Did you mean cleanup.policy?',
     );

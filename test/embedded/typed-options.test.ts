@@ -15,14 +15,14 @@ test('the type of the api option lists exactly the APIs that a broker serves', (
 });
 
 test('misspelled names are errors at compile time and at run time', async () => {
-  // @ts-expect-error
+  // @ts-expect-error: a misspelled key
   await expect(startBroker({ configs: { 'num.partition': 3 } })).rejects.toThrow('num.partitions');
   await using broker = await startBroker();
-  // @ts-expect-error
+  // @ts-expect-error: a misspelled key
   await expect(broker.createTopic('orders', { configs: { 'retention.m': 1 } })).rejects.toThrow('retention.ms');
-  // @ts-expect-error
+  // @ts-expect-error: a misspelled API name
   expect(() => broker.faults.inject({ api: 'Prodcue', disconnect: true })).toThrow('there is no API Prodcue');
-  // @ts-expect-error
+  // @ts-expect-error: an object value needs a schema
   await expect(broker.produce('orders', { value: { cents: 1 } }, {})).rejects.toThrow('must be a string or bytes');
 });
 
