@@ -69,7 +69,7 @@ async function voters({ ask, of = '' }, clusterId) {
 }
 
 /**
- * Sends the requests that other controllers would send, except those that would make this controller give up its
+ * Sends the requests that other controllers would send, except any that would make this controller give up its
  * leadership.
  */
 async function peers(ask, clusterId) {

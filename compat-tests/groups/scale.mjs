@@ -12,7 +12,7 @@ import { step, until } from '../support/scenarios.mjs';
 const REBALANCE_MS = 3000;
 /**
  * Extra time allowed for large groups, because the members do not all join at the same moment and the broker staggers
- * the heartbeats of those that do.
+ * the heartbeats of the members that do.
  */
 const CROWD_MS = 1000;
 const MEMORY_MB = 300;

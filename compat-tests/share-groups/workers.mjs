@@ -78,7 +78,7 @@ class Worker {
     if (records.length > 0) await this.#ask('ack', type, ...records.map(({ place }) => place));
   }
 
-  /** Commits the acknowledgements, and resolves with the error codes of those that were rejected. */
+  /** Commits the acknowledgements, and resolves with the error codes of the rejected ones. */
   async commit() {
     return (await this.#ask('commit')).map(Number);
   }

@@ -8,7 +8,7 @@ import { type Figure, HOUR_S } from './timeline.ts';
 /**
  * Merges two sets of histories: returns `now` plus the samples that appear only in `before` and are at most an hour
  * old.
- * @param brokers the IDs of all brokers in the cluster, including those that are down and therefore missing from `now`
+ * @param brokers the IDs of all brokers in the cluster, including down brokers, which are missing from `now`
  */
 export function withKept(before: Histories, now: Histories, brokers: readonly number[]): Histories {
   const oldest = Math.max(...now.flatMap(({ history }) => history?.seconds.slice(-1) ?? [])) - HOUR_S;
