@@ -143,6 +143,8 @@ function addStartCommand(program: CommandType): void {
       if (options.durable === true) options.set = collect(DURABLE, options.set);
       const env = options.clusterId === undefined ? process.env : { ...process.env, CLUSTER_ID: options.clusterId };
       const { stdout, stderr } = process;
+      // A closed terminal or a full disk must not crash the broker.
+      for (const stream of [stdout, stderr]) stream.on('error', () => {});
       const { init, brokers, supervised: isSupervised = false } = options;
       const common = { file, ...sourcesOf(options), init, env, startedMs, stdout, stderr, signals: process };
       const { control, parentPid, storage, losesWrites, fromEnv } = options;

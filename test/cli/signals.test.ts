@@ -19,6 +19,13 @@ const SCRIPT = '/usr/bin/script';
 
 const quoted = (word: string): string => `'${word.replaceAll("'", `'\\''`)}'`;
 
+/** Waits until a shell has written a line to the file, and returns the line. */
+async function lineOf(path: string): Promise<string> {
+  const read = () => (existsSync(path) ? readFileSync(path, 'utf8') : '');
+  await expect.poll(read).toMatch(/\n$/);
+  return read();
+}
+
 /** Starts a broker process by calling `run`, and resolves when the broker is ready. */
 async function startedBy(run: (command: string[], home: string) => ChildProcess) {
   const home = mkdtempSync(join(tmpdir(), 'samsa-signals-'));
@@ -74,8 +81,25 @@ test.runIf(process.platform === 'linux' && existsSync(SCRIPT))(
     });
     // The child holds the master side of the terminal, so killing it closes the terminal.
     child.kill('SIGKILL');
-    const code = () => (existsSync(`${home}/code`) ? readFileSync(`${home}/code`, 'utf8') : '');
-    await expect.poll(code).toBe('0\n');
+    expect(await lineOf(`${home}/code`)).toBe('0\n');
+    expect(wasClean()).toBe(true);
+  },
+);
+
+test.runIf(process.platform === 'linux' && existsSync(SCRIPT))(
+  'the broker does not crash when it prints to a terminal that has been closed',
+  async () => {
+    const { child, exited, home, wasClean } = await startedBy((command, directory) => {
+      // In a session of its own, the broker receives no SIGHUP, so it is still running after the terminal has closed.
+      const broker = `setsid ${command.map(quoted).join(' ')} & echo $! > ${quoted(directory)}/pid`;
+      const line = `(trap '' HUP; ${broker}; wait $!; echo $? > ${quoted(directory)}/code); :`;
+      return spawn(SCRIPT, ['-qc', line, '/dev/null'], { stdio: ['pipe', 'ignore', 'ignore'] });
+    });
+    child.kill('SIGKILL');
+    await exited;
+    // On SIGINT, the broker prints that it is shutting down.
+    process.kill(Number(await lineOf(`${home}/pid`)), 'SIGINT');
+    expect(await lineOf(`${home}/code`)).toBe('0\n');
     expect(wasClean()).toBe(true);
   },
 );
