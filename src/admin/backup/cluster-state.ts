@@ -71,6 +71,14 @@ export async function addGroupConfigs(
   }
 }
 
+/** Returns those of `names` that have no SCRAM credential in the cluster. */
+export async function missingUsers(cluster: Cluster, names: readonly string[], warn: Warn): Promise<string[]> {
+  if (names.length === 0) return [];
+  const users = await unlessRefused(cluster, 'existing users are unknown', warn, () => describeUsers(cluster));
+  const existing = new Set(users?.map(({ name }) => name));
+  return names.filter((name) => !existing.has(name));
+}
+
 export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn: Warn): Promise<void> {
   if (quotas.length === 0) return;
   const keyOf = ({ owner }: Quota): string => JSON.stringify(Object.entries(owner).sort());

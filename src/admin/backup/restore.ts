@@ -26,7 +26,7 @@ import {
 } from '../mirror/mirror-topics.ts';
 import { MirrorPartitionWriter } from '../mirror/partition-writer.ts';
 import { Archive, BackupError, totalBytes } from './archive.ts';
-import { aclsToRestore, addGroupConfigs, addQuotas, type Warn } from './cluster-state.ts';
+import { aclsToRestore, addGroupConfigs, addQuotas, missingUsers, type Warn } from './cluster-state.ts';
 import { type Cut, findCut } from './cut.ts';
 import { type OffsetHistory, offsetHistory, offsetKey } from './history.ts';
 import { isArchive } from './maintenance.ts';
@@ -280,9 +280,8 @@ async function planRestore(
   if (existingAcls === null && acls.length > 0) {
     warn('ACLs are not restored, because this cluster has no authorizer or this user may not describe them');
   }
-  const { users } = source.state;
-  if (isWhole && users.length > 0)
-    warn(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
+  const users = isWhole ? await missingUsers(cluster, source.state.users, warn) : [];
+  if (users.length > 0) warn(`a backup has no passwords; create these users with samsa user add: ${users.join(', ')}`);
   const schemas = schemaLog[0] === undefined ? [] : await schemaRecordsIn(scanOf(schemaLog[0]), options.signal);
   return { isWhole, cut, endOf, offsets, acls: existingAcls === null ? [] : acls, schemas, schemasTopic };
 }

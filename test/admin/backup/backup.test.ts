@@ -81,6 +81,17 @@ test('after all disks are lost, a restore from S3 recovers records, groups, queu
   expect((await fresh.run('restore', '--from', 's3://bucket/prod')).stderr).toContain('never overwrites a topic');
 });
 
+test('a restore asks to create only the users that the cluster lacks', async () => {
+  const { run, json } = await startNode({ topics: { orders: 1 } });
+  const directory = temporaryDirectory();
+  for (const name of ['admin', 'alice']) await run('user', 'add', name, '--password', 'secret');
+  await json('backup', '--to', directory);
+  const plan = () => run('restore', '--from', directory, '--rename', 'orders=copy', '--dry-run');
+  expect(await plan()).toMatchObject({ code: 0, stderr: expect.not.stringContaining('samsa user add') });
+  await run('user', 'remove', 'alice');
+  expect((await plan()).stderr).toContain('create these users with samsa user add: alice\n');
+});
+
 test('a point-in-time restore can stop partway through a batch, and restores group offsets as they were at that time', async () => {
   const { broker, cluster, read, runbook, json } = await startNode({ topics: { orders: 1 } });
   const values = { [BACKUPS]: pathToFileURL(temporaryDirectory()).href };
