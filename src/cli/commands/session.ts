@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { parsePropertiesFile } from '../../broker/config/sources/properties-file.ts';
+import { isCertificateError } from '../../client/advice.ts';
 import { type ClientConfig, ClientConfigError, clientConfig } from '../../client/client-config.ts';
 import { Cluster } from '../../client/cluster.ts';
 import { isUnknownTopic } from '../../client/errors.ts';
@@ -162,7 +163,10 @@ function explain(failure: unknown): { text: string; code: number } {
   }
   if (failure instanceof ConnectionError) {
     const why = failure.cause instanceof Error ? `: ${failure.cause.message}` : '';
-    const hint = 'Is a broker running there? Run `samsa doctor HOST:PORT` to diagnose.';
+    const suspect = isCertificateError(failure)
+      ? "The broker's certificate was rejected."
+      : 'Is a broker running there?';
+    const hint = `${suspect} Run \`samsa doctor HOST:PORT\` to diagnose.`;
     return { text: `${failure.message}${why}. ${hint}`, code: ExitCode.FAILED };
   }
   const { text, isOurBug } = sentence(failure);

@@ -173,6 +173,11 @@ describe('samsa doctor', () => {
       expect((await problem(port, ...trusted)).advice).toContain('for the address 127.0.0.1');
     });
 
+    test('other commands report a rejected certificate and suggest samsa doctor', async () => {
+      const { stderr } = await cli(await tlsServer(), ['cluster', '-X', 'security.protocol=SSL']);
+      expect(stderr).toContain("The broker's certificate was rejected. Run `samsa doctor HOST:PORT`");
+    });
+
     test('accepts Java truststores and keystores', { tags: 'long' }, async () => {
       const store = (name: string) => join(import.meta.dirname, '../../golden/keystores', name);
       const known = { 'ssl.truststore.location': store('rsa-trust.jks'), 'ssl.truststore.password': 'changeit' };
