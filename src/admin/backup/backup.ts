@@ -7,10 +7,12 @@ import type { Cluster } from '../../client/cluster.ts';
 import { listOffsets } from '../../client/offsets.ts';
 import { inParallel } from '../../common/async/in-parallel.ts';
 import { Mutex } from '../../common/async/mutex.ts';
+import { LAST_BACKUP } from '../../common/config/backup-keys.ts';
 import { mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { readTopics, type TopicDefinition, topicMatcher } from '../copy/topics.ts';
+import { valueOnAnyBroker } from '../excluded-brokers.ts';
 import { count } from '../health/finding.ts';
 import { recordBackup } from '../health/last-backup.ts';
 import { delayedMessageCount } from '../mirror/delayed-messages.ts';
@@ -88,6 +90,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   const previousId = ids.at(-1) ?? null;
   const topics = await selectTopics(cluster, options, warn);
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
+  if (previous !== undefined) await checkNotRebuilt(cluster, store, previous);
   const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
   const delayedMessages = await countDelayedMessages(cluster, names, warn);
   // Group offsets are read before the end offsets, so they never point past the archived records.
@@ -167,6 +170,22 @@ function checkOwner(store: Store, owner: string | undefined, clusterId: string):
   if (owner === undefined || owner === clusterId) return;
   throw new BackupError(
     `${store.name} has the backups of cluster ${owner}, not ${clusterId}. Give each cluster its own prefix`,
+  );
+}
+
+/**
+ * Rejects if the cluster lost its data after the previous backup. A rebuilt cluster often has the same ID, because the
+ * ID is configured or derived from the static voters. Its backup would become the one that a restore uses, and pruning
+ * would then delete the lost cluster's backups.
+ */
+async function checkNotRebuilt(cluster: Cluster, store: Store, previous: Backup): Promise<void> {
+  const topicIds = await currentTopicIds(cluster);
+  if (previous.topics.length === 0 || previous.topics.some(({ topicId }) => topicIds.has(topicId))) return;
+  const recorded = () => valueOnAnyBroker(cluster, LAST_BACKUP);
+  if ((await unlessRefused(cluster, '', () => {}, recorded)) !== undefined) return;
+  throw new BackupError(
+    `this cluster seems to have been rebuilt: it has none of the topic IDs in backup ${previous.id}. ` +
+      `Restore from ${store.name} if you need that data, and back up to a new prefix`,
   );
 }
 

@@ -2,6 +2,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { Archive } from '../../../src/admin/backup/archive.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { restore } from '../../../src/admin/backup/restore.ts';
 import { readAcls } from '../../../src/admin/copy/acls.ts';
@@ -375,4 +376,28 @@ test('a topic from an earlier backup is left out of the next one only if --full 
     stderr: expect.stringContaining('leaves out payments'),
   });
   expect((await json(...backup, '--topics', 'orders', '--full')).topics).toMatchObject([{ topic: 'orders' }]);
+});
+
+test('a cluster that was rebuilt with the same ID cannot add to the backups of the lost cluster', async () => {
+  const directory = temporaryDirectory();
+  const backup = ['backup', '--to', directory];
+  const lost = await startNode({ topics: { orders: 1 } });
+  await lost.json(...backup);
+  // Deleting every topic does not make it a different cluster.
+  await lost.json('topic', 'delete', 'orders', '--yes');
+  await lost.json('topic', 'create', 'orders');
+  await lost.json(...backup);
+  await lost.close();
+
+  const rebuilt = await startNode({ topics: { orders: 1 } });
+  // An embedded broker always has a random cluster ID, so put that ID in the archive instead.
+  const archive = new Archive(new DirectoryStore(new NodeFileSystem(), directory, 'store'));
+  const { clusterId } = await rebuilt.cluster.metadata([]);
+  await archive.writeIndex({ clusterId: clusterId!, backups: (await archive.contents()).ids });
+  for (const flags of [[], ['--full']]) {
+    expect(await rebuilt.run(...backup, ...flags)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('seems to have been rebuilt'),
+    });
+  }
 });
