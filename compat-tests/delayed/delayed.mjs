@@ -67,8 +67,11 @@ try {
   });
   await consumer.subscribe({ topics: [TOPIC], fromBeginning: true });
   await consumer.run({
+    // With `autoCommit`, kafkajs commits after every batch regardless of the interval, and the next batch waits for that
+    // commit. The wait would be measured as lateness.
+    autoCommit: false,
     autoCommitInterval: 1000,
-    async eachBatch({ batch }) {
+    async eachBatch({ batch, commitOffsetsIfNecessary }) {
       for (const { key, offset, timestamp } of batch.messages) {
         const n = Number(String(key));
         if (Number.isNaN(n) || offsets[n] === Number(offset)) continue;
@@ -77,6 +80,7 @@ try {
         if (Number(timestamp) < dueMs[n]) early++;
         offsets[n] = Number(offset);
       }
+      await commitOffsetsIfNecessary();
     },
   });
 
