@@ -3,6 +3,9 @@ import { Worker } from 'node:worker_threads';
 import { ExecutorError, type Job } from './executor.ts';
 import type { ErrorCodec, JobMessage, OutcomeMessage } from './worker-messages.ts';
 
+/** With V8's default, the short-lived garbage of a single job grows each thread by 32 MB. */
+const YOUNG_GENERATION_MB = 6;
+
 export interface WorkerThreadOptions {
   readonly file: string;
   readonly errors: Pick<ErrorCodec, 'decode'>;
@@ -29,7 +32,7 @@ export class WorkerThread {
     this.#worker = new Worker(file, {
       name: 'samsa-worker',
       execArgv: [],
-      resourceLimits: { maxOldGenerationSizeMb: maxHeapMb },
+      resourceLimits: { maxOldGenerationSizeMb: maxHeapMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB },
     });
     this.#worker.unref();
     let failure: unknown;
