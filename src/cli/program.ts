@@ -290,9 +290,6 @@ function collect(value: string, earlier: string[] = []): string[] {
  */
 async function tuneEngine(): Promise<void> {
   const { setFlagsFromString } = await import('node:v8');
-  // Raise the inlining budget from its default of 920 bytes of bytecode. A request passes through many small functions,
-  // which are slow to call with cold CPU caches. This cuts single-record latency by 8 µs (`latency-1000`).
-  setFlagsFromString('--max-inlined-bytecode-size-cumulative=4000');
   // Disable pretenuring. With it, long-waiting requests cause V8 to allocate the objects of later requests in the old
   // generation, where they keep entire requests alive. The resulting full garbage collections increase a work queue's
   // p99 latency several times over.

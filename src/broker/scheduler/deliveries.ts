@@ -29,7 +29,7 @@ const MAX_BYTES = 256 * 1024;
  * replicated appends, so sending batches back to back would saturate the CPU even at low message rates. The intervals
  * of all targets are aligned, so that their appends can be replicated by the same fetch requests.
  */
-const INTERVAL_MS = 25;
+const INTERVAL_MS = 40;
 const FIRST_BACKOFF_MS = 10;
 const MAX_BACKOFF_MS = 500;
 /**
