@@ -336,6 +336,16 @@ describe('the server', () => {
     expect(page).not.toMatch(/src=|<script|https?:\/\/(?!localhost)/);
   });
 
+  test('the curl commands at /docs have the method and the example body of their operation', async () => {
+    const { url } = await startHttp();
+    const page = (await (await fetch(`${url}/docs`)).text()).replaceAll('&#39;', "'").replaceAll('&quot;', '"');
+    expect(page).toContain(`/health'</pre>`);
+    expect(page).toContain(`/produce' \\\n  --json '{"topic":"greetings","key":"en","value":"Hello"}'</pre>`);
+    expect(page).toContain(`/topics/{name}' -X PATCH \\\n  --json '{"partitions":6}'</pre>`);
+    expect(page).toContain(`/queues/{queue}/receive' -X POST</pre>`);
+    expect(page).toContain('The status is <code>degraded</code>');
+  });
+
   test('reports a port conflict with a suggested fix', async () => {
     const rival = createServer().listen(0, '127.0.0.1');
     await once(rival, 'listening');

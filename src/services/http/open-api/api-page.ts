@@ -5,12 +5,11 @@ interface Schema {
   readonly description?: string;
   readonly enum?: readonly unknown[];
   readonly default?: unknown;
-  readonly examples?: readonly unknown[];
   readonly properties?: Readonly<Record<string, Schema>>;
   readonly required?: readonly string[];
 }
 interface Content {
-  readonly content?: Readonly<Record<string, { readonly schema?: Schema }>>;
+  readonly content?: Readonly<Record<string, { readonly schema?: Schema; readonly example?: unknown }>>;
 }
 interface Operation {
   readonly operationId?: string;
@@ -59,7 +58,7 @@ export function apiPage(document: object): string {
 <meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>${text(info.title)} ${text(info.version)}</title>
 <style>${STYLE}</style>
 <h1>${text(info.title)} ${text(info.version)}</h1>
-<p>${text(info.description)} Also available as <a href="openapi.json">OpenAPI 3.1</a>.</p>
+<p>${prose(info.description)} Also available as <a href="openapi.json">OpenAPI 3.1</a>.</p>
 <ul>${list.join('\n')}</ul>
 ${sections.join('\n')}
 </html>
@@ -67,14 +66,15 @@ ${sections.join('\n')}
 }
 
 function section(path: string, method: string, operation: Operation): string {
-  const body = operation.requestBody?.content?.['application/json']?.schema;
-  const example = body?.examples?.[0];
+  // The OpenAPI generator moves a body's example out of its schema.
+  const { schema: body, example } = operation.requestBody?.content?.['application/json'] ?? {};
   const query = (operation.parameters ?? []).filter((parameter) => parameter.in === 'query' && parameter.required);
   const url = `http://localhost:8082${path}${query.length === 0 ? '' : `?${query.map(({ name }) => `${name}=…`).join('&')}`}`;
   const curl = [
     `curl '${url}'`,
-    ...(method === 'get' || method === 'post' ? [] : [`-X ${method.toUpperCase()}`]),
-    ...(example === undefined ? [] : [`--json '${JSON.stringify(example)}'`]),
+    // `--json` implies POST.
+    ...(method === (example === undefined ? 'get' : 'post') ? [] : [`-X ${method.toUpperCase()}`]),
+    ...(example === undefined ? [] : [`\\\n  --json '${JSON.stringify(example)}'`]),
   ].join(' ');
   const parameters = (operation.parameters ?? []).map((parameter) =>
     row(parameter.name, parameter.schema ?? {}, parameter.required === true, parameter.description),
@@ -83,13 +83,13 @@ function section(path: string, method: string, operation: Operation): string {
     row(name, schema, body?.required?.includes(name) === true, schema.description),
   );
   const responses = Object.entries(operation.responses ?? {}).map(
-    ([status, response]) => `<tr><td><code>${text(status)}</code></td><td>${text(response.description)}</td></tr>`,
+    ([status, response]) => `<tr><td><code>${text(status)}</code></td><td>${prose(response.description)}</td></tr>`,
   );
   return `<section id="${text(operation.operationId)}">
 <h2><code>${method.toUpperCase()} ${text(path)}</code></h2>
-<p><strong>${text(operation.summary)}.</strong> ${text(operation.description)}</p>
+<p><strong>${text(operation.summary)}.</strong> ${prose(operation.description)}</p>
 <pre>${text(curl)}</pre>
-${rows('Parameters', parameters)}${rows('Body', fields)}${rows('Answers', responses)}</section>`;
+${rows('Parameters', parameters)}${rows('Body', fields)}${rows('Responses', responses)}</section>`;
 }
 
 function row(name: string, schema: Schema, isRequired: boolean, description: string | undefined): string {
@@ -98,7 +98,7 @@ function row(name: string, schema: Schema, isRequired: boolean, description: str
     isRequired ? 'required' : '',
     schema.default === undefined ? '' : `default ${String(schema.default)}`,
   ].filter((fact) => fact !== '');
-  return `<tr><td><code>${text(name)}</code></td><td>${text(facts.join('; '))}</td><td>${text(description)}</td></tr>`;
+  return `<tr><td><code>${text(name)}</code></td><td>${text(facts.join('; '))}</td><td>${prose(description)}</td></tr>`;
 }
 
 function rows(title: string, lines: readonly string[]): string {
@@ -115,4 +115,9 @@ const ENTITIES: Readonly<Record<string, string>> = {
 
 function text(value: string | undefined): string {
   return (value ?? '').replace(/[&<>"']/g, (character) => ENTITIES[character]!);
+}
+
+/** Escapes a description, and renders its Markdown code spans. */
+function prose(description: string | undefined): string {
+  return text(description).replace(/`([^`]+)`/g, '<code>$1</code>');
 }

@@ -205,10 +205,13 @@ export const message = {
   required: ['topic', 'partition', 'offset', 'timestamp', 'key', 'value', 'headers'],
 } as const;
 
-const failed = { description: 'What went wrong', content: { 'application/problem+json': { schema: problemSchema } } };
+const problem = { 'application/problem+json': { schema: problemSchema } };
 
 /** Errors that every operation may return. */
-export const failures = { '4XX': failed, '5XX': failed } as const;
+export const failures = {
+  '4XX': { description: 'A client error, as problem details', content: problem },
+  '5XX': { description: 'A server error, as problem details', content: problem },
+} as const;
 
 /** Builds the options for a documented route, adding the standard error responses. */
 export function documented<const Schema extends { readonly response: object }>(schema: Schema) {

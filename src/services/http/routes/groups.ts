@@ -34,7 +34,7 @@ export function groupRoutes(app: FastifyInstance, context: HttpContext): void {
       operationId: 'listGroups',
       summary: 'The consumer groups with their lag',
       querystring: groupListQuery,
-      response: { 200: { description: 'By name', ...groupList } },
+      response: { 200: { description: 'The groups, sorted by name', ...groupList } },
     }),
     async (request): Promise<FromSchema<typeof groupList>> => {
       const groups = await summarizeGroups(context.clientOf(request).cluster, request.query.topic);

@@ -16,8 +16,6 @@ function statusSchema(description: string) {
   };
 }
 
-const runs = statusSchema('It does');
-
 export function healthRoutes(app: FastifyInstance, context: HttpContext, node: Pick<NodeFacade, 'problems'>): void {
   app.get(
     '/health',
@@ -31,7 +29,7 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
           'The status is `degraded` if the node is running but impaired. `problems` then lists the causes and fixes.',
         response: {
           200: {
-            ...runs,
+            ...statusSchema('The process is running'),
             properties: {
               status: { type: 'string', enum: ['ok', 'degraded'] },
               problems: { type: 'array', items: { type: 'string' } },
@@ -57,7 +55,7 @@ export function healthRoutes(app: FastifyInstance, context: HttpContext, node: P
         summary: 'Whether the node accepts requests',
         security: NOBODY,
         description: 'A node is not ready during shutdown. A broker is also not ready while it cannot serve metadata.',
-        response: { 200: runs, ...failures },
+        response: { 200: statusSchema('The node is ready'), ...failures },
       },
     },
     async (request) => {

@@ -33,7 +33,7 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       querystring: closedObject([], {
         sizes: { type: 'boolean', default: false, description: 'Whether to include topic sizes' },
       }),
-      response: { 200: { description: 'By name', ...topicList } },
+      response: { 200: { description: 'The topics, sorted by name', ...topicList } },
     }),
     async (request): Promise<FromSchema<typeof topicList>> => {
       const { cluster } = context.clientOf(request);

@@ -45,7 +45,7 @@ export function configRoutes(app: FastifyInstance, context: HttpContext): void {
         operationId: `describe${noun}Configs`,
         summary: `The configs of ${whose}, with explanations`,
         params,
-        response: { 200: { description: 'By name', ...configList } },
+        response: { 200: { description: 'The configs, sorted by name', ...configList } },
       }),
       async (request): Promise<FromSchema<typeof configList>> => ({ configs: await read(request) }),
     );

@@ -17,7 +17,7 @@ export function userRoutes(app: FastifyInstance, context: HttpContext): void {
     documented({
       operationId: 'listUsers',
       summary: 'The SCRAM users',
-      response: { 200: { description: 'By name', ...userList } },
+      response: { 200: { description: 'The users, sorted by name', ...userList } },
     }),
     async (request): Promise<FromSchema<typeof userList>> => {
       const users = await describeUsers(context.clientOf(request).cluster);
@@ -76,7 +76,7 @@ export function quotaRoutes(app: FastifyInstance, context: HttpContext): void {
     documented({
       operationId: 'listQuotas',
       summary: 'The quotas of users, client IDs and IP addresses',
-      response: { 200: { description: 'By owner', ...quotaList } },
+      response: { 200: { description: 'The quotas, sorted by owner', ...quotaList } },
     }),
     async (request): Promise<FromSchema<typeof quotaList>> => {
       const shown = (name: string | null | undefined) => (name === null ? DEFAULT_OWNER : name);
