@@ -26,6 +26,10 @@ export default defineConfig({
       markdown.renderer.rules.code_inline = (...args) => inlineCode(...args).replace('<code', '<code v-pre');
     },
   },
+  // These pages are not in the sidebar, so VitePress would offer the first page of the site as their next page.
+  transformPageData({ relativePath, frontmatter }) {
+    if (/^(adr|source|reference\/api)\/(?!index\.md)/.test(relativePath)) frontmatter.next = false;
+  },
   // The search index is one large chunk, which is loaded on first use.
   vite: { build: { chunkSizeWarningLimit: 2000 } },
   themeConfig: {
