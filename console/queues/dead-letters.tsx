@@ -93,6 +93,7 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
     cell: ({ id }) => (
       <input
         type="checkbox"
+        className="letter-check"
         aria-label={`Select dead letter ${id}`}
         checked={checked.includes(id)}
         onChange={({ target }) => setChecked(target.checked ? [...checked, id] : checked.filter((each) => each !== id))}
@@ -112,7 +113,7 @@ function Letters({ name, onChange }: { readonly name: string; readonly onChange:
           keyOf={({ id }) => id}
         />
       )}
-      <div className="hint">
+      <div className="hint letter-actions">
         {canWrite &&
           letters.length > 0 &&
           (['retry', 'discard'] as const).map((action) => (
