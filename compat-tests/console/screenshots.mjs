@@ -44,6 +44,9 @@ try {
   await page.getByText('is lagging').waitFor();
   await page.locator('canvas').last().waitFor();
   await page.screenshot({ path: join(folder, 'cluster.png') });
+  // Every page polls `/cluster`, and a mock that is still running when the browser closes would throw.
+  await page.unrouteAll({ behavior: 'wait' });
+  await page.goto('about:blank');
 
   const stopWorkers = await (await import('./queue.mjs')).startQueue(broker);
   await page.setViewportSize({ width: 1280, height: 780 });
