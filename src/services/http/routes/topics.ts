@@ -24,6 +24,8 @@ import { newTopic, topicDetails, topicList, topicParams, topicSummary } from '..
 type Topic = FromSchema<typeof topicSummary>;
 type TopicRoute = { Params: FromSchema<typeof topicParams> };
 
+const LEADERS_TIMEOUT_MS = 10_000;
+
 export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
   app.get<{ Querystring: { readonly sizes: boolean } }>(
     '/topics',
@@ -69,7 +71,9 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
       ]);
       throwIfFailed(created!, `Creating ${name}`);
       reply.status(201).header('location', `/topics/${name}`);
-      return summary(await topicNamed(client, name), context);
+      const topic = await topicNamed(client, name);
+      await waitForLeaders(client.cluster, name, topic);
+      return summary(topic, context);
     },
   );
 
@@ -105,6 +109,19 @@ export function topicRoutes(app: FastifyInstance, context: HttpContext): void {
 
 function topicNamed(client: LocalClient, name: string): Promise<TopicMetadata> {
   return client.topicMetadata(name, { allowAutoTopicCreation: false });
+}
+
+/**
+ * Waits until the leaders serve a new topic, because other brokers may apply its creation later than this one. Failures
+ * are ignored, since the topic exists either way.
+ */
+async function waitForLeaders(cluster: Cluster, topic: string, { partitions }: TopicMetadata): Promise<void> {
+  const all = partitions.map(({ partitionIndex: partition }) => ({ topic, partition }));
+  const check = async (): Promise<void> => {
+    const { failure } = await listOffsetsOnce(cluster, all, EARLIEST_TIMESTAMP);
+    if (failure !== undefined) throw failure;
+  };
+  await cluster.retrying(check, LEADERS_TIMEOUT_MS).catch(() => {});
 }
 
 function summary({ name, topicId, partitions }: TopicMetadata, { systemTopics }: HttpContext): Topic {
