@@ -208,6 +208,7 @@ await runScenarios({
           await page.getByLabel('Order').selectOption(order);
           await page.reload();
           await page.getByText(/leaves out partition \d, which has no leader/).waitFor();
+          await page.getByRole('cell', { name: 'tea' }).nth(1).waitFor();
           assert.equal(await page.getByRole('cell', { name: 'tea' }).count(), 2, order);
         }
         await fitsWindow(page, 'a leaderless partition');
