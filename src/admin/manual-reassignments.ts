@@ -162,7 +162,10 @@ async function planLogDirReassignments(
       const wanted = dirs.find(({ dir }) => dir.logDir === path);
       if (wanted === undefined) {
         const own = dirs.map(({ dir }) => dir.logDir).join(', ');
-        throw new KafkaError('LOG_DIR_NOT_FOUND', `broker ${broker} has no log directory ${path}; it has ${own}`);
+        throw new KafkaError(
+          'LOG_DIR_NOT_FOUND',
+          `broker ${broker} has no log directory ${path}; choose one of ${own}`,
+        );
       }
       if (!wanted.replicas.has(name)) moves.push({ topic, partition, broker, path });
     }

@@ -218,7 +218,7 @@ function jaasOptions(text: string): ReadonlyMap<string, string> {
   } catch (cause) {
     if (!(cause instanceof JaasError)) throw cause;
     throw new ClientConfigError(
-      `sasl.jaas.config cannot be read: ${cause.message}. Write … required username="alice" password="secret";`,
+      `invalid sasl.jaas.config: ${cause.message}. Expected format: <LoginModule> required username="alice" password="secret";`,
     );
   }
 }

@@ -109,7 +109,7 @@ export class Producer {
           ? this.#sticky.next(topic, length, recordSizeBound(record))
           : partitionForKey(record.key, length));
       if (partition >= 0 && partition < length) return { partition, record };
-      const why = `${topic} has no partition ${partition}; it has ${length}`;
+      const why = `${topic} has no partition ${partition}; its partition count is ${length}`;
       return { partition, record, refusal: new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', why) };
     });
     return new Delivery(topic, placed, { failsAlone });

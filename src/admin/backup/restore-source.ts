@@ -163,7 +163,7 @@ function mergeTopics(
       warnings.push(
         isEmpty
           ? lost
-          : `${lost}, so the restored partition ends there. For the records after them, add --backup ${backup.id}`,
+          : `${lost}, so the restore stops before offset ${old.endOffset}. To restore the records after the gap, add --backup ${backup.id}`,
       );
       return isEmpty ? own : { ...older, segments, earlierOffset: old.cutOffset };
     });

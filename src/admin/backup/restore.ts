@@ -321,7 +321,7 @@ function offsetsAtCut(
   const later = laterOffsets.filter((each) => isNeeded(each) && !known.has(offsetKey(each)));
   for (const group of new Set(later.map((each) => each.group))) {
     warn(
-      `the position of ${group} at that time is unknown, so it continues after the records that it has processed since`,
+      `the position of ${group} at that time is unknown, so a later position is restored, and the group skips the records in between`,
     );
   }
   const shareGroups = new Set([...earlierOffsets, ...later].flatMap((each) => (each.isShareGroup ? [each.group] : [])));

@@ -62,7 +62,7 @@ export async function changeFeatures(cluster: Cluster, { direction, release, lev
   for (const name of levels.keys()) {
     if (features.some(({ feature }) => feature === name)) continue;
     const known = features.map(({ feature }) => feature).join(', ');
-    throw new KafkaError('INVALID_UPDATE_VERSION', `the cluster has no feature ${name}; it has ${known}`);
+    throw new KafkaError('INVALID_UPDATE_VERSION', `unknown feature ${name}; supported features: ${known}`);
   }
   const sign = direction === 'upgrade' ? 1 : -1;
   const ofRelease = [...(release ?? [])].filter(([name, level]) => sign * (level - levelOf(name)) > 0);

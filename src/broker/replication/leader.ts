@@ -321,7 +321,7 @@ export class Leader {
     if (this.#begun !== undefined && log.highWatermark >= this.#begun.startOffset) return;
     throw new KafkaError(
       'OFFSET_NOT_AVAILABLE',
-      `the new leader of ${name} does not know its last committed offset yet`,
+      `the new leader of ${name} has not established its high watermark yet`,
     );
   }
 

@@ -46,7 +46,10 @@ export async function planReset(
     const { partitions: all } = await cluster.topic(topic);
     const indexes = all.map(({ partitionIndex }) => partitionIndex).sort((a, b) => a - b);
     if (wanted !== undefined && !indexes.includes(wanted)) {
-      throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', `${topic} has no partition ${wanted}; it has ${all.length}`);
+      throw new KafkaError(
+        'UNKNOWN_TOPIC_OR_PARTITION',
+        `${topic} has no partition ${wanted}; its partition count is ${all.length}`,
+      );
     }
     for (const partition of wanted === undefined ? indexes : [wanted]) partitions.push({ topic, partition });
   }

@@ -139,7 +139,7 @@ describe('a follower that is elected', () => {
     const taken = partition.follower!.take({ fetchOffset: 0, records, highWatermark: 1, logStartOffset: 0 });
     await writing;
     partition.update({ ...ledIn(3), replicas: [BROKER, 2], isr: [BROKER, 2] });
-    expect(() => partition.leader.checkEpochCommitted()).toThrow('does not know its last committed offset yet');
+    expect(() => partition.leader.checkEpochCommitted()).toThrow('has not established its high watermark yet');
     fs.release();
     await taken;
     expect([log.logEndOffset, log.highWatermark]).toEqual([1, 0]);

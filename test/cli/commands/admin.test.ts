@@ -182,7 +182,7 @@ test('features, voters and throttles can be changed, and a dry run changes nothi
   const levelOf = async (name: string) =>
     (await json('cluster features')).find(({ feature }: { feature: string }) => feature === name).level;
   await fails('cluster controllers remove 3', 1, 'features upgrade kraft.version=1');
-  await fails('cluster features upgrade kraft=1', 1, 'it has eligible');
+  await fails('cluster features upgrade kraft=1', 1, 'supported features: eligible');
   await fails('cluster features upgrade --release 9.9', 1, 'Unknown release 9.9');
   await until(async () =>
     expect((await samsa('cluster features downgrade streams.version=0 --dry-run')).stdout).toContain('from 1 to 0'),

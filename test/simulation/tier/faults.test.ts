@@ -46,7 +46,7 @@ describe('producers are not affected, and tiering catches up, if the store', () 
   });
 });
 
-it('segment uploads and deletions complete even if the connection fails at every step', async () => {
+it('segment uploads and deletions complete despite intermittent connection failures', async () => {
   const world = await TieredCluster.start();
   Object.assign(world.store.faults, { lostBefore: 0.15, lostAfter: 0.15 });
   await world.write(25);

@@ -1,6 +1,6 @@
 import { type ErrorName, KafkaError, toKafkaError } from '../../../../protocol/errors.ts';
 
-/** Maps failures to append or commit a coordinator's records to the errors that clients receive. */
+/** Maps a coordinator's append and commit failures to the errors that clients receive. */
 const APPEND_ERRORS: Partial<Record<ErrorName, ErrorName>> = {
   NETWORK_EXCEPTION: 'COORDINATOR_LOAD_IN_PROGRESS',
   UNKNOWN_TOPIC_OR_PARTITION: 'COORDINATOR_NOT_AVAILABLE',

@@ -6,7 +6,7 @@ import { type DamageAt, type DamagedPart, findDamage } from './damage.ts';
 
 /**
  * Verifies the size, checksum and offsets of every batch in a sealed segment. If the segment's offsets end before the
- * next segment starts, the gap is reported as a damaged part of zero bytes, even though compaction may have caused it.
+ * next segment starts, the gap is reported as a zero-length damaged part, even though compaction may have caused it.
  * @param scanned called with the size of each chunk; it may wait, or throw to end the scan
  */
 export async function scanSealed(

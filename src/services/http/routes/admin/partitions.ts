@@ -78,6 +78,6 @@ async function partitionsOf(
   const { partitions } = await cluster.topic(topic);
   const chosen = partitions.filter(({ partitionIndex }) => partitionIndex === (partition ?? partitionIndex));
   if (chosen.length > 0) return chosen;
-  const sentence = `${topic} has no partition ${partition}; it has ${partitions.length}`;
+  const sentence = `${topic} has no partition ${partition}; its partition count is ${partitions.length}`;
   throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', sentence);
 }
