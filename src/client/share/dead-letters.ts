@@ -293,7 +293,7 @@ class Resolution {
 
   async #prepareRetryTopic(): Promise<void> {
     const [cluster, { queue, startsAtEarliest }] = [this.#cluster, this.#log];
-    await ensureRetryTopic(cluster, queue);
+    await ensureRetryTopic(cluster, queue, [this.#log.topic]);
     if (startsAtEarliest || (await isLedBySamsa(cluster, { topic: retryTopicOf(queue), partition: 0 }))) return;
     if (await storeRetryStartOffset(cluster, queue)) return;
     const why = `Apache Kafka would skip the retried messages, because queue ${queue} does not start at earliest`;

@@ -6,18 +6,13 @@ import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
 import { findGroup } from '../groups/groups.ts';
 import { scheduledCount } from '../scheduling.ts';
-import { boundsOf, existingTopic, readAt } from './dead-letter-log.ts';
+import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
 import { deliveriesOf } from './queue-state.ts';
+import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
 import { isShareGroup, shareOffsets } from './share-offsets.ts';
-
-/**
- * If the retry topic's backlog has at most this many offsets, its messages are counted by reading them, so that
- * transaction markers are excluded.
- */
-const MAX_READ = 1000;
 
 /**
  * The messages of a queue by state. The figures are read one after another, so they are not an atomic snapshot.
@@ -58,11 +53,9 @@ export function jobCounts(
       const [start, end] = bounds[at]!;
       const stored = offsets.get(partitionName(each));
       let lag = stored?.lag ?? end - start;
-      const offset = Math.max(start, stored?.offset ?? start);
-      if (each.topic === retryTopic && lag > 0 && offset < end && end - offset <= MAX_READ) {
-        const read = await readAt(cluster, { ...each, offset }, { isolation: 'read_committed' }).catch(() => undefined);
-        if (read !== undefined && read.nextOffset >= end) lag = Math.min(lag, read.messages.length);
-      } else if (each.topic !== retryTopic && lag > 0 && (stored?.offset ?? null) === null) {
+      if (each.topic === retryTopic) {
+        lag = await retryBacklog(cluster, each, [start, end], stored);
+      } else if (lag > 0 && (stored?.offset ?? null) === null) {
         if (await skipsBacklog(cluster, queue, exists, startAt)) lag = 0;
       }
       const deliveries = known?.get(partitionName(each));

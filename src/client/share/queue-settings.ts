@@ -8,6 +8,7 @@ import { alterConfigs, describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
 import type { Isolation } from '../offsets.ts';
 import { createTopics } from '../topics.ts';
+import { jobRetention } from './job-retention.ts';
 import { isShareGroup } from './share-offsets.ts';
 
 export const BACKOFF_MODE = 'share.release.backoff.mode';
@@ -128,18 +129,20 @@ const OF_NEW_QUEUES = [
  * Writes any settings that the group does not have yet. A new group also gets Samsa's defaults, unless those configs
  * are already set. Rejects with INVALID_CONFIG, or with GROUP_AUTHORIZATION_FAILED if the user may not write the given
  * settings. Calls `warn` if only the defaults cannot be written.
+ * @param topics the queue's topics, whose retention a new dead-letter topic inherits
  */
 export async function prepareQueue(
   cluster: Cluster,
   groupId: string,
   settings: QueueSettings,
   warn: (warning: KafkaError) => void,
+  topics: readonly string[] = [groupId],
 ): Promise<void> {
   const wanted = configsOf(settings);
   const isNew = !(await isShareGroup(cluster, groupId));
   const defaults = (isNew ? OF_NEW_QUEUES : []).filter(([name]) => !wanted.has(name));
   if (wanted.size === 0 && defaults.length === 0) return;
-  if (settings.deadLetterTopic) await prepareDeadLetters(cluster, settings.deadLetterTopic);
+  if (settings.deadLetterTopic) await prepareDeadLetters(cluster, settings.deadLetterTopic, topics);
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
   const changes = new Map(wanted);
   /** Configs set by another client, possibly a worker starting concurrently. */
@@ -248,7 +251,7 @@ function configsOf(settings: QueueSettings): Map<string, string> {
 /**
  * Validates the dead-letter topic up front: if it is unsuitable, brokers only log an error and drop the dead letters.
  */
-async function prepareDeadLetters(cluster: Cluster, name: string): Promise<void> {
+async function prepareDeadLetters(cluster: Cluster, name: string, sources: readonly string[]): Promise<void> {
   await checkPrefix(cluster, name);
   const resource = { type: ConfigResourceType.TOPIC, name };
   const { topics } = await cluster.metadata([name]);
@@ -257,15 +260,25 @@ async function prepareDeadLetters(cluster: Cluster, name: string): Promise<void>
     throw new KafkaError('INVALID_CONFIG', `deadLetterTopic '${name}' is not a valid topic name: ${rule}`);
   }
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
+    const retention = await jobRetention(cluster, name, sources);
     const link = await cluster.any();
     const [created] = await createTopics(
       (api, maxVersion, body) => link.send(api, body, { maxVersion }),
-      [{ name, configs: { [DEAD_LETTERS_ALLOWED]: true } }],
+      [{ name, configs: { ...retention, [DEAD_LETTERS_ALLOWED]: true } }],
     );
     if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) return throwIfFailed(created!, `topic ${name}`);
   }
-  const [allowed] = await describeConfigs(cluster, resource, { keys: [DEAD_LETTERS_ALLOWED] });
-  if (allowed?.value === 'true') return;
+  const keys = [DEAD_LETTERS_ALLOWED, 'cleanup.policy'];
+  const configs = await describeConfigs(cluster, resource, { keys });
+  const [allowed, policy] = keys.map((key) => configs.find((config) => config.name === key)?.value);
+  if (policy?.includes('compact')) {
+    const fix = 'set its cleanup.policy to delete';
+    throw new KafkaError(
+      'INVALID_CONFIG',
+      `deadLetterTopic ${name} is compacted, which would drop dead letters: ${fix}`,
+    );
+  }
+  if (allowed === 'true') return;
   const change = { name: DEAD_LETTERS_ALLOWED, value: 'true', configOperation: AlterConfigOp.SET };
   await alterConfigs(cluster, resource, [change]);
 }

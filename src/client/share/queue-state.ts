@@ -13,10 +13,12 @@ import { findGroup } from '../groups/groups.ts';
 import { totalOf } from '../log-dirs.ts';
 import { groupByLeader } from '../offsets.ts';
 import { scheduledCount } from '../scheduling.ts';
+import { boundsOf, existingTopic } from './dead-letter-log.ts';
 import { countDeadLetters } from './dead-letters.ts';
 import { CONFIG_OF, RETRY_POLICY_KEYS, retryPolicyOf } from './queue-settings.ts';
+import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
-import { shareOffsets } from './share-offsets.ts';
+import { type ShareOffset, shareOffsets } from './share-offsets.ts';
 
 const MAX_LISTED = 20;
 
@@ -80,7 +82,8 @@ export interface QueueState extends QueueCounts {
 export async function describeQueue(cluster: Cluster, groupId: string): Promise<QueueState> {
   const { type, state, members } = await findGroup(cluster, groupId);
   if (type !== 'share') throw new KafkaError('GROUP_ID_NOT_FOUND', `${groupId} is a ${type} group, not a queue`);
-  const [offsets, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
+  const [stored, settings] = await Promise.all([shareOffsets(cluster, groupId), settingsOf(cluster, groupId)]);
+  const offsets = (await withRetryBacklog(cluster, groupId, stored).catch(unknown)) ?? stored;
   const topics = new Set([...offsets.map(({ topic }) => topic), retryTopicOf(groupId)]);
   const [known, delayed] = await Promise.all([
     deliveriesOf(cluster, groupId, offsets),
@@ -124,6 +127,17 @@ export async function describeQueue(cluster: Cluster, groupId: string): Promise<
     partitions,
     deliveredOften: often.sort((a, b) => b.deliveryCount - a.deliveryCount).slice(0, MAX_LISTED),
   };
+}
+
+/** Corrects the lag of the retry topic, which has transaction markers, and may have messages before it has an offset. */
+async function withRetryBacklog(cluster: Cluster, groupId: string, offsets: ShareOffset[]): Promise<ShareOffset[]> {
+  const retries = { topic: retryTopicOf(groupId), partition: 0 };
+  const stored = offsets.find((each) => partitionName(each) === partitionName(retries));
+  if (stored?.lag === 0 || (await existingTopic(cluster, retries.topic)) === undefined) return offsets;
+  const [bounds] = await boundsOf(cluster, [retries]);
+  const lag = await retryBacklog(cluster, retries, bounds!, stored);
+  if (stored === undefined) return lag === 0 ? offsets : [...offsets, { ...retries, offset: null, lag }];
+  return offsets.map((each) => (each === stored ? { ...each, lag } : each));
 }
 
 /**

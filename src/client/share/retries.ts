@@ -26,6 +26,7 @@ const REFRESH_MS = 5_000;
 
 export interface RetriesOptions {
   readonly groupId: string;
+  readonly topics: () => readonly string[];
   /** Called to make the consumer look up the retry topic, which it may not have discovered yet. */
   readonly onTopic: () => void;
   readonly onTrouble: (failure: unknown) => void;
@@ -66,7 +67,7 @@ export class Retries {
     // A broker that has no backoff configs is Apache Kafka. On Apache Kafka, the retry topic's start offset must be
     // stored before the worker joins, because the offset can be set only while the group is empty.
     if (hasDeadLetters && configs?.get(CONFIG_OF.startAt) !== 'earliest' && !configs?.has(BACKOFF_MODE)) {
-      await ensureRetryTopic(this.#cluster, groupId)
+      await ensureRetryTopic(this.#cluster, groupId, this.#options.topics())
         .then(() => storeRetryStartOffset(this.#cluster, groupId))
         .catch(onTrouble);
     }
@@ -144,7 +145,7 @@ export class Retries {
     const { groupId, onTopic } = this.#options;
     if (!(await mayReadRetryTopic(this.#cluster, groupId)))
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', this.#missingAcl);
-    await ensureRetryTopic(this.#cluster, groupId);
+    await ensureRetryTopic(this.#cluster, groupId, this.#options.topics());
     this.#hasTopic = true;
     onTopic();
   }

@@ -6,6 +6,7 @@ import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
 import { deleteTopics, ensureTopic } from '../topics.ts';
+import { jobRetention } from './job-retention.ts';
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
 export { retryTopicOf };
@@ -17,11 +18,18 @@ export { retryTopicOf };
 const MAX_MESSAGE_BYTES = 16 * 1024 ** 2;
 const HEADER_KEYS = Object.values(RETRY_HEADERS);
 
-/** Creates the retry topic if it does not exist. Resolves once the topic appears in the brokers' metadata. */
-export function ensureRetryTopic(cluster: Cluster, queue: string): Promise<void> {
-  // The broker's default cleanup policy may be compaction, which would drop retries that share a key.
-  const configs = { 'cleanup.policy': 'delete', 'max.message.bytes': MAX_MESSAGE_BYTES };
-  return ensureTopic(cluster, { name: retryTopicOf(queue), numPartitions: 1, configs });
+/**
+ * Creates the retry topic if it does not exist. Resolves once the topic appears in the brokers' metadata.
+ * @param sources the topics that the retried messages come from
+ */
+export async function ensureRetryTopic(cluster: Cluster, queue: string, sources: readonly string[]): Promise<void> {
+  const name = retryTopicOf(queue);
+  const retention = await cluster.retrying(() => jobRetention(cluster, name, sources));
+  await ensureTopic(cluster, {
+    name,
+    numPartitions: 1,
+    configs: { ...retention, 'max.message.bytes': MAX_MESSAGE_BYTES },
+  });
 }
 
 /** Whether the user has the Read permission for the retry topic, which need not exist. */

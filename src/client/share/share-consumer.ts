@@ -127,6 +127,7 @@ export class ShareConsumer {
     this.#search = new LeaderSearch(this.#cluster, topics, retryTopicOf(groupId), createsTopics);
     this.#retries = new Retries(this.#cluster, {
       groupId,
+      topics: () => this.#search.topics,
       onTopic: () => {
         this.#search.resumeRetryTopic();
         void this.#lookUp();
@@ -143,7 +144,13 @@ export class ShareConsumer {
         // Look up the topics first. This creates any that are missing and detects missing permissions before the group
         // is created.
         await this.#search.find();
-        await prepareQueue(this.#cluster, groupId, settings, (failure) => options.onTrouble?.(failure));
+        await prepareQueue(
+          this.#cluster,
+          groupId,
+          settings,
+          (failure) => options.onTrouble?.(failure),
+          this.#search.topics,
+        );
         await this.#retries.prepare();
       },
       onHeartbeat: () => {

@@ -1,0 +1,48 @@
+/** Keeps retention and compaction from deleting a job earlier because it moved to a retry or dead-letter topic. */
+import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
+import { KafkaError } from '../../../protocol/errors.ts';
+import type { Cluster } from '../cluster.ts';
+import { describeConfigs } from '../configs.ts';
+import { createTopics } from '../topics.ts';
+
+const LIMITS = ['retention.ms', 'retention.bytes'];
+
+/**
+ * Returns the configs for a new topic that receives jobs from `sources`: no compaction, and the sources' highest
+ * retention limits where these exceed the broker's defaults. Ignores sources that are missing, or whose configs the user
+ * may not describe.
+ */
+export async function jobRetention(
+  cluster: Cluster,
+  name: string,
+  sources: readonly string[],
+): Promise<Record<string, string>> {
+  const configs: Record<string, string> = { 'cleanup.policy': 'delete' };
+  const overrides = (await Promise.all(sources.map((source) => overridesOf(cluster, source)))).flat();
+  if (overrides.length === 0) return configs;
+  const link = await cluster.any();
+  const [defaults] = await createTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [{ name }], {
+    validateOnly: true,
+  });
+  for (const { name: key, value } of overrides) {
+    const current = configs[key] ?? defaults!.configs?.find((config) => config.name === key)?.value ?? '0';
+    if (value !== null && limitOf(value) > limitOf(current)) configs[key] = value;
+  }
+  return configs;
+}
+
+async function overridesOf(cluster: Cluster, name: string) {
+  try {
+    const configs = await describeConfigs(cluster, { type: ConfigResourceType.TOPIC, name }, { keys: LIMITS });
+    return configs.filter(({ configSource }) => configSource === ConfigSource.TOPIC_CONFIG);
+  } catch (failure) {
+    const ignored = ['TOPIC_AUTHORIZATION_FAILED', 'UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'];
+    if (failure instanceof KafkaError && ignored.includes(failure.error)) return [];
+    throw failure;
+  }
+}
+
+/** A negative retention limit means unlimited. */
+function limitOf(value: string): number {
+  return Number(value) < 0 ? Number.POSITIVE_INFINITY : Number(value);
+}

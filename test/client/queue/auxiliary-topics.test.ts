@@ -1,0 +1,62 @@
+/** A queue's retry and dead-letter topics must neither lose nor hide jobs. */
+import { expect, onTestFinished, test } from 'vitest';
+import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import { cli } from '../../cli/commands/support.ts';
+import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
+
+const SETTINGS = { attempts: 2, deadLetterTopic: 'dlq.jobs' };
+
+async function start(options?: Parameters<typeof startBroker>[0]): Promise<EmbeddedBroker> {
+  const broker = await startBroker(options);
+  broker.waitTimeoutMs = POLL_TIMEOUT_MS;
+  onTestFinished(() => broker.close());
+  return broker;
+}
+
+/** Adds three jobs, fails them until they are dead-lettered, and stops the worker. */
+async function failJobs(broker: EmbeddedBroker, retryDelayMs = 0) {
+  const jobs = broker.queue<number>('jobs', { ...SETTINGS, retryDelayMs });
+  for (const value of [1, 2, 3]) await jobs.add(value);
+  const worker = jobs.process(() => Promise.reject(new Error('no'))).on('failed', () => {});
+  expect(await broker.waitForQueue('jobs')).toMatchObject({ dead: 3 });
+  await worker.close();
+  return jobs;
+}
+
+test.each([
+  { retentionMs: -1, retryDelayMs: 0, expected: '-1' },
+  { retentionMs: 2_592_000_000, retryDelayMs: 1, expected: '2592000000' },
+  { retentionMs: 3_600_000, retryDelayMs: 1, expected: undefined },
+])(
+  'retries and dead letters inherit retention.ms=$retentionMs only if it exceeds the broker default',
+  async ({ retentionMs, retryDelayMs, expected }) => {
+    const broker = await start();
+    await broker.createTopic('jobs', { configs: { 'retention.ms': retentionMs } });
+    await (await failJobs(broker, retryDelayMs)).retryDeadLetters('all');
+    for (const topic of ['dlq.jobs', 'samsa.retry.jobs']) {
+      const [{ configs }] = JSON.parse((await cli(broker.port, ['topic', 'describe', topic, '--json'])).stdout);
+      expect(configs['retention.ms'], topic).toBe(expected);
+    }
+  },
+);
+
+test('dead letters are kept on a broker that compacts topics by default', async () => {
+  const broker = await start({ configs: { 'log.cleanup.policy': 'compact' } });
+  await broker.createTopic('jobs', { configs: { 'cleanup.policy': 'delete' } });
+  expect(await (await failJobs(broker)).deadLetters()).toHaveLength(3);
+});
+
+test('a worker rejects a compacted dead-letter topic', async () => {
+  const broker = await start();
+  await broker.createTopic('dlq.jobs', { configs: { 'cleanup.policy': 'compact' } });
+  const worker = broker.queue('jobs', SETTINGS).process(() => {});
+  await expect(worker.on('error', () => {}).ready()).rejects.toThrow('deadLetterTopic dlq.jobs is compacted');
+});
+
+test.each([0, 1])('HTTP counts retried dead letters as waiting, with retryDelayMs=%i', async (retryDelayMs) => {
+  const broker = await start({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  const jobs = await failJobs(broker, retryDelayMs);
+  for (const { id } of await jobs.deadLetters()) await jobs.retryDeadLetters(id);
+  const state = async () => (await fetch(`${broker.httpUrl}/queues/jobs`)).json();
+  await expect.poll(state).toMatchObject({ waiting: 3, deadLetters: 0 });
+});
