@@ -90,7 +90,7 @@ export async function takeBackup(cluster: Cluster, store: Store, options: Backup
   const previousId = ids.at(-1) ?? null;
   const topics = await selectTopics(cluster, options, warn);
   if (previous !== undefined && options.full !== true) await checkSelection(cluster, previous, options.topics ?? []);
-  if (previous !== undefined) await checkNotRebuilt(cluster, store, previous);
+  if (previous !== undefined) await checkNotRebuilt(cluster, store, previous, ids);
   const names = topics.filter(({ role }) => role === 'data').map(({ name }) => name);
   const delayedMessages = await countDelayedMessages(cluster, names, warn);
   // Group offsets are read before the end offsets, so they never point past the archived records.
@@ -178,11 +178,21 @@ function checkOwner(store: Store, owner: string | undefined, clusterId: string):
  * ID is configured or derived from the static voters. Its backup would become the one that a restore uses, and pruning
  * would then delete the lost cluster's backups.
  */
-async function checkNotRebuilt(cluster: Cluster, store: Store, previous: Backup): Promise<void> {
+async function checkNotRebuilt(
+  cluster: Cluster,
+  store: Store,
+  previous: Backup,
+  ids: readonly string[],
+): Promise<void> {
   const topicIds = await currentTopicIds(cluster);
   if (previous.topics.length === 0 || previous.topics.some(({ topicId }) => topicIds.has(topicId))) return;
-  const recorded = () => valueOnAnyBroker(cluster, LAST_BACKUP);
-  if ((await unlessRefused(cluster, '', () => {}, recorded)) !== undefined) return;
+  const recorded = await unlessRefused(
+    cluster,
+    '',
+    () => {},
+    () => valueOnAnyBroker(cluster, LAST_BACKUP),
+  );
+  if (ids.some((id) => String(backupTimeMs(id)) === recorded)) return;
   throw new BackupError(
     `this cluster seems to have been rebuilt: it has none of the topic IDs in backup ${previous.id}. ` +
       `Restore from ${store.name} if you need that data, and back up to a new prefix`,

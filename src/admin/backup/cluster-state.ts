@@ -1,11 +1,11 @@
 /** Backs up and restores the cluster state other than records. A restore only adds what is missing. */
-import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { type Acl, AclPermission, PatternType, ResourceType } from '../../../protocol/acls.ts';
 import { AlterConfigOp, ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import { type Cluster, isTransientFailure } from '../../client/cluster.ts';
 import { alterConfigs, describeConfigs } from '../../client/configs.ts';
 import { listGroups } from '../../client/groups/groups.ts';
-import { readAcls } from '../copy/acls.ts';
+import { aclKey, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import { readGroupOffsets } from '../copy/group-offsets.ts';
 import { valuesOf } from '../copy/topics.ts';
 import { alterQuotas, describeQuotas, type Quota } from '../quotas.ts';
@@ -92,7 +92,8 @@ export async function addQuotas(cluster: Cluster, quotas: readonly Quota[], warn
 
 /**
  * Returns the ACLs to create. The ACLs of a restored topic are applied to its new name, unless the cluster already has
- * ACLs for that name. All other ACLs are restored only when the whole backup is restored.
+ * ACLs for that name. All other ACLs are restored only when the whole backup is restored. A DENY rule that
+ * covered a topic is copied as a literal rule if it would not otherwise cover the restored topic.
  * @param names the new name of each restored topic
  * @param surviving the topics that still exist. Their current ACLs are used, so that revoked access stays revoked.
  */
@@ -106,9 +107,21 @@ export function aclsToRestore(
   const isOfTopic = (acl: Acl) => acl.resourceType === ResourceType.TOPIC && acl.patternType === PatternType.LITERAL;
   const governed = new Set(existing.filter(isOfTopic).map(({ resourceName }) => resourceName));
   const isOfSurviving = (acl: Acl) => isOfTopic(acl) && surviving.has(acl.resourceName);
-  return [...archived.filter((acl) => !isOfSurviving(acl)), ...existing.filter(isOfSurviving)].flatMap((acl) => {
+  const acls = [...archived.filter((acl) => !isOfSurviving(acl)), ...existing.filter(isOfSurviving)].flatMap((acl) => {
     const name = isOfTopic(acl) ? names.get(acl.resourceName) : undefined;
     if (name === undefined) return isWhole ? [acl] : [];
     return !isWhole && governed.has(name) ? [] : [{ ...acl, resourceName: name }];
   });
+  const [before, now, after] = [denyRules(archived), denyRules(existing), denyRules([...existing, ...acls])];
+  for (const [from, to] of names) {
+    const inEffect = new Set(after.flatMap((acl) => narrow(acl, new Set([to]))).map(aclKey));
+    const rules = (surviving.has(from) ? now : before).filter((acl) => isPattern(acl) || from !== to);
+    const copies = rules.flatMap((acl) => narrow(acl, new Set([from]))).map((acl) => ({ ...acl, resourceName: to }));
+    acls.push(...copies.filter((acl) => !inEffect.has(aclKey(acl))));
+  }
+  return acls;
+}
+
+function denyRules(acls: readonly Acl[]): Acl[] {
+  return acls.filter((acl) => acl.resourceType === ResourceType.TOPIC && acl.permissionType === AclPermission.DENY);
 }

@@ -12,6 +12,7 @@ import {
   type ClusterState,
   type Contents,
   type DamagedObject,
+  damage,
   segmentKey,
 } from './archive.ts';
 import type { Advance } from './transfer.ts';
@@ -46,7 +47,6 @@ export interface SourceTopic extends Omit<ArchivedTopic, 'partitions'> {
 export interface RestoreSource {
   /** The ID of the backup being restored, or null when restoring from a tiered storage bucket. */
   readonly backupId: string | null;
-  readonly clusterId: string | null;
   /**
    * The topics available for restoring. If several have the same name because a topic was recreated, the one that is
    * restored by default is listed last.
@@ -92,7 +92,11 @@ export async function* readBatches(
 export async function backupSource(
   archive: Archive,
   { ids, damagedIndex }: Contents,
-  { atMs, backupId }: { readonly atMs?: number | undefined; readonly backupId?: string | undefined },
+  {
+    atMs,
+    backupId,
+    signal,
+  }: { readonly atMs?: number | undefined; readonly backupId?: string | undefined; readonly signal: AbortSignal },
 ): Promise<RestoreSource> {
   const { name } = archive.store;
   if (ids.length === 0) throw new BackupError(`${name} has no complete backup`);
@@ -120,15 +124,38 @@ export async function backupSource(
       `backup ${stateId} left out ${count(delayedMessages, 'delayed message')}, which will not be delivered`,
     );
   }
+  const topics = mergeTopics(archive, backup, previous, isAfter(id));
   return {
     backupId: id,
-    clusterId: backup.clusterId,
-    topics: mergeTopics(archive, backup, previous, isAfter(id)),
+    topics: atMs === undefined ? topics : await preferRecreated(topics, atMs, signal),
     state: earlier ?? backup,
     earlierOffsets: earlier?.offsets ?? [],
     laterOffsets: earlier === backup ? [] : backup.offsets,
     warnings,
   };
+}
+
+/**
+ * Makes a recreated topic the default for its name if it already had records at `atMs`.
+ * @param topics the result of `mergeTopics`, which lists deleted topics last
+ */
+async function preferRecreated(topics: SourceTopic[], atMs: number, signal: AbortSignal): Promise<SourceTopic[]> {
+  const hadRecords = async ({ partitions }: SourceTopic): Promise<boolean> => {
+    for (const partition of partitions) {
+      for await (const [first] of readBatches(partition, 0, () => {}, signal)) {
+        if (first !== undefined && Math.min(first.baseTimestamp, first.maxTimestamp) <= atMs) return true;
+        break;
+      }
+    }
+    return false;
+  };
+  const defaults = new Map(topics.map((topic) => [topic.name, topic]));
+  const preferred: SourceTopic[] = [];
+  for (const topic of topics.filter((each) => defaults.get(each.name) !== each)) {
+    // A damaged topic is preferred too, so that restoring it fails instead of returning its predecessor's records.
+    if ((await hadRecords(topic).catch(damage)) !== false) preferred.push(topic);
+  }
+  return [...topics.filter((topic) => !preferred.includes(topic)), ...preferred];
 }
 
 /** @param isBetween whether the point in time is between the two backups, rather than after both */

@@ -10,7 +10,12 @@ import { records } from '../../../protocol/records/batch.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import type { SchemaRecord } from '../../client/schemas-topic.ts';
-import { GROUP_METADATA_TOPIC, SCHEMAS_TOPIC, TRANSACTION_STATE_TOPIC } from '../../common/config/system-topics.ts';
+import {
+  GROUP_METADATA_TOPIC,
+  SCHEMAS_TOPIC,
+  SystemTopics,
+  TRANSACTION_STATE_TOPIC,
+} from '../../common/config/system-topics.ts';
 import type { Store } from '../../common/storage/store.ts';
 import { addAcls, readAcls } from '../copy/acls.ts';
 import { type GroupOffset, writeGroupOffsets } from '../copy/group-offsets.ts';
@@ -54,6 +59,8 @@ export interface RestoreOptions extends TransferOptions {
   readonly replicationFactor?: number | undefined;
   /** The name of the schema registry's topic. If null, schemas are not restored. */
   readonly schemasTopic?: string | null | undefined;
+  /** If false, the archived group and transaction coordinator logs are not read, for example because they are damaged. */
+  readonly history?: boolean | undefined;
   /** Restores transactions from a tiered storage bucket even if some of their partitions were not uploaded. */
   readonly partialTransactions?: boolean | undefined;
   /** The partition counts by topic, which a tiered storage bucket does not record. */
@@ -159,7 +166,10 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
   for (const { name, topicId } of matching.filter((topic) => byName.get(topic.name) !== topic)) {
     warn(`the source has another topic named ${name}. To restore that one instead, use --topics ${topicId}`);
   }
-  for (const name of renames.keys()) {
+  const systemTopics = new SystemTopics(options.schemasTopic ?? SCHEMAS_TOPIC);
+  for (const [name, newName] of renames) {
+    if (systemTopics.has(newName))
+      throw new BackupError(`${newName} is a system topic; choose another name for ${name}`);
     if (!byName.has(name))
       throw new BackupError(`${name} cannot be renamed, because it is not among the restored topics`);
   }
@@ -171,6 +181,7 @@ function selectTargets(source: RestoreSource, options: RestoreOptions, warn: War
   // records.
   const ranges = selected.map(({ topicId, partitions }) => [topicId, partitions.map(({ endOffset }) => endOffset)]);
   const digest = createHash('sha256').update(JSON.stringify([ranges, options.partialTransactions === true]));
+  if (options.history === false) digest.update('no history');
   const origin = source.backupId === null ? 'tiered storage' : `backup ${source.backupId}`;
   const time = atMs === undefined ? '' : ` at ${new Date(atMs).toISOString()}`;
   const identity = `${origin}${time} (${digest.digest('hex').slice(0, 16)})`;
@@ -230,16 +241,19 @@ async function planRestore(
 ) {
   const { atMs, topics: patterns = [] } = options;
   const isWhole = patterns.length === 0;
-  const partitionsOf = (wanted: (topic: SourceTopic) => boolean) => source.topics.findLast(wanted)?.partitions ?? [];
-  const historyOf = (topic: string) => partitionsOf(({ name, role }) => role === 'history' && name === topic);
+  const histories = options.history === false ? [] : source.topics.filter(({ role }) => role === 'history');
+  const historyOf = (topic: string) => histories.findLast(({ name }) => name === topic)?.partitions ?? [];
   const schemasTopic = options.schemasTopic ?? SCHEMAS_TOPIC;
-  // When restoring into the original cluster, its schema registry is newer than the backup, and schemas that were
-  // deleted since then must stay deleted.
   const current = await cluster.retrying(() => cluster.metadata(null));
-  const isSameCluster = current.clusterId === source.clusterId;
+  // A rebuilt cluster may reuse the cluster ID, so compare topic IDs to tell whether the destination is still the
+  // cluster that was backed up.
+  const topicIds = new Set(current.topics.map(({ topicId }) => topicId));
+  // If the original schema registry still exists, it is newer than the backup, and schemas that were deleted since then
+  // must stay deleted.
+  const registry = options.schemasTopic === null ? undefined : source.topics.findLast(({ role }) => role === 'schemas');
   const skipsSchemas =
-    options.schemasTopic === null || (isSameCluster && (await readSchemas(cluster, schemasTopic)).length > 0);
-  const schemaLog = skipsSchemas ? [] : partitionsOf(({ role }) => role === 'schemas');
+    registry === undefined || (topicIds.has(registry.topicId) && (await readSchemas(cluster, schemasTopic)).length > 0);
+  const schemaLog = skipsSchemas ? [] : registry.partitions;
   const groupLog = historyOf(GROUP_METADATA_TOPIC);
   const hasUnevenEnds = source.backupId === null && options.partialTransactions !== true;
   const cut = await findCut([...targets.flatMap((target) => target.source.partitions), ...groupLog, ...schemaLog], {
@@ -272,9 +286,6 @@ async function planRestore(
   }));
 
   const existingAcls = await readAcls(cluster);
-  // A rebuilt cluster may reuse the cluster ID, so compare topic IDs to tell whether the destination is still the
-  // cluster that was backed up.
-  const topicIds = new Set(current.topics.map(({ topicId }) => topicId));
   const surviving = new Set(source.topics.filter(({ topicId }) => topicIds.has(topicId)).map(({ name }) => name));
   const acls = aclsToRestore(source.state.acls, existingAcls ?? [], names, surviving, isWhole && surviving.size === 0);
   if (existingAcls === null && acls.length > 0) {

@@ -64,7 +64,6 @@ export async function tierSource(
     copiesIn(segments).reduce((newest, { eventTimestampMs }) => Math.max(newest, eventTimestampMs), 0);
   return {
     backupId: null,
-    clusterId: null,
     topics: [...byTopic.values()]
       .sort((a, b) => uploadedMs(a) - uploadedMs(b))
       .map((each) => topicOf(store, each, partitionCounts)),

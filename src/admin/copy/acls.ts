@@ -14,6 +14,7 @@ const ALL_ACLS = {
   permissionType: AclPermission.ANY,
 };
 
+const WILDCARD = '*';
 const ACLS_PER_REQUEST = 1000;
 
 /**
@@ -61,4 +62,18 @@ export function aclKey({
   permissionType,
 }: Acl): string {
   return JSON.stringify([resourceType, resourceName, patternType, principal, host, operation, permissionType]);
+}
+
+export function isPattern({ patternType, resourceName }: Acl): boolean {
+  return patternType === PatternType.PREFIXED || resourceName === WILDCARD;
+}
+
+/** Returns one literal ACL for each of the names that `acl` matches. */
+export function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
+  if (!isPattern(acl)) return names.has(acl.resourceName) ? [acl] : [];
+  const prefix = acl.patternType === PatternType.PREFIXED ? acl.resourceName : '';
+  // Skip a group whose name is `*`, because a literal ACL for that name would act as a wildcard.
+  return [...names]
+    .filter((name) => name !== WILDCARD && name.startsWith(prefix))
+    .map((resourceName) => ({ ...acl, resourceName, patternType: PatternType.LITERAL }));
 }

@@ -133,7 +133,7 @@ function byId({ id, content }: Schema): [string, string] {
 }
 
 function conflict(what: string): KafkaError {
-  const advice = 'Copy schemas only into a registry that has none of its own';
+  const advice = 'Copy schemas only into a registry that has none of its own, or skip them with --no-schemas';
   return new KafkaError('INVALID_REQUEST', `${what} stands for a different schema in this cluster. ${advice}`);
 }
 

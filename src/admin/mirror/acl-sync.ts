@@ -1,14 +1,13 @@
 /**
  * Copies ACLs from a mirror's source cluster, narrowing them so that they cover only the mirrored resources (ADR 0103).
  */
-import { type Acl, PatternType, ResourceType } from '../../../protocol/acls.ts';
+import { type Acl, ResourceType } from '../../../protocol/acls.ts';
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../../client/cluster.ts';
 import { deleteAcls } from '../acls.ts';
-import { aclKey, addAcls, readAcls } from '../copy/acls.ts';
+import { aclKey, addAcls, isPattern, narrow, readAcls } from '../copy/acls.ts';
 import type { MirrorDefinition } from './definition.ts';
 
-const WILDCARD = '*';
 /**
  * The resource types whose ACLs are copied. ACLs for the cluster, for users and for delegation tokens are never copied,
  * because the source's administrators must not gain control of this cluster.
@@ -73,20 +72,6 @@ export class AclSync {
     if (revoked.length > 0) await deleteAcls(this.#destination, revoked.map(filterFor));
     this.#copies.set(resourceType, copies);
   }
-}
-
-function isPattern({ patternType, resourceName }: Acl): boolean {
-  return patternType === PatternType.PREFIXED || resourceName === WILDCARD;
-}
-
-/** Returns one literal ACL for each of the names that `acl` matches. */
-function narrow(acl: Acl, names: ReadonlySet<string>): Acl[] {
-  if (!isPattern(acl)) return names.has(acl.resourceName) ? [acl] : [];
-  const prefix = acl.patternType === PatternType.PREFIXED ? acl.resourceName : '';
-  // Skip a group whose name is `*`, because a literal ACL for that name would act as a wildcard.
-  return [...names]
-    .filter((name) => name !== WILDCARD && name.startsWith(prefix))
-    .map((resourceName) => ({ ...acl, resourceName, patternType: PatternType.LITERAL }));
 }
 
 function filterFor(acl: Acl) {

@@ -91,6 +91,7 @@ interface RestoreFlags extends SharedFlags {
   readonly config?: readonly string[];
   readonly replicationFactor?: number;
   readonly schemas: boolean;
+  readonly history: boolean;
   readonly partialTransactions?: boolean;
   readonly partitions?: readonly string[];
 }
@@ -105,6 +106,7 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     renames: new Map(flags.rename?.map(parseAssignment)),
     configs: new Map(flags.config?.map(parseConfig)),
     schemasTopic: flags.schemas ? flags.schemasTopic : null,
+    history: flags.history,
     replicationFactor,
     partialTransactions,
     partitionCounts: new Map(flags.partitions?.map(partitionCountOf)),
@@ -114,7 +116,8 @@ export function restore(session: Session, flags: RestoreFlags): Promise<number> 
     const result = await restoreFrom(cluster, store, { ...options, ...transfer }).catch((failure: unknown) => {
       if (!(failure instanceof DamagedObject)) throw failure;
       const advice =
-        'Run samsa backup verify to list all damaged objects. To restore without them, use --topics or --backup';
+        'Run samsa backup verify to list all damaged objects. To restore without them, use --topics or --backup, ' +
+        'or --no-history if they belong to __consumer_offsets or __transaction_state';
       throw new BackupError(`${failure.message}. ${advice}`, { cause: failure });
     });
     const { backupId, topics, groups, acls, schemaRecords, warnings } = result;

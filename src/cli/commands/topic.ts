@@ -4,6 +4,7 @@ import { ErrorCode, KafkaError } from '../../../protocol/errors.ts';
 import { CREATE_TOPICS } from '../../../protocol/schema/19-create-topics.ts';
 import { DELETE_TOPICS } from '../../../protocol/schema/20-delete-topics.ts';
 import { partitionName } from '../../../protocol/topic-partition.ts';
+import { count } from '../../admin/health/finding.ts';
 import { type TopicTiers, topicTiers } from '../../admin/tiers.ts';
 import {
   changeTopics,
@@ -87,7 +88,7 @@ export async function describeTopics({ cluster, output }: Session, names: readon
   output.json(described);
   if (output.isJson) return;
   for (const { topic, topicId, configs: set, partitions: rows, tiers } of described) {
-    output.line(`${output.style('bold', topic)}  ${rows.length} partitions  id ${topicId}`);
+    output.line(`${output.style('bold', topic)}  ${count(rows.length, 'partition')}  id ${topicId}`);
     for (const [key, value] of Object.entries(set)) output.line(`  ${key}=${value}`);
     const columns = ['partition', 'leader', 'replicas', 'isr', 'start', 'end'];
     if (tiers === undefined) output.table(rows, columns);

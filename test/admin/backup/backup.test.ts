@@ -2,12 +2,14 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Archive } from '../../../src/admin/backup/archive.ts';
+import { AclPermission } from '../../../protocol/acls.ts';
+import { Archive, backupTimeMs } from '../../../src/admin/backup/archive.ts';
 import { takeBackup } from '../../../src/admin/backup/backup.ts';
 import { restore } from '../../../src/admin/backup/restore.ts';
 import { readAcls } from '../../../src/admin/copy/acls.ts';
 import { readGroupOffsets, writeGroupOffsets } from '../../../src/admin/copy/group-offsets.ts';
 import { addSchemas, readSchemas } from '../../../src/admin/copy/schemas.ts';
+import type { Cluster } from '../../../src/client/cluster.ts';
 import { NodeFileSystem } from '../../../src/common/platform/files/node-file-system.ts';
 import { DirectoryStore } from '../../../src/common/storage/directory-store.ts';
 import { fakeS3, listen } from '../../broker/tier/fake-s3.ts';
@@ -390,14 +392,97 @@ test('a cluster that was rebuilt with the same ID cannot add to the backups of t
   await lost.close();
 
   const rebuilt = await startNode({ topics: { orders: 1 } });
-  // An embedded broker always has a random cluster ID, so put that ID in the archive instead.
-  const archive = new Archive(new DirectoryStore(new NodeFileSystem(), directory, 'store'));
-  const { clusterId } = await rebuilt.cluster.metadata([]);
-  await archive.writeIndex({ clusterId: clusterId!, backups: (await archive.contents()).ids });
+  await shareClusterId(directory, rebuilt.cluster);
   for (const flags of [[], ['--full']]) {
     expect(await rebuilt.run(...backup, ...flags)).toMatchObject({
       code: 1,
       stderr: expect.stringContaining('seems to have been rebuilt'),
     });
+  }
+  await rebuilt.json('backup', '--to', temporaryDirectory());
+  expect((await rebuilt.run(...backup)).stderr).toContain('seems to have been rebuilt');
+});
+
+/** An embedded broker always has a random cluster ID, so this writes that ID to the archive instead. */
+async function shareClusterId(directory: string, cluster: Cluster): Promise<void> {
+  const archive = new Archive(new DirectoryStore(new NodeFileSystem(), directory, 'store'));
+  const clusterId = (await cluster.metadata([])).clusterId!;
+  const { ids } = await archive.contents();
+  for (const id of ids) await archive.writeBackup({ ...(await archive.readBackup(id)), clusterId });
+  await archive.writeIndex({ clusterId, backups: ids });
+}
+
+test('a restore rejects a conflicting schema ID in a cluster that was rebuilt with the same ID', async () => {
+  const directory = temporaryDirectory();
+  const lost = await startNode({ topics: { orders: 1 } });
+  await addSchemas(lost.cluster, [SCHEMA]);
+  await lost.json('backup', '--to', directory);
+  const rebuilt = await startNode();
+  await shareClusterId(directory, rebuilt.cluster);
+  const other = (text: string) => text.replace('orders', 'users').replace('int', 'string');
+  await addSchemas(rebuilt.cluster, [{ key: other(SCHEMA.key), value: other(SCHEMA.value) }]);
+  expect(await rebuilt.run('restore', '--from', directory)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/schema ID 41 .*--no-schemas/),
+  });
+});
+
+test('prefixed and wildcard DENY rules still apply to a topic that is restored under another name or in another cluster', async () => {
+  const directory = temporaryDirectory();
+  const old = await startNode({ topics: { 'hr.pay': 1 }, configs: SECURED });
+  const deny = (...rule: string[]) => old.json('acl', 'add', '--deny', '-o', 'read', ...rule);
+  await deny('--principal', 'alice', '--topic', 'hr.', '--prefix');
+  await deny('--principal', 'bob', '--topic', '*');
+  await deny('--principal', 'carol', '--topic', 'sales.', '--prefix');
+  await old.json('backup', '--to', directory);
+  const deniedOn = async (cluster: Cluster, topic: string) =>
+    (await readAcls(cluster))!
+      .filter(({ resourceName, permissionType }) => resourceName === topic && permissionType === AclPermission.DENY)
+      .map(({ principal }) => principal)
+      .sort();
+  await old.json('restore', '--from', directory, '--rename', 'hr.pay=copy');
+  expect(await deniedOn(old.cluster, 'copy')).toEqual(['User:alice']);
+  const fresh = await startNode({ configs: SECURED });
+  await fresh.json('restore', '--from', directory, '--topics', 'hr.pay');
+  expect(await deniedOn(fresh.cluster, 'hr.pay')).toEqual(['User:alice', 'User:bob']);
+});
+
+test('--no-history restores intact topics and their group offsets when the group history is damaged', async () => {
+  const directory = temporaryDirectory();
+  const { broker, cluster, run, json, read } = await startNode({ topics: { orders: 1 } });
+  await broker.produce('orders', { value: 'a' });
+  await writeGroupOffsets(cluster, [{ ...place, group: 'billing', offset: 1, isShareGroup: false }]);
+  await json('backup', '--to', directory);
+  rmSync(join(directory, filesIn(directory, '.log').find((key) => key.includes('__consumer_offsets'))!));
+  const restoring = ['restore', '--from', directory, '--rename', 'orders=copy'];
+  expect(await run(...restoring)).toMatchObject({ code: 1, stderr: expect.stringContaining('--no-history') });
+  await json(...restoring, '--no-history');
+  expect(await read('copy')).toEqual(['0:0:a']);
+  expect(await readGroupOffsets(cluster, new Set(['copy']))).toMatchObject([{ group: 'billing', offset: 1 }]);
+});
+
+test('a point-in-time restore of a recreated topic uses the topic that existed at that time', async () => {
+  const directory = temporaryDirectory();
+  const { broker, json, read } = await startNode({ topics: { orders: 1 } });
+  await broker.produce('orders', { value: 'old' });
+  const firstMs = backupTimeMs((await json('backup', '--to', directory)).id);
+  await json('topic', 'delete', 'orders', '--yes');
+  await broker.produce('orders', { value: 'good', timestamp: firstMs + 2 });
+  await broker.produce('orders', { value: 'bad', timestamp: firstMs + 3 });
+  await expect.poll(Date.now).toBeGreaterThan(firstMs + 3);
+  await json('backup', '--to', directory);
+  for (const [value, atMs] of Object.entries({ old: firstMs + 1, good: firstMs + 2 })) {
+    await json('restore', '--from', directory, '--at', new Date(atMs).toISOString(), '--rename', `orders=${value}`);
+    expect(await read(value)).toEqual([`0:0:${value}`]);
+  }
+});
+
+test('a topic cannot be restored under the name of a system topic', async () => {
+  const directory = temporaryDirectory();
+  const { cluster, run, json } = await startNode({ topics: { orders: 1 } });
+  await json('backup', '--to', directory);
+  for (const name of ['__transaction_state', '_schemas']) {
+    expect((await run('restore', '--from', directory, '--rename', `orders=${name}`)).stderr).toContain('system topic');
+    expect((await cluster.metadata(null)).topics.map((topic) => topic.name)).not.toContain(name);
   }
 });
