@@ -20,7 +20,7 @@ export const DESCRIBE_SHARE_GROUP_OFFSETS = api({
     }),
     /**
      * Samsa extension. If true, the request is addressed to the partition leader, which returns the `deliveries` field
-     * instead of offsets.
+     * and its own start offset, which may be ahead of the persisted one.
      */
     asksLeader: bool('0+', { tagged: '0+', tag: 10_000, default: false, ignorable: true }),
   },

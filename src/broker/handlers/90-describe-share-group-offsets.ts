@@ -82,7 +82,7 @@ async function describeLed(
       if (!mayDoToTopic(broker, context, AclOperation.DESCRIBE, topic)) throw topicForbidden(topic);
       const partition = broker.replicas.get({ topic, partition: partitionIndex });
       partition.checkLeader(-1);
-      return { partitionIndex, startOffset: -1, deliveries: await deliveriesIn(broker.shares, groupId, partition) };
+      return { partitionIndex, ...(await deliveriesIn(broker.shares, groupId, partition)) };
     } catch (failure) {
       return response(partitionIndex, toKafkaError(failure));
     }

@@ -10,12 +10,13 @@ const { AVAILABLE, ACQUIRED } = RecordState;
 const MAX_LISTED = 20;
 
 /**
- * Builds the `deliveries` field of DescribeShareGroupOffsets. Uses the persisted state if the group has no sessions.
- * Rejects if the share coordinator returns an error.
+ * Builds the `startOffset` and `deliveries` fields of DescribeShareGroupOffsets. Uses the persisted state if the group
+ * has no sessions. Rejects if the share coordinator returns an error.
  * @param partition must be led by this broker
  */
 export async function deliveriesIn(shares: SharePartitions, groupId: string, partition: Partition) {
-  const { runs } = shares.find(groupId, partition)?.window ?? (await storedWindow(shares, groupId, partition));
+  const { runs, startOffset } =
+    shares.find(groupId, partition)?.window ?? (await storedWindow(shares, groupId, partition));
   const nowMs = shares.ports.clock.monotonic();
   const held = new Map<string, number>();
   for (const run of runs) {
@@ -30,12 +31,13 @@ export async function deliveriesIn(shares: SharePartitions, groupId: string, par
       dueMs: run.dueMs === NEVER ? -1 : Math.max(0, Math.floor(run.dueMs - nowMs)),
     })),
   );
-  return {
+  const deliveries = {
     holders: [...held].map(([memberId, count]) => ({ memberId, count })),
     retrying: failed.reduce((sum, run) => sum + sizeOf(run), 0),
     delayed: failed.filter(isDelayed).reduce((sum, run) => sum + sizeOf(run), 0),
     mostDelivered: mostDelivered.slice(0, MAX_LISTED),
   };
+  return { startOffset, deliveries };
 }
 
 function isDelayed({ deliveryState, dueMs }: Run): boolean {

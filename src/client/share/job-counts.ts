@@ -52,13 +52,13 @@ export function jobCounts(
     for (const [at, each] of partitions.entries()) {
       const [start, end] = bounds[at]!;
       const stored = offsets.get(partitionName(each));
+      const deliveries = known?.get(partitionName(each));
       let lag = stored?.lag ?? end - start;
       if (each.topic === retryTopic) {
-        lag = await retryBacklog(cluster, each, [start, end], stored);
+        lag = await retryBacklog(cluster, each, [start, end], stored, deliveries?.startOffset);
       } else if (lag > 0 && (stored?.offset ?? null) === null) {
         if (await skipsBacklog(cluster, queue, exists, startAt)) lag = 0;
       }
-      const deliveries = known?.get(partitionName(each));
       const held = deliveries?.holders.reduce((sum, { count }) => sum + count, 0) ?? 0;
       active += held;
       delayed += deliveries?.delayed ?? 0;

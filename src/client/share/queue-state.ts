@@ -26,7 +26,7 @@ type Deliveries = NonNullable<
   Decoded<
     typeof describeShareGroupOffsetsResponse
   >['groups'][number]['topics'][number]['partitions'][number]['deliveries']
->;
+> & { readonly startOffset: number };
 
 /**
  * A queue's message counts. A count is null if a broker does not report it; for example, Apache Kafka has no API for
@@ -135,7 +135,8 @@ async function withRetryBacklog(cluster: Cluster, groupId: string, offsets: Shar
   const stored = offsets.find((each) => partitionName(each) === partitionName(retries));
   if (stored?.lag === 0 || (await existingTopic(cluster, retries.topic)) === undefined) return offsets;
   const [bounds] = await boundsOf(cluster, [retries]);
-  const lag = await retryBacklog(cluster, retries, bounds!, stored);
+  const [deliveries] = (await deliveriesOf(cluster, groupId, [retries])).values();
+  const lag = await retryBacklog(cluster, retries, bounds!, stored, deliveries?.startOffset);
   if (stored === undefined) return lag === 0 ? offsets : [...offsets, { ...retries, offset: null, lag }];
   return offsets.map((each) => (each === stored ? { ...each, lag } : each));
 }
@@ -173,9 +174,9 @@ export async function deliveriesOf(
     const body = { groups: [{ groupId, topics }], asksLeader: true };
     const { groups } = await cluster.toLeader(leader, led, DESCRIBE_SHARE_GROUP_OFFSETS, body);
     for (const { topicName: topic, partitions: responses } of groups[0]?.topics ?? []) {
-      for (const { partitionIndex: partition, deliveries } of responses) {
+      for (const { partitionIndex: partition, startOffset, deliveries } of responses) {
         if (deliveries === null) cluster.forgetLeader(topic, partition);
-        else found.set(partitionName({ topic, partition }), deliveries);
+        else found.set(partitionName({ topic, partition }), { ...deliveries, startOffset });
       }
     }
   };

@@ -1,6 +1,6 @@
 /** A queue's retry and dead-letter topics must neither lose nor hide jobs. */
 import { expect, onTestFinished, test } from 'vitest';
-import { type EmbeddedBroker, startBroker } from '../../../src/index.ts';
+import { type EmbeddedBroker, Reject, startBroker } from '../../../src/index.ts';
 import { cli } from '../../cli/commands/support.ts';
 import { POLL_TIMEOUT_MS } from '../../support/timeouts.ts';
 
@@ -59,4 +59,20 @@ test.each([0, 1])('HTTP counts retried dead letters as waiting, with retryDelayM
   for (const { id } of await jobs.deadLetters()) await jobs.retryDeadLetters(id);
   const state = async () => (await fetch(`${broker.httpUrl}/queues/jobs`)).json();
   await expect.poll(state).toMatchObject({ waiting: 3, deadLetters: 0 });
+});
+
+test('a completed retry is not counted as waiting', async () => {
+  const broker = await start();
+  const jobs = broker.queue<string>('jobs', { ...SETTINGS, retryDelayMs: 1 });
+  for (const value of ['rejected', 'retried']) await jobs.add(value);
+  const worker = jobs.process((job) => {
+    if (job.json() === 'rejected') throw new Reject('no');
+    if (job.deliveryCount === 1) throw new Error('later');
+  });
+  await worker.on('failed', () => {}).ready();
+  await broker.waitForQueue('jobs');
+  await worker.close();
+  await jobs.retryDeadLetters('all');
+  await broker.waitForRecords('samsa.retry.jobs', 2);
+  await expect.poll(() => jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });
 });
