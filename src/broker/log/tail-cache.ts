@@ -24,6 +24,11 @@ const MAX_SLAB_BYTES = 4096;
  * appends. On a broker with no followers, the 150 coordinator partitions would otherwise slowly fill the whole cache.
  */
 const MAX_UNREAD_COORDINATOR_APPENDS = 64;
+/**
+ * A log that has never been read stops caching once it has received this many bytes. Otherwise, a hundred partitions
+ * without consumers would fill the whole budget with copies that only cost garbage collection time.
+ */
+const MAX_BYTES_BEFORE_FIRST_READ = 128 * 1024;
 const NO_SLAB = Buffer.alloc(0);
 
 /** The memory budget shared by all tail caches. */
@@ -79,6 +84,7 @@ export class TailCache {
   /** The number of bytes appended since the cache was last read. */
   #unreadBytes = 0;
   #unreadCoordinatorAppends = 0;
+  #wasRead = false;
   /** The slab that small appends are copied into. */
   #slab = NO_SLAB;
   #slabUsed = 0;
@@ -104,9 +110,14 @@ export class TailCache {
    */
   append(baseOffset: number, nextOffset: number, records: Buffer, isFromCoordinator = false): void {
     const { maxBytesPerLog, buffers } = this.#budget;
+    const hasNoReader = !this.#wasRead && this.#unreadBytes >= MAX_BYTES_BEFORE_FIRST_READ;
     this.#unreadBytes += records.length;
     if (isFromCoordinator) this.#unreadCoordinatorAppends++;
-    if (this.#unreadBytes > 2 * maxBytesPerLog || this.#unreadCoordinatorAppends > MAX_UNREAD_COORDINATOR_APPENDS) {
+    if (
+      hasNoReader ||
+      this.#unreadBytes > 2 * maxBytesPerLog ||
+      this.#unreadCoordinatorAppends > MAX_UNREAD_COORDINATOR_APPENDS
+    ) {
       this.clear();
       return;
     }
@@ -177,6 +188,7 @@ export class TailCache {
    * the first batch may exceed `maxBytes`. Returns `undefined` if `from` precedes the cached batches.
    */
   read(from: number, bound: number, maxBytes: number, minOneMessage: boolean): TailRead | undefined {
+    this.#wasRead = true;
     this.#unreadBytes = 0;
     this.#unreadCoordinatorAppends = 0;
     const first = this.#pieces.at(0);

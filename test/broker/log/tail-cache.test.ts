@@ -36,6 +36,15 @@ describe('TailCache', () => {
     expect(cache.read(14, 100, 1e6, true)).toMatchObject({ sizeInBytes: SIZE, nextOffset: 16 });
   });
 
+  it('caches little for a log that has never been read, and resumes after the first read', () => {
+    const cache = new TailCache(new TailBudget());
+    const add = (offset: number) => cache.append(offset, offset + 1, batch(['x'.repeat(4096)], { baseOffset: offset }));
+    for (let offset = 0; offset < 100; offset++) add(offset);
+    expect(cache.read(99, 100, 1e6, true)).toBeUndefined();
+    for (let offset = 100; offset < 200; offset++) add(offset);
+    expect(cache.read(100, 200, 1e6, true)).toMatchObject({ nextOffset: 200 });
+  });
+
   it('drops small appends from a coordinator if nobody reads them, but keeps them if a follower is reading', async () => {
     const tailBudget = new TailBudget();
     const { log } = await openLog({}, { tailBudget });
