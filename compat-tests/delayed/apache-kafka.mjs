@@ -28,11 +28,14 @@ try {
   });
   await restartAs('kafka');
   await using({}, async (jobs) => {
-    await assert.rejects(jobs.add(2, { delayMs: 1000 }), { error: 'UNSUPPORTED_VERSION', message: /need Samsa/ });
+    await assert.rejects(jobs.add(2, { delayMs: 1000 }), {
+      error: 'UNSUPPORTED_VERSION',
+      message: /are a Samsa feature that broker \d does not support/,
+    });
     await assert.rejects(jobs.cancel(id), { error: 'UNSUPPORTED_VERSION' });
     assert.equal((await jobs.add(3)).offset, 0);
   });
-  await using({ attempts: 50 }, (jobs) => assert.rejects(jobs.process(() => {}).ready(), /need Samsa/));
+  await using({ attempts: 50 }, (jobs) => assert.rejects(jobs.process(() => {}).ready(), /require Samsa/));
   await restartAs('samsa');
   assert.equal(await using({}, (jobs) => jobs.cancel(id)), true);
   console.log('Apache Kafka opened the directory, rejected the options, and kept the delayed message');

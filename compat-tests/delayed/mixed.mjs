@@ -54,7 +54,10 @@ try {
   await assert.rejects(jobs.cancel(distant.id), refusal);
 
   await reassign('jobs', KAFKA);
-  await assert.rejects(jobs.add('refused', { delayMs: 1 }), { error: 'UNSUPPORTED_VERSION', message: /need Samsa/ });
+  await assert.rejects(jobs.add('refused', { delayMs: 1 }), {
+    error: 'UNSUPPORTED_VERSION',
+    message: /are a Samsa feature that broker \d does not support/,
+  });
   await due;
   assert.equal(await endOffset(), 0);
 
