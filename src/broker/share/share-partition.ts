@@ -90,7 +90,7 @@ export class SharePartition {
   }
 
   /** A read-only view of the in-flight records, used for metrics. */
-  get window(): Pick<Window, 'size' | 'runs' | 'count'> {
+  get window(): Pick<Window, 'startOffset' | 'size' | 'runs' | 'count'> {
     return this.#window;
   }
 
