@@ -350,11 +350,15 @@ export class ReplicaManager {
       const followed = this.#followedImage.topicsById.get(topicId)?.partitions.get(registration.partition);
       return followed?.replicas.includes(this.#localBrokerId) === true;
     }
+    const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
+    const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
+    // A log that never reached the disk cannot be restored. It must be recreated, because unclean recovery waits for
+    // every replica's log before it elects one that has the records.
+    const wasNeverFlushed = places.length > 0 && places.every(({ mayHaveLostNewLogs }) => mayHaveLostNewLogs);
+    if (wasNeverFlushed && registration.replicas.length > 1) return false;
     // A leader epoch above 0 shows that the log must have existed. At epoch 0, the broker may have crashed after the
     // topic was created but before its logs were.
     if (leaderEpoch > 0) return true;
-    const isAnywhere = assigned === DirectoryId.UNASSIGNED || assigned === DirectoryId.MIGRATING;
-    const places = this.#logs.directories().filter(({ id }) => isAnywhere || id === assigned);
     return places.every(({ wasCleanlyClosed }) => wasCleanlyClosed);
   }
 

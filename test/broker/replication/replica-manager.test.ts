@@ -1,7 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { LogManager } from '../../../src/broker/log/directories/log-manager.ts';
 import { defaultLogConfig } from '../../../src/broker/log/log-config.ts';
-import { emptyImage, type MetadataImage } from '../../../src/broker/metadata/image/image.ts';
+import {
+  emptyImage,
+  type MetadataImage,
+  type PartitionRegistration,
+} from '../../../src/broker/metadata/image/image.ts';
 import { ReplicaManager } from '../../../src/broker/replication/replica-manager.ts';
 import { MemoryFileSystem } from '../../../src/common/platform/files/memory-file-system.ts';
 import { silentLogger } from '../../../src/common/platform/logging/logger.ts';
@@ -17,12 +21,17 @@ const CHANGED = { changed: ['orders'], deleted: [] };
  * Builds a metadata image with the topic `orders`, whose partitions each have a single replica on the corresponding
  * broker in `brokerIds`. Partition 0 is in `/a`, and partition 1 is in `/b`.
  */
-function imageWith(brokerIds: readonly number[], epoch = 1): MetadataImage {
+function imageWith(
+  brokerIds: readonly number[],
+  epoch = 1,
+  overrides: Partial<PartitionRegistration> = {},
+): MetadataImage {
   const registrations = brokerIds.map((id, partition) => ({
     ...ledBy([id], epoch),
     partition,
     partitionEpoch: epoch,
     directories: [[...IDS.values()][partition]!],
+    ...overrides,
   }));
   const topic = { name: 'orders', id: TOPIC_ID, partitions: new Map(registrations.entries()) };
   return {
@@ -32,10 +41,16 @@ function imageWith(brokerIds: readonly number[], epoch = 1): MetadataImage {
   };
 }
 
-/** Starts broker 1 with two empty log directories and applies `image` to it. */
-async function start(image: MetadataImage, followedImage = emptyImage('cluster')) {
+/**
+ * Starts broker 1 with two log directories that have no logs, and applies `image` to it.
+ * @param followedImage null if it is unknown
+ */
+async function start(
+  image: MetadataImage,
+  followedImage: MetadataImage | null = emptyImage('cluster'),
+  fs = new MemoryFileSystem(),
+) {
   const clock = new SimulatedClock(NOW);
-  const fs = new MemoryFileSystem();
   const logs = await LogManager.open({
     dirs: [...IDS.keys()],
     directoryIds: IDS,
@@ -53,7 +68,7 @@ async function start(image: MetadataImage, followedImage = emptyImage('cluster')
     clock,
     logger: linesLogger(lines),
     image: () => image,
-    followedImage,
+    followedImage: followedImage ?? undefined,
     maxLagMs: MAX_LAG_MS,
     throttle: { windows: 11, windowMs: 1000, bytesPerSecond: () => Number.POSITIVE_INFINITY },
     alterPartitions: vi.fn(),
@@ -104,4 +119,21 @@ it('a partition’s only replica stays offline if its log is missing at startup,
   expect(() => replicas.get(ORDERS)).toThrow(expect.objectContaining({ error: 'KAFKA_STORAGE_ERROR' }));
   expect(lines).toEqual([expect.stringContaining('their logs are missing in /a')]);
   expect(lines[0]).toContain(`samsa.log.dirs.lost=${IDS.get('/a')}`);
+});
+
+it('the last in-sync replica recreates a log that was lost before the first checkpoint, so that logs can be compared', async () => {
+  const { replicas } = await start(imageWith([1], 1, { replicas: [1, 2, 3] }), null);
+  expect(namesOf(replicas)).toEqual(['orders-0']);
+});
+
+it('the last in-sync replica stays offline if its missing log was checkpointed or is on an absent disk', async () => {
+  const fs = new MemoryFileSystem();
+  await fs.makeDirectory('/a');
+  await fs.writeFile('/a/replication-offset-checkpoint', '0\n1\norders 0 5\n');
+  const checkpointed = await start(imageWith([1], 1, { replicas: [1, 2, 3] }), null, fs);
+  const absent = await start(imageWith([1], 1, { replicas: [1, 2, 3], directories: ['Pqh2ahYVRgq6-zLUo19WSg'] }), null);
+  for (const { replicas, lines } of [checkpointed, absent]) {
+    expect(namesOf(replicas)).toEqual([]);
+    expect(lines).toEqual([expect.stringContaining('partitions are offline')]);
+  }
 });

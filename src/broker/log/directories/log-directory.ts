@@ -48,6 +48,7 @@ export class LogDirectory {
   readonly #logger: Logger;
   readonly #lastWritten = new Map<string, string>();
   #wasCleanlyClosed = false;
+  #wasCheckpointed = false;
   #previousBrokerEpoch = -1;
   #keptWrites = false;
   #epochBeforeKill = NO_BROKER_EPOCH;
@@ -82,6 +83,14 @@ export class LogDirectory {
 
   get wasCleanlyClosed(): boolean {
     return this.#wasCleanlyClosed;
+  }
+
+  /**
+   * Whether the directory may have lost power before its first high watermark checkpoint. Until that checkpoint flushes
+   * the directory, a power failure can remove whole logs.
+   */
+  get mayHaveLostNewLogs(): boolean {
+    return !(this.isOffline || this.#wasCleanlyClosed || this.#keptWrites || this.#wasCheckpointed);
   }
 
   /** Whether everything that the previous broker process wrote to this directory is known to be intact. */
@@ -190,6 +199,7 @@ export class LogDirectory {
     // the next one would wrongly assume that the logs are still complete.
     if (this.#epochBeforeKill !== NO_BROKER_EPOCH) await forgetEpoch(this.#fs, this.path);
     for (const checkpoint of CHECKPOINTS) this.#checkpoints.set(checkpoint, this.#readOffsets(checkpoint));
+    this.#wasCheckpointed = this.#checkpoints.get(HIGH_WATERMARKS)!.size > 0;
     const marker = this.#fs.startup.readFile(`${this.path}/${CLEAN_SHUTDOWN}`);
     if (marker !== null) {
       this.#wasCleanlyClosed = true;

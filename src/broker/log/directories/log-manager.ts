@@ -177,12 +177,13 @@ export class LogManager {
     return this.#opener.openFiles;
   }
 
-  directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed'>[] {
-    return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed }) => ({
+  directories(): Pick<LogDirectory, 'path' | 'id' | 'isOffline' | 'wasCleanlyClosed' | 'mayHaveLostNewLogs'>[] {
+    return this.#directories.all.map(({ path, id, isOffline, wasCleanlyClosed, mayHaveLostNewLogs }) => ({
       path,
       id,
       isOffline,
       wasCleanlyClosed,
+      mayHaveLostNewLogs,
     }));
   }
 
