@@ -29,6 +29,8 @@ const BATCH = 2000;
 const TIMEOUT_MS = 300_000 * Number(options.slowdown);
 const MAX_GROWTH_MB = 150;
 const MAX_P99_MS = 100;
+/** New brokers are slower until their code is compiled, so the lateness of the first seconds is also reported. */
+const COLD_SECONDS = 30;
 const count = Number(options.messages);
 const slowdown = Number(options.slowdown);
 const spreadMs = (count / Number(options.rate)) * 1000;
@@ -110,9 +112,10 @@ try {
   // Wait as long as a leader change takes, so that any duplicate delivery has time to arrive.
   await sleep(3000);
 
-  const p99 = lateness.sort((a, b) => a - b)[Math.floor(count * 0.99)];
+  const p99 = p99Of(lateness);
+  const coldP99Ms = p99Of(lateness.slice(0, COLD_SECONDS * Number(options.rate)));
   const growthMb = Math.round(peakMb - idleMb);
-  console.log({ count, kills, early, repeated, p99LatenessMs: p99, growthMb });
+  console.log({ count, kills, early, repeated, p99LatenessMs: p99, coldP99Ms, growthMb });
   assert.deepEqual({ early, repeated }, { early: 0, repeated: 0 });
   assert.ok(spareMs > 0, 'the messages were never all waiting at once, so the figures are too low: raise --slowdown');
   assert.ok(growthMb <= MAX_GROWTH_MB, `a broker grew by ${growthMb} MB`);
@@ -121,6 +124,10 @@ try {
   clearInterval(sampling);
   await Promise.allSettled([jobs?.close({ force: true }), consumer?.disconnect()]);
   await cluster.end();
+}
+
+function p99Of(values) {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length * 0.99)];
 }
 
 /** Returns the node's resident memory in MB, excluding memory-mapped files. Returns 0 while the node is down. */
