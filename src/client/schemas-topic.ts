@@ -9,7 +9,7 @@ import { appendOnce } from './conditional-append.ts';
 import { throwIfFailed } from './errors.ts';
 import { type FetchedPartition, Fetcher } from './fetch.ts';
 import { toRecord } from './messages.ts';
-import { createTopics } from './topics.ts';
+import { createTopic } from './topics.ts';
 
 /** A record in the schema registry's topic. A null value is a tombstone. */
 export interface SchemaRecord {
@@ -21,12 +21,9 @@ const MAX_REPLICAS = 3;
 
 export async function createSchemasTopic(cluster: Cluster, name: string): Promise<void> {
   const replicationFactor = Math.min(MAX_REPLICAS, (await cluster.metadata([])).brokers.length);
-  const link = await cluster.any();
-  const [created] = await createTopics(
-    (api, maxVersion, body) => link.send(api, body, { maxVersion }),
-    [{ name, numPartitions: 1, replicationFactor, configs: { 'cleanup.policy': 'compact' } }],
-  );
-  if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, `CreateTopics for ${name}`);
+  const configs = { 'cleanup.policy': 'compact' };
+  const created = await createTopic(cluster, { name, numPartitions: 1, replicationFactor, configs });
+  if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created, `CreateTopics for ${name}`);
 }
 
 const FETCH_BYTES = 128 * 1024;

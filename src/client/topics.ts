@@ -56,6 +56,17 @@ export async function createTopics(
   return (await send(CREATE_TOPICS, CREATE_TOPICS_VERSION, body)).topics;
 }
 
+/** Creates one topic through any broker. Returns its result, with errors in `errorCode` and `errorMessage`. */
+export async function createTopic(
+  cluster: Cluster,
+  topic: NewTopic,
+  options?: CreateTopicsOptions,
+): Promise<CreatedTopic> {
+  const link = await cluster.any();
+  const send: Send = (api, maxVersion, body) => link.send(api, body, { maxVersion });
+  return (await createTopics(send, [topic], options))[0]!;
+}
+
 /** Returns a result for each topic, including any error. */
 export async function deleteTopics(
   send: Send,
@@ -73,9 +84,8 @@ export function ensureTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
   return cluster.retrying(async () => {
     const found = await find();
     if (found.errorCode !== ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return throwIfFailed(found, what);
-    const link = await cluster.any();
-    const [created] = await createTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [topic]);
-    if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created!, what);
+    const created = await createTopic(cluster, topic);
+    if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) throwIfFailed(created, what);
     throwIfFailed(await find(), what);
   });
 }

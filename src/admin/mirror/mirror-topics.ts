@@ -12,7 +12,7 @@ import { alterConfigs, type ConfigChange } from '../../client/configs.ts';
 import type { BrokerLink } from '../../client/connection-pool.ts';
 import { errorOf, throwIfFailed } from '../../client/errors.ts';
 import { readReport } from '../../client/reports.ts';
-import { createTopics } from '../../client/topics.ts';
+import { createTopic } from '../../client/topics.ts';
 import { isMirrorKey, MIRROR_TOPIC_KEYS, mirrorTopicState } from '../../common/config/mirror-keys.ts';
 import { findTopicKey } from '../../common/config/topic-keys.ts';
 import { sendMirrorOperation } from './partition-writer.ts';
@@ -81,12 +81,9 @@ export async function createMirrorTopic(
       [MIRROR_TOPIC_KEYS.source]: source,
     },
   };
-  const link = await cluster.any();
-  const created = await createTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [topic], {
-    validateOnly,
-  });
-  throwIfFailed(created[0]!, `topic ${name}`);
-  return Object.fromEntries((created[0]!.configs ?? []).map((config) => [config.name, config.value ?? '']));
+  const created = await createTopic(cluster, topic, { validateOnly });
+  throwIfFailed(created, `topic ${name}`);
+  return Object.fromEntries((created.configs ?? []).map((config) => [config.name, config.value ?? '']));
 }
 
 /**

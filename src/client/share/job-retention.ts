@@ -3,7 +3,7 @@ import { ConfigResourceType, ConfigSource } from '../../../protocol/constants.ts
 import { KafkaError } from '../../../protocol/errors.ts';
 import type { Cluster } from '../cluster.ts';
 import { describeConfigs } from '../configs.ts';
-import { createTopics } from '../topics.ts';
+import { createTopic } from '../topics.ts';
 
 const LIMITS = ['retention.ms', 'retention.bytes'];
 
@@ -20,12 +20,9 @@ export async function jobRetention(
   const configs: Record<string, string> = { 'cleanup.policy': 'delete' };
   const overrides = (await Promise.all(sources.map((source) => overridesOf(cluster, source)))).flat();
   if (overrides.length === 0) return configs;
-  const link = await cluster.any();
-  const [defaults] = await createTopics((api, maxVersion, body) => link.send(api, body, { maxVersion }), [{ name }], {
-    validateOnly: true,
-  });
+  const defaults = await createTopic(cluster, { name }, { validateOnly: true });
   for (const { name: key, value } of overrides) {
-    const current = configs[key] ?? defaults!.configs?.find((config) => config.name === key)?.value ?? '0';
+    const current = configs[key] ?? defaults.configs?.find((config) => config.name === key)?.value ?? '0';
     if (value !== null && limitOf(value) > limitOf(current)) configs[key] = value;
   }
   return configs;

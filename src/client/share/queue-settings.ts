@@ -7,7 +7,7 @@ import type { Cluster } from '../cluster.ts';
 import { alterConfigs, describeConfigs } from '../configs.ts';
 import { throwIfFailed } from '../errors.ts';
 import type { Isolation } from '../offsets.ts';
-import { createTopics } from '../topics.ts';
+import { createTopic } from '../topics.ts';
 import { jobRetention } from './job-retention.ts';
 import { isShareGroup } from './share-offsets.ts';
 
@@ -261,12 +261,8 @@ async function prepareDeadLetters(cluster: Cluster, name: string, sources: reado
   }
   if (topics[0]?.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) {
     const retention = await jobRetention(cluster, name, sources);
-    const link = await cluster.any();
-    const [created] = await createTopics(
-      (api, maxVersion, body) => link.send(api, body, { maxVersion }),
-      [{ name, configs: { ...retention, [DEAD_LETTERS_ALLOWED]: true } }],
-    );
-    if (created!.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) return throwIfFailed(created!, `topic ${name}`);
+    const created = await createTopic(cluster, { name, configs: { ...retention, [DEAD_LETTERS_ALLOWED]: true } });
+    if (created.errorCode !== ErrorCode.TOPIC_ALREADY_EXISTS) return throwIfFailed(created, `topic ${name}`);
   }
   const keys = [DEAD_LETTERS_ALLOWED, 'cleanup.policy'];
   const configs = await describeConfigs(cluster, resource, { keys });
