@@ -6,6 +6,7 @@ import { METADATA } from '../../../protocol/schema/03-metadata.ts';
 import type { Cluster } from '../cluster.ts';
 import type { ConsumedMessage, Message } from '../messages.ts';
 import { deleteTopics, ensureTopic } from '../topics.ts';
+import { existingTopic } from './dead-letter-log.ts';
 import { jobRetention } from './job-retention.ts';
 import { alterShareOffsets, shareOffsets } from './share-offsets.ts';
 
@@ -24,6 +25,7 @@ const HEADER_KEYS = Object.values(RETRY_HEADERS);
  */
 export async function ensureRetryTopic(cluster: Cluster, queue: string, sources: readonly string[]): Promise<void> {
   const name = retryTopicOf(queue);
+  if ((await cluster.retrying(() => existingTopic(cluster, name))) !== undefined) return;
   const retention = await cluster.retrying(() => jobRetention(cluster, name, sources));
   await ensureTopic(cluster, {
     name,

@@ -76,3 +76,13 @@ test('a completed retry is not counted as waiting', async () => {
   await broker.waitForRecords('samsa.retry.jobs', 2);
   await expect.poll(() => jobs.counts()).toEqual({ waiting: 1, active: 0, delayed: 0, dead: 0 });
 });
+
+test('retrying dead letters sends no CreateTopics request once the retry topic exists', async () => {
+  const broker = await start();
+  await broker.createTopic('jobs', { configs: { 'retention.ms': -1 } });
+  const jobs = await failJobs(broker);
+  await jobs.retryDeadLetters('0:0');
+  const creations = broker.faults.inject({ api: 'CreateTopics', delayMs: 0 });
+  expect(await jobs.retryDeadLetters('all')).toBe(2);
+  expect(creations.fired).toBe(0);
+});
