@@ -28,7 +28,7 @@ import {
 } from './dead-letter-log.ts';
 import { contains, merged, type Range, rangesOf, sizeOf, without } from './offset-ranges.ts';
 import { ensureRetryTopic, fromRetry, retryTopicOf, storeRetryStartOffset, toRetry } from './retry-topic.ts';
-import { shareOffsets } from './share-offsets.ts';
+import { consumedTopics, shareOffsets } from './share-offsets.ts';
 
 const DEFAULT_PAGE_SIZE = 100;
 /** The maximum number of offsets and bytes to read for one count, one page of results or one transaction. */
@@ -293,7 +293,7 @@ class Resolution {
 
   async #prepareRetryTopic(): Promise<void> {
     const [cluster, { queue, startsAtEarliest }] = [this.#cluster, this.#log];
-    await ensureRetryTopic(cluster, queue, [this.#log.topic]);
+    await ensureRetryTopic(cluster, queue, [this.#log.topic, ...(await consumedTopics(cluster, queue))]);
     if (startsAtEarliest || (await isLedBySamsa(cluster, { topic: retryTopicOf(queue), partition: 0 }))) return;
     if (await storeRetryStartOffset(cluster, queue)) return;
     const why = `Apache Kafka would skip the retried messages, because queue ${queue} does not start at earliest`;

@@ -12,7 +12,7 @@ import { CONFIG_OF, type QueueSettings } from './queue-settings.ts';
 import { deliveriesOf } from './queue-state.ts';
 import { retryBacklog } from './retry-backlog.ts';
 import { retryTopicOf } from './retry-topic.ts';
-import { isShareGroup, shareOffsets } from './share-offsets.ts';
+import { consumedTopics, isShareGroup, shareOffsets } from './share-offsets.ts';
 
 /**
  * The messages of a queue by state. The figures are read one after another, so they are not an atomic snapshot.
@@ -75,7 +75,7 @@ export function jobCounts(
  */
 export async function topicsOfQueue(cluster: Cluster, queue: string): Promise<string[]> {
   const subscribed = (await findGroup(cluster, queue)).members.flatMap(({ topics }) => topics);
-  const topics = subscribed.length > 0 ? subscribed : (await shareOffsets(cluster, queue)).map(({ topic }) => topic);
+  const topics = subscribed.length > 0 ? subscribed : await consumedTopics(cluster, queue);
   return [...new Set(topics)].filter((topic) => topic !== retryTopicOf(queue));
 }
 

@@ -9,7 +9,7 @@ import { throwIfFailed } from '../errors.ts';
 import type { Isolation } from '../offsets.ts';
 import { createTopic } from '../topics.ts';
 import { jobRetention } from './job-retention.ts';
-import { isShareGroup } from './share-offsets.ts';
+import { consumedTopics, isShareGroup } from './share-offsets.ts';
 
 export const BACKOFF_MODE = 'share.release.backoff.mode';
 const COPY_DEAD_LETTERS = 'errors.deadletterqueue.copy.record.enable';
@@ -129,20 +129,24 @@ const OF_NEW_QUEUES = [
  * Writes any settings that the group does not have yet. A new group also gets Samsa's defaults, unless those configs
  * are already set. Rejects with INVALID_CONFIG, or with GROUP_AUTHORIZATION_FAILED if the user may not write the given
  * settings. Calls `warn` if only the defaults cannot be written.
- * @param topics the queue's topics, whose retention a new dead-letter topic inherits
+ * @param topics the queue's topics, whose retention a new dead-letter topic inherits. Default: the topic with
+ * the queue's name, and the topics that the queue has consumed.
  */
 export async function prepareQueue(
   cluster: Cluster,
   groupId: string,
   settings: QueueSettings,
   warn: (warning: KafkaError) => void,
-  topics: readonly string[] = [groupId],
+  topics?: readonly string[],
 ): Promise<void> {
   const wanted = configsOf(settings);
   const isNew = !(await isShareGroup(cluster, groupId));
   const defaults = (isNew ? OF_NEW_QUEUES : []).filter(([name]) => !wanted.has(name));
   if (wanted.size === 0 && defaults.length === 0) return;
-  if (settings.deadLetterTopic) await prepareDeadLetters(cluster, settings.deadLetterTopic, topics);
+  if (settings.deadLetterTopic) {
+    const sources = topics ?? [groupId, ...(isNew ? [] : await consumedTopics(cluster, groupId))];
+    await prepareDeadLetters(cluster, settings.deadLetterTopic, sources);
+  }
   const resource = { type: ConfigResourceType.GROUP, name: groupId };
   const changes = new Map(wanted);
   /** Configs set by another client, possibly a worker starting concurrently. */

@@ -41,6 +41,11 @@ export function shareOffsets(cluster: Cluster, groupId: string): Promise<ShareOf
   });
 }
 
+/** The topics in which a share group has offsets. */
+export async function consumedTopics(cluster: Cluster, groupId: string): Promise<string[]> {
+  return [...new Set((await shareOffsets(cluster, groupId)).map(({ topic }) => topic))];
+}
+
 /**
  * Like `shareOffsets`, but for several groups that have the same coordinator. Groups for which the coordinator returns
  * an error are omitted.

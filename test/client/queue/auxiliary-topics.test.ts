@@ -23,6 +23,11 @@ async function failJobs(broker: EmbeddedBroker, retryDelayMs = 0) {
   return jobs;
 }
 
+async function retentionOf(broker: EmbeddedBroker, topic: string): Promise<string | undefined> {
+  const [{ configs }] = JSON.parse((await cli(broker.port, ['topic', 'describe', topic, '--json'])).stdout);
+  return configs['retention.ms'];
+}
+
 test.each([
   { retentionMs: -1, retryDelayMs: 0, expected: '-1' },
   { retentionMs: 2_592_000_000, retryDelayMs: 1, expected: '2592000000' },
@@ -34,8 +39,7 @@ test.each([
     await broker.createTopic('jobs', { configs: { 'retention.ms': retentionMs } });
     await (await failJobs(broker, retryDelayMs)).retryDeadLetters('all');
     for (const topic of ['dlq.jobs', 'samsa.retry.jobs']) {
-      const [{ configs }] = JSON.parse((await cli(broker.port, ['topic', 'describe', topic, '--json'])).stdout);
-      expect(configs['retention.ms'], topic).toBe(expected);
+      expect(await retentionOf(broker, topic), topic).toBe(expected);
     }
   },
 );
@@ -85,4 +89,24 @@ test('retrying dead letters sends no CreateTopics request once the retry topic e
   const creations = broker.faults.inject({ api: 'CreateTopics', delayMs: 0 });
   expect(await jobs.retryDeadLetters('all')).toBe(2);
   expect(creations.fired).toBe(0);
+});
+
+test("the retry topic inherits the queue's retention even if the dead-letter topic has a shorter one", async () => {
+  const broker = await start();
+  await broker.createTopic('jobs', { configs: { 'retention.ms': -1 } });
+  await broker.createTopic('dlq.jobs');
+  await (await failJobs(broker)).retryDeadLetters('all');
+  expect(await retentionOf(broker, 'samsa.retry.jobs')).toBe('-1');
+});
+
+test('a dead-letter topic that is set over HTTP inherits the retention of the topics that the queue reads', async () => {
+  const broker = await start({ configs: { 'http.listeners': 'http://127.0.0.1:0' } });
+  await broker.createTopic('orders', { configs: { 'retention.ms': -1 } });
+  await broker
+    .queue('jobs', { topics: ['orders'] })
+    .process(() => {})
+    .ready();
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(SETTINGS) };
+  expect((await fetch(`${broker.httpUrl}/queues/jobs/settings`, request)).status).toBe(204);
+  expect(await retentionOf(broker, 'dlq.jobs')).toBe('-1');
 });
